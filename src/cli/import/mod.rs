@@ -62,11 +62,10 @@ use self::existing::Policy;
 pub(super) use self::legacy::is_syllable;
 pub(super) use self::open::Input;
 pub(super) use self::reading::archive::PACKED as LARGEST_WORKBOOK;
-pub(super) use self::row::{Origin, Reader, Row};
+pub(super) use self::row::{Origin, Reader, Reject, Row};
 use self::session::Import;
 pub(super) use self::session::{compared, is_known};
 pub(super) use self::source::Source;
-pub(super) use self::tally::Reject;
 pub use self::tally::Tally;
 pub(super) use self::tally::progress_bar;
 #[cfg(test)]

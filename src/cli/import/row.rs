@@ -2,23 +2,63 @@
 
 use std::borrow::Cow;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::columns::{Absent, LOST_LETTERS, Mapping, written_in};
 use super::legacy::{Legacy, has_lost_letters};
+use super::reading::cell::Cell;
 use super::reading::lines::Numbered;
-use super::reading::table::{Cell, place_of};
-use super::tally::Reject;
+use super::reading::table::place_of;
 use super::values::text::{self, is_no_number};
 use crate::cli::json::Texts as _;
 use crate::cli::{json, time};
-use crate::domain::error::rejection;
+use crate::domain::error::{reason_name, rejection};
 use crate::domain::{credential, date};
 use crate::proto::registry::{ErrorReason, PartialDate, Person, Rejection};
 
 /// Rows are kept until the registry has answered, and five thousand may wait. Cells of longer rows, in bytes, are
 /// dropped.
 const KEPT_ROW: usize = 4 << 10;
+
+/// A rejected row.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Reject {
+    /// Its first line, from 1.
+    pub line: u64,
+    /// The invalid field or column, with its name in the input; empty if there is no single one.
+    pub field: String,
+    /// The name of the reason in the API.
+    pub reason: String,
+    /// The expected value, and the remedy.
+    pub detail: String,
+    /// The format of the invalid value without its content: a 9 for each digit, and one letter for a run of letters.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub written: String,
+    /// The line of an earlier person who cannot be distinguished from this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_line: Option<u64>,
+    /// The sheet of the line, if the table has several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sheet: String,
+    /// The sheet of the earlier line, if it is another one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub earlier_sheet: String,
+    /// The file of the row, if there are several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub file: String,
+    /// The file of the earlier line, if there are several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub earlier_file: String,
+}
+
+impl Reject {
+    /// A rejected row, by its line and the reason.
+    pub fn new(line: u64, why: Rejection) -> Self {
+        let reason = reason_name(why.reason()).to_owned();
+        Self { line, field: why.field, reason, detail: why.detail, ..Self::default() }
+    }
+}
 
 /// The position of a person in the input.
 pub struct Origin {

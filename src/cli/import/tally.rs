@@ -8,17 +8,16 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use indicatif::ProgressBar;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
+use super::row::Reject;
 use super::source::{Chunk, Source};
 use crate::cli::Failure;
 use crate::cli::json::joined;
 use crate::cli::language::{fill, tr};
 use crate::cli::output::{bar_style, grouped};
-use crate::domain::error::reason_name;
-use crate::proto::registry::Rejection;
 
 /// The counts of one run.
 pub struct Tally {
@@ -343,45 +342,6 @@ pub fn progress_bar(length: Option<u64>) -> ProgressBar {
 const CAUSES: usize = 1_000;
 /// The most causes that are shown.
 const SHOWN: usize = 8;
-
-/// A rejected row.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Reject {
-    /// Its first line, from 1.
-    pub line: u64,
-    /// The invalid field or column, with its name in the input; empty if there is no single one.
-    pub field: String,
-    /// The name of the reason in the API.
-    pub reason: String,
-    /// The expected value, and the remedy.
-    pub detail: String,
-    /// The format of the invalid value without its content: a 9 for each digit, and one letter for a run of letters.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub written: String,
-    /// The line of an earlier person who cannot be distinguished from this one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub earlier_line: Option<u64>,
-    /// The sheet of the line, if the table has several.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub sheet: String,
-    /// The sheet of the earlier line, if it is another one.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub earlier_sheet: String,
-    /// The file of the row, if there are several.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub file: String,
-    /// The file of the earlier line, if there are several.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub earlier_file: String,
-}
-
-impl Reject {
-    /// A rejected row, by its line and the reason.
-    pub fn new(line: u64, why: Rejection) -> Self {
-        let reason = reason_name(why.reason()).to_owned();
-        Self { line, field: why.field, reason, detail: why.detail, ..Self::default() }
-    }
-}
 
 /// The number of rejects by column and reason, and the first one of each.
 #[derive(Default)]

@@ -8,11 +8,10 @@ use std::process::ExitCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::show::{agency_json, policy_json, procedure_json};
 use crate::cli::connect::Connect;
 use crate::cli::difference::difference;
 use crate::cli::failure::read_toml;
-use crate::cli::json::{Words, word};
+use crate::cli::json::{Words, renamed, whole, word};
 use crate::cli::output::{Output, table};
 use crate::cli::{Failure, json};
 use crate::client::{Client, ClientError};
@@ -223,8 +222,26 @@ pub fn permissions(words: &[String], at: &str, sensitive: bool) -> Result<Vec<Ve
     Ok(permissions)
 }
 
+pub fn agency_json(agency: &Agency) -> Value {
+    renamed(whole(agency), "agency_id", "id")
+}
+
+/// A policy as JSON, with its words as in files.
+pub fn policy_json(policy: &AccessPolicy) -> Value {
+    // Calls without a legal basis have a word of their own.
+    let basis = |basis| if basis == LegalBasis::Unspecified { "unspecified" } else { word(basis) };
+    let mut json = whole(policy);
+    json["legal_bases"] = policy.legal_bases().map(basis).collect();
+    json["verify"] = policy.verify.iter().map(permission_word).collect();
+    json
+}
+
+pub fn procedure_json(procedure: &Procedure) -> Value {
+    renamed(whole(procedure), "procedure_code", "code")
+}
+
 /// A permission in the form of a file.
-pub fn permission_word(permission: &VerifyPermission) -> String {
+fn permission_word(permission: &VerifyPermission) -> String {
     let attribute = word(permission.attribute());
     match permission.weakest() {
         MatchStrength::Variant | MatchStrength::Folded => {

@@ -2,31 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::file::permission_word;
+use super::file::{agency_json, policy_json, procedure_json};
 use super::words;
 use crate::cli::audit::Names;
-use crate::cli::json::{renamed, whole, word};
 use crate::cli::language::fill;
 use crate::cli::output::table;
-use crate::proto::registry::{AccessPolicy, Agency, LegalBasis, Procedure, ReadPoliciesResponse};
-
-pub fn agency_json(agency: &Agency) -> Value {
-    renamed(whole(agency), "agency_id", "id")
-}
-
-/// A policy as JSON, with its words as in files.
-pub fn policy_json(policy: &AccessPolicy) -> Value {
-    // Calls without a legal basis have a word of their own.
-    let basis = |basis| if basis == LegalBasis::Unspecified { "unspecified" } else { word(basis) };
-    let mut json = whole(policy);
-    json["legal_bases"] = policy.legal_bases().map(basis).collect();
-    json["verify"] = policy.verify.iter().map(permission_word).collect();
-    json
-}
-
-pub fn procedure_json(procedure: &Procedure) -> Value {
-    renamed(whole(procedure), "procedure_code", "code")
-}
+use crate::proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
 
 /// The policies of an agency.
 pub fn policies_of<'a>(

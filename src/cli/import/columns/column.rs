@@ -5,7 +5,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::{Detailed, LOST_LETTERS, bind, written_in};
 use crate::cli::import::legacy::{self, Evidence, Legacy};
-use crate::cli::import::reading::table::Cell;
+use crate::cli::import::reading::cell::Cell;
 use crate::cli::import::values::text::{bare, is_unknown};
 use crate::cli::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN, Options, Reader, dates};
 use crate::cli::json;

@@ -6,11 +6,12 @@
 //! csv       lines -> records                   archive   size limits of workbooks
 //! header    finds the start of the table       sheet     workbook -> rows
 //! table     records or rows below the header   survey    statistics of the columns over all rows
-//! marks     hidden rows of a sheet, and rows that are struck through
+//! cell      the content of a cell              marks     hidden rows of a sheet, and rows that are struck through
 //! ```
 
 pub mod archive;
 pub mod bytes;
+pub mod cell;
 pub mod csv;
 pub mod header;
 pub mod lines;

@@ -13,10 +13,10 @@ use calamine::{DataRef, Dimensions, Font, Reader as _, SheetType, SheetVisible, 
 use super::super::super::Failure;
 use super::super::values::dates;
 use super::bytes::PASSWORD;
+use super::cell::{Cell, Row};
 use super::csv::broken;
 use super::header::{self, Beginning, By};
 use super::marks::{self, Marks};
-use super::table::{Cell, Row};
 use crate::proto::registry::ErrorReason;
 use crate::proto::registry::PartialDate as Date;
 

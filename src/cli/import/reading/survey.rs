@@ -5,7 +5,8 @@ use super::super::super::Failure;
 use super::super::legacy::Evidence;
 use super::super::values::dates::{self, Order};
 use super::super::values::text;
-use super::table::{Cell, Table};
+use super::cell::Cell;
+use super::table::Table;
 use crate::proto::registry::PartialDate as Date;
 
 /// The columns of a table, in the order of its header.

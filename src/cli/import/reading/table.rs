@@ -1,68 +1,17 @@
 //! The rows of a table below its header, for all kinds of files.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::super::super::Failure;
-use super::super::values::text::narrow;
 use super::bytes::Encoding;
+use super::cell::{Cell, Row};
 use super::csv::{Csv, broken};
 use super::header::{self, Beginning, By, Header};
-use super::lines::{Lines, Numbered};
+use super::lines::Lines;
 use super::sheet::Sheet;
 use crate::proto::registry::ErrorReason;
-use crate::proto::registry::PartialDate as Date;
-
-/// The content of a cell.
-#[derive(Clone, PartialEq)]
-#[cfg_attr(test, derive(Debug))]
-pub enum Cell {
-    /// Text, including numbers.
-    Text(String),
-    /// A date, if the workbook marks the cell as one.
-    Day(Date),
-    /// An invalid value, with the reason.
-    Refused(ErrorReason, &'static str),
-}
-
-impl Cell {
-    /// Its text; empty for other content.
-    pub fn text(&self) -> &str {
-        match self {
-            Self::Text(text) => text,
-            _ => "",
-        }
-    }
-
-    /// Its content as people see it.
-    pub fn shown(&self) -> String {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::Day(Date { year, month, day }) => format!("{day:02}/{month:02}/{year}"),
-            Self::Refused(..) => "#".to_owned(),
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        matches!(self, Self::Text(text) if text.trim().is_empty())
-    }
-
-    /// Its text with digits and signs of the usual width.
-    fn narrowed(self) -> Self {
-        match self {
-            Self::Text(text) => match narrow(&text) {
-                Cow::Borrowed(_) => Self::Text(text),
-                Cow::Owned(narrow) => Self::Text(narrow),
-            },
-            other => other,
-        }
-    }
-}
-
-/// A row by its first line.
-pub type Row = Numbered<Vec<Cell>>;
 
 /// Bits of a line's number in a sheet. The bits above are the position of the sheet in its table.
 const LINE: u32 = 32;

@@ -1,8 +1,9 @@
 //! The kinds of events as forms of the console, in the language of the reader.
 
 use super::change::Change;
+use super::kind::{Kind, Part, Rule, Values};
 use super::kinds::KINDS;
-use super::options::{Kind, Part, Rule, Values};
+use super::values::Input;
 use crate::cli::language::{fill, told, tr};
 
 /// A field of a form.
@@ -20,20 +21,6 @@ pub struct Field {
     pub repeated: bool,
     /// The kind of answer.
     pub input: Input,
-}
-
-/// The kinds of answers.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Input {
-    /// Any text.
-    Text,
-    Date,
-    /// A person, by a number.
-    Person,
-    /// Yes or no.
-    Flag,
-    /// One of these words of the API. The first one is chosen at the beginning; it is empty if there is no usual one.
-    Choice(Vec<String>),
 }
 
 /// What is wrong with an entry, in the language of the reader.

@@ -1,7 +1,7 @@
 //! The kinds of events with their parts: one line for each option of `dancu event` and field of the console's forms.
 
-use super::options::Rule::{Free, Needed, Unless, Usual, With, Without};
-use super::options::{Kind, Part, part};
+use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
+use super::kind::{Kind, Part, part};
 use super::values::{
     self, ADDRESS, DATE, DOCUMENT, EMAILS, ETHNICITY, FLAG, GENDER, NAME, NATIONALITY, NUMBER, OTHER, PERSON, PHONES, PLACE, RESIDENCE, ROLE,
     STATED, text,

@@ -1,13 +1,14 @@
 //! `dancu event`: records a life event, atomically for all people concerned.
 //!
 //! * `mod.rs`: events as JSON.
-//! * `kinds.rs`: the table of events and other changes of records, with their parts.
+//! * `kind.rs`, `kinds.rs`: a kind of event or another change of records, with its parts; the table of all.
 //! * `options.rs`, `form.rs`: the parts as options, and as fields of a form for the console.
 //! * `change.rs`: what they record, as a write.
 //! * `values.rs`, `names.rs`: the values of the parts.
 
 mod change;
 mod form;
+mod kind;
 #[rustfmt::skip]
 mod kinds;
 mod names;
@@ -19,7 +20,8 @@ mod values;
 use std::process::ExitCode;
 
 pub use self::change::Change;
-pub use self::form::{Field, Form, Input, Mistake, for_forms};
+pub use self::form::{Field, Form, Mistake, for_forms};
+pub use self::values::Input;
 use super::{Submit, message};
 use crate::cli::Failure;
 use crate::cli::output::Output;

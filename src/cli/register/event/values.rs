@@ -6,7 +6,6 @@ use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
 use serde_json::{Value, json};
 
-use super::form::Input;
 use super::names::capitals;
 use crate::cli::import::{address, is_called, typed};
 use crate::cli::json;
@@ -27,6 +26,20 @@ pub struct As {
     pub input: Input,
     /// The words of the API for it, if there are some.
     pub words: fn() -> Vec<PossibleValue>,
+}
+
+/// The kinds of answers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Input {
+    /// Any text.
+    Text,
+    Date,
+    /// A person, by a number.
+    Person,
+    /// Yes or no.
+    Flag,
+    /// One of these words of the API. The first one is chosen at the beginning; it is empty if there is no usual one.
+    Choice(Vec<String>),
 }
 
 const fn of(input: Input, name: &'static str, read: Read) -> As {

@@ -16,7 +16,6 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::choice::Choice;
 use crate::cli::Failure;
 use crate::cli::console::Console;
 use crate::cli::console::pages::problem::soon;
@@ -225,10 +224,10 @@ impl Question {
     }
 }
 
-/// Adds what the reader may see of today if nothing is published of the chosen month: to an agency with a licence for statistics the
+/// Adds what the reader may see of today if nothing is published of a month: to an agency with a licence for statistics the
 /// exact figures, to an operator the number of people.
-pub async fn add(console: &Console, choice: &Choice, found: &mut Found) {
-    let question = Question { subject: Subject::Ages, month: choice.month, edition: choice.edition };
+pub async fn add(console: &Console, month: Month, edition: UnitEdition, found: &mut Found) {
+    let question = Question { subject: Subject::Ages, month, edition };
     if found.answers.get(&question).is_none_or(|counts| !counts.is_empty()) {
         return;
     }

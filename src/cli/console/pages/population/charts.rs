@@ -72,7 +72,7 @@ fn provinces(summary: &Summary) -> Chart {
     let header = ["province", "people", "growth in a year", "births in a year", "arrivals minus departures"];
     let sheet = Sheet { header: header.into(), rows: provinces.iter().map(row).collect() };
     let title = tr("Provinces").to_owned();
-    let figures = provinces.iter().map(|(unit, of)| (unit.code, choice.measure.of(of)));
+    let figures = provinces.iter().map(|(unit, of)| (unit.code, of.measure()));
     let figures: HashMap<&str, Option<i64>> = figures.collect();
     Chart { drawing: Some(map_of(choice, &title, &figures)), title, sheet }
 }

@@ -2,7 +2,6 @@
 //! The map shows of each province its people, or a rate, by which large and small provinces compare.
 
 use super::cache::{Question, Subject};
-use super::summary::{Summary, difference};
 use crate::cli::json::word;
 use crate::cli::language::{fill, is_vietnamese};
 use crate::cli::output::grouped;
@@ -11,7 +10,7 @@ use crate::cli::words::code_and_edition;
 use crate::domain::statistics::Month;
 use crate::domain::units::Unit;
 use crate::domain::{date, units};
-use crate::proto::registry::{PartialDate, PopulationEvent, UnitEdition};
+use crate::proto::registry::{PartialDate, UnitEdition};
 
 /// No register has figures of earlier years.
 const FIRST_YEAR: u32 = 2000;
@@ -165,21 +164,6 @@ impl Measure {
             Self::Growth => "Growth in a year, %",
             Self::Births => "Births per 1,000 people",
             Self::Moves => "Net migration per 1,000 people",
-        }
-    }
-
-    /// The value for the province or country of a summary, as far as its figures are known. Nobody has none.
-    pub fn of(self, summary: &Summary) -> Option<i64> {
-        let people = summary.people(summary.choice.month).filter(|people| *people > 0)?;
-        let rate = |events: i64, of: u64| i64::try_from(i128::from(events) * 10_000 / i128::from(of)).ok();
-        match self {
-            Self::People => people.try_into().ok(),
-            Self::Growth => {
-                let before = summary.people(*summary.choice.year().first()?).filter(|before| *before > 0)?;
-                rate(difference(people, before), before)
-            }
-            Self::Births => rate(summary.in_year(PopulationEvent::Birth)?.try_into().ok()?, people),
-            Self::Moves => rate(summary.balance()?, people),
         }
     }
 

@@ -61,7 +61,7 @@ async fn show(
 async fn find(console: &Console, cache: &Arc<FigureCache>, choice: &Choice, present: Month) -> Found {
     let mut found = cache.find(&console.client, &choice.questions()).await;
     if choice.month == present {
-        cache::add(console, choice, &mut found).await;
+        cache::add(console, present, choice.edition, &mut found).await;
     }
     found
 }

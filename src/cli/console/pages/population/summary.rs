@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::cache::{Found, Question, Subject};
-use super::choice::Choice;
+use super::choice::{Choice, Measure};
 use crate::cli::language::fill;
 use crate::cli::stats::Ages;
 use crate::domain::statistics::Month;
@@ -96,6 +96,21 @@ impl Summary<'_> {
         let mut flows: Vec<Flow> = flows.into_iter().collect();
         flows.sort_by(|(provinces, people), (others, more)| more.cmp(people).then(provinces.cmp(others)));
         Some(flows)
+    }
+
+    /// The value of the chosen measure, if its figures are known and anybody lives there.
+    pub fn measure(&self) -> Option<i64> {
+        let people = self.people(self.choice.month).filter(|people| *people > 0)?;
+        let rate = |events: i64, of: u64| i64::try_from(i128::from(events) * 10_000 / i128::from(of)).ok();
+        match self.choice.measure {
+            Measure::People => people.try_into().ok(),
+            Measure::Growth => {
+                let before = self.people(*self.choice.year().first()?).filter(|before| *before > 0)?;
+                rate(difference(people, before), before)
+            }
+            Measure::Births => rate(self.in_year(PopulationEvent::Birth)?.try_into().ok()?, people),
+            Measure::Moves => rate(self.balance()?, people),
+        }
     }
 
     fn includes(&self, province: Option<&StatisticsProvince>) -> bool {
