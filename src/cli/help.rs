@@ -1,19 +1,23 @@
-//! Arranges clap's help, which groups the commands and lists a command's own options first, and translates it.
+//! Arranges clap's help, which groups the commands and lists a command's own options first. Clap speaks English alone: in Vietnamese
+//! it gets all headings and notes from here, and a mistake is told from its kind and its parts.
 
 use std::error::Error;
 use std::ffi::OsString;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::builder::{PossibleValue, Resettable, StyledStr};
-use clap::error::{ContextKind, ContextValue};
-use clap::{Arg, ArgMatches, Command, ValueEnum};
+use clap::builder::{PossibleValue, Resettable, StyledStr, Styles};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, ArgAction, ArgMatches, Command, ValueEnum};
 
 use super::import;
-use super::language::{CLAP, is_vietnamese, told, tr, word};
+use super::language::{fill, is_vietnamese, told, tr, word};
 
 /// The help heading of the connection options, including those of the request context.
 pub const CONNECTION: &str = "Connection";
+
+/// The help heading of the claims of a verification.
+pub const CLAIMS: &str = "Claims, at least one";
 
 /// The place of options that many commands share: behind a command's own.
 pub const SHARED: usize = 900;
@@ -63,18 +67,69 @@ pub fn translated(command: Command) -> Command {
     if !is_vietnamese() {
         return command;
     }
+    let version = Arg::new("version").short('V').long("version").action(ArgAction::Version);
+    let command = command.disable_version_flag(true).arg(version.help("Print version"));
+    let mut command = grouped(with_own_words(command));
+    // Only now clap adds the command `help`.
+    command.build();
+    with_help_command(command)
+}
+
+/// Gives a command and those below it every text for which clap has an English one of its own.
+fn with_own_words(command: Command) -> Command {
     let texts = [command.get_about(), command.get_long_about(), command.get_after_long_help()];
     let [about, long_about, after] = texts.map(|text| Resettable::from(text.map(by_paragraph)));
-    let help = |arg: Arg| {
-        let values = values_in_words(&arg);
-        let texts = [arg.get_help(), arg.get_long_help()];
-        let [help, long_help] = texts.map(|text| {
-            Resettable::from(text.map(|text| StyledStr::from(format!("{}{values}", by_paragraph(text)))))
-        });
-        arg.help(help).long_help(long_help).hide_possible_values(true)
+    let template =
+        format!("{{about-with-newline}}\n{} {{usage}}\n\n{{all-args}}{{after-help}}", usage_heading());
+    let help = Arg::new("help").short('h').long("help").action(ArgAction::Help).display_order(usize::MAX);
+    let command = command.disable_help_flag(true).arg(help.help("Print help: -h in short, --help in full"));
+    let command = command.about(about).long_about(long_about).after_long_help(after).help_template(template);
+    let command = command.subcommand_help_heading(tr("Commands")).subcommand_value_name(tr("COMMAND"));
+    // Headings stand in the order of their first argument, and `mut_arg` moves one to the end.
+    let mut args: Vec<Arg> = command.get_arguments().cloned().collect();
+    args.sort_by_key(|arg| (arg.get_help_heading().is_some(), !arg.is_positional()));
+    let translate = |command: Command, (place, arg): (usize, &Arg)| {
+        command.mut_arg(arg.get_id(), |arg| translated_arg(arg, place))
     };
-    let command = command.about(about).long_about(long_about).after_long_help(after);
-    command.mut_args(help).mut_subcommands(translated)
+    args.iter().enumerate().fold(command, translate).mut_subcommands(with_own_words)
+}
+
+/// An argument with its heading and help. `place` orders those without a name, which clap sorts like options under a heading of ours.
+fn translated_arg(arg: Arg, place: usize) -> Arg {
+    let notes = [values_in_words(&arg), notes(&arg)].concat();
+    let with_notes = |text| StyledStr::from(format!("{}{notes}", by_paragraph(text)));
+    let [help, long_help] = [arg.get_help(), arg.get_long_help()].map(|text| text.map(with_notes));
+    let usual = if arg.is_positional() { "Arguments" } else { "Options" };
+    let heading = [CONNECTION, CLAIMS].into_iter().find(|own| arg.get_help_heading() == Some(own));
+    let arg = if arg.is_positional() { arg.display_order(place) } else { arg };
+    let arg = arg
+        .help_heading(tr(heading.unwrap_or(usual)))
+        .help(Resettable::from(help))
+        .long_help(Resettable::from(long_help));
+    arg.hide_possible_values(true).hide_env(true).hide_default_value(true)
+}
+
+fn usage_heading() -> String {
+    let style = *Styles::default().get_usage();
+    format!("{style}{}:{style:#}", tr("Usage"))
+}
+
+/// The variable and the default of an option.
+fn notes(arg: &Arg) -> String {
+    let variable = arg.get_env().map(|name| {
+        let value = std::env::var_os(name).unwrap_or_default();
+        fill("[env: {}]", &[&format!("{}={}", name.display(), value.display())])
+    });
+    let defaults = arg.get_default_values().iter().filter(|_| !arg.is_hide_default_value_set());
+    let defaults = defaults.map(|value| fill("[default: {}]", &[&value.display()]));
+    variable.into_iter().chain(defaults).flat_map(|note| [" ".to_owned(), note]).collect()
+}
+
+fn with_help_command(command: Command) -> Command {
+    command.mut_subcommands(|command| match command.get_name() {
+        "help" => command.about(tr("Print the help of a command")),
+        _ => with_help_command(command),
+    })
 }
 
 /// Translates each paragraph that has a translation, and the example of a mapping as a whole.
@@ -112,43 +167,69 @@ pub fn print(error: clap::Error) -> ExitCode {
     ExitCode::from(u8::try_from(exit_code).unwrap_or(2))
 }
 
-fn in_words(mut error: clap::Error) -> String {
+fn in_words(error: clap::Error) -> String {
     if !is_vietnamese() {
         return error.render().ansi().to_string();
     }
-    // Marks stand for what must not be translated phrase by phrase: the user's own words, and the reason for which a
-    // value is refused, which is a text of ours.
-    let mut marked = words_of_user(&mut error);
-    let mut text = error.render().ansi().to_string();
-    if let Some(reason) = error.source().map(ToString::to_string).filter(|reason| !reason.is_empty()) {
-        text = text.replace(&reason, REASON);
-        marked.push((REASON, told(&reason).into_owned()));
+    let Some(mistake) = mistake(&error) else { return with_placeholder(&error.render()) };
+    let style = *Styles::default().get_error();
+    let mut paragraphs = vec![format!("{style}{}:{style:#} {mistake}", tr("error"))];
+    paragraphs.extend(tips(&error).map(|tip| format!("  {tip}")));
+    if let Some(ContextValue::StyledStr(usage)) = error.get(ContextKind::Usage) {
+        // Its first word is clap's heading.
+        let usage = with_placeholder(usage);
+        paragraphs.extend(usage.split_once(' ').map(|(_, usage)| format!("{} {usage}", usage_heading())));
     }
-    let text = CLAP.iter().fold(text, |text, (english, vietnamese)| text.replace(english, vietnamese));
-    marked.iter().fold(text, |text, (mark, words)| text.replace(mark, words))
+    paragraphs.push(fill("For more, try {}.", &[&"'--help'"]));
+    paragraphs.join("\n\n") + "\n"
 }
 
-const REASON: &str = "\u{E000}";
+/// Clap has no setting for the placeholder of options in a usage.
+fn with_placeholder(text: &StyledStr) -> String {
+    text.ansi().to_string().replace("[OPTIONS]", tr("[OPTIONS]"))
+}
 
-/// Puts marks in the place of the words that clap quotes from the command line. Returns each mark with its word.
-fn words_of_user(error: &mut clap::Error) -> Vec<(&'static str, String)> {
-    let quoted = [
-        (ContextKind::InvalidSubcommand, "\u{E001}"),
-        (ContextKind::InvalidArg, "\u{E002}"),
-        (ContextKind::InvalidValue, "\u{E003}"),
-    ];
-    let mut marked = Vec::new();
-    for (kind, mark) in quoted {
-        let Some(ContextValue::String(word)) = error.get(kind).cloned() else { continue };
-        error.insert(kind, ContextValue::String(mark.to_owned()));
-        // A suggestion quotes it again.
-        if let Some(ContextValue::StyledStrs(tips)) = error.get(ContextKind::Suggested) {
-            let tips = tips.iter().map(|tip| tip.ansi().to_string().replace(&word, mark).into()).collect();
-            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+/// What is wrong with a command line; `None` for help and the version.
+fn mistake(error: &clap::Error) -> Option<String> {
+    use ContextKind::{InvalidArg, InvalidSubcommand, InvalidValue, PriorArg};
+    let [arg, value, command, prior] = [InvalidArg, InvalidValue, InvalidSubcommand, PriorArg]
+        .map(|kind| error.get(kind).map(ToString::to_string).unwrap_or_default());
+    let why = error.source().map(|why| format!(": {}", told(&why.to_string()))).unwrap_or_default();
+    Some(match error.kind() {
+        ErrorKind::DisplayHelp
+        | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
+        | ErrorKind::DisplayVersion => return None,
+        ErrorKind::MissingRequiredArgument => fill("these are missing: {}", &[&arg]),
+        ErrorKind::MissingSubcommand => fill("'{}' needs a command", &[&command]),
+        ErrorKind::InvalidSubcommand => fill("there is no command '{}'", &[&command]),
+        ErrorKind::UnknownArgument => fill("there is no argument or option '{}'", &[&arg]),
+        ErrorKind::InvalidValue if value.is_empty() => fill("'{}' needs a value", &[&arg]),
+        ErrorKind::InvalidValue | ErrorKind::ValueValidation | ErrorKind::TooManyValues => {
+            fill("the value '{}' is not valid for '{}'", &[&value, &arg]) + &why
         }
-        marked.push((mark, word));
-    }
-    marked
+        ErrorKind::ArgumentConflict if arg == prior => fill("'{}' may be given only once", &[&arg]),
+        ErrorKind::ArgumentConflict => {
+            let other = if prior.is_empty() { tr("the other options") } else { &prior };
+            fill("'{}' cannot be used with {}", &[&(arg + &command), &other])
+        }
+        ErrorKind::InvalidUtf8 => tr("the command line is not UTF-8").to_owned(),
+        _ => fill("'{}' is not written as its usage says", &[&arg]),
+    })
+}
+
+/// What the user may have meant.
+fn tips(error: &clap::Error) -> impl Iterator<Item = String> {
+    let said = |kind| error.get(kind).map(ToString::to_string).filter(|said| !said.is_empty());
+    let valid = said(ContextKind::ValidValue).or_else(|| said(ContextKind::ValidSubcommand));
+    let similar = [ContextKind::SuggestedSubcommand, ContextKind::SuggestedArg, ContextKind::SuggestedValue];
+    let escaped = said(ContextKind::InvalidArg).map(|arg| format!("'-- {arg}'"));
+    let escaped = escaped.filter(|it| said(ContextKind::Suggested).is_some_and(|tips| tips.contains(it)));
+    let tips = [
+        valid.map(|valid| fill("possible are: {}", &[&valid])),
+        similar.into_iter().find_map(said).map(|similar| fill("did you mean {}?", &[&similar])),
+        escaped.map(|escaped| fill("to give it as a value, write {}", &[&escaped])),
+    ];
+    tips.into_iter().flatten()
 }
 
 /// Parses the command line. An error shows the usage, without connection options that are set only by the environment.
@@ -162,7 +243,7 @@ pub fn read(
     match command.clone().try_get_matches_from(words.clone()) {
         Err(error) if error.use_stderr() => {
             let hidden = |arg: Arg| {
-                let leads_to_cluster = arg.get_help_heading() == Some(CONNECTION);
+                let leads_to_cluster = arg.get_help_heading() == Some(tr(CONNECTION));
                 if leads_to_cluster { arg.hide(true) } else { arg }
             };
             with_each_arg(command, &hidden).try_get_matches_from(words)
@@ -180,14 +261,14 @@ fn grouped(command: Command) -> Command {
     let mut text = String::new();
     for (title, names) in GROUPS.into_iter().chain([("Others", others.as_slice())]) {
         let about = |name: &&str| command.find_subcommand(name)?.get_about().map(ToString::to_string);
-        let lines = names.iter().filter_map(|name| Some(format!("  {name:width$}  {}\n", tr(&about(name)?))));
+        let lines = names.iter().filter_map(|name| Some(format!("  {name:width$}  {}\n", about(name)?)));
         let lines: String = lines.collect();
         if !lines.is_empty() {
             text += &format!("\n{}:\n{lines}", tr(title));
         }
     }
-    command
-        .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n{text}\nOptions:\n{{options}}\n"))
+    let (usage, options) = (usage_heading(), tr("Options"));
+    command.help_template(format!("{{about}}\n\n{usage} {{usage}}\n{text}\n{options}:\n{{options}}\n"))
 }
 
 #[cfg(test)]
@@ -243,6 +324,54 @@ mod tests {
         }
         let refused = answer("dancu event marriage uid=1 uid=2 --on 2026-13-01");
         assert!(refused.contains("tháng phải từ 1 đến 12"), "{refused}");
+    }
+
+    #[test]
+    fn no_help_has_words_of_clap() {
+        fn all(command: &Command, words: &str) -> Vec<String> {
+            let words = format!("{words}{} ", command.get_name());
+            let below = command.get_subcommands().flat_map(|command| all(command, &words));
+            below.chain(["-h", "--help"].map(|flag| format!("{words}{flag}"))).collect()
+        }
+        let command = within(Language::Vi, || translated(crate::cli::command()));
+        for words in all(&crate::cli::command(), "") {
+            let help = command.clone().try_get_matches_from(words.split(' ')).expect_err("it asks for help");
+            let help = within(Language::Vi, || in_words(help));
+            let english = [
+                "Usage",
+                "OPTIONS",
+                "Options:",
+                "Arguments:",
+                "Commands:",
+                "Print help",
+                "Print this",
+                "[env",
+            ];
+            assert!(
+                help.contains("Cách dùng:") && !english.iter().any(|word| help.contains(word)),
+                "{words}: {help}"
+            );
+        }
+    }
+
+    #[test]
+    fn translated_help_keeps_its_order_and_notes() {
+        for words in ["dancu person merge --help", "dancu help person merge"] {
+            let help = answer(words).split_whitespace().collect::<Vec<_>>().join(" ");
+            let parts = [
+                "Đối số:",
+                "được giữ",
+                "Hồ sơ trùng",
+                "Tùy chọn:",
+                "--json",
+                "Kết nối:",
+                "[biến: DANCU_ENDPOINTS=",
+            ];
+            let places = parts.map(|part| help.find(part));
+            assert!(places[0].is_some() && places.is_sorted(), "{places:?} in: {help}");
+            assert!(help.contains("[mặc định: 127.0.0.1:7001]"), "{help}");
+        }
+        assert!(answer("dancu --version").starts_with("dancu 0."));
     }
 
     #[test]

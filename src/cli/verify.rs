@@ -9,6 +9,7 @@ use serde_json::json;
 use super::Failure;
 use super::answer::{resolution_text, verified};
 use super::connect::{Connect, Freshness, Whom};
+use super::help::CLAIMS;
 use super::import::address;
 use super::json::{named, whole, word};
 use super::language::{self, fill, tr};
@@ -113,7 +114,7 @@ fn note(v: &AttributeVerdict) -> String {
 
 /// The claims; at least one is required.
 #[derive(clap::Args)]
-#[command(next_help_heading = "Claims, at least one")]
+#[command(next_help_heading = CLAIMS)]
 struct Claims {
     /// Whole name: family, middle, given
     #[arg(long)]

@@ -17,7 +17,6 @@ use std::fmt::Display;
 use std::sync::{LazyLock, OnceLock};
 
 pub use self::told::told;
-pub use self::vietnamese::CLAP;
 use self::vietnamese::texts;
 
 /// A language.

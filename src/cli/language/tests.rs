@@ -184,8 +184,7 @@ const NOT_READ: [&str; 7] =
     ["cases.rs", "desk.rs", "workbooks.rs", "fuzz.rs", "syllable.rs", "values/words.rs", "event/mod.rs"];
 
 /// Parts of a mapping, of formats and of the help.
-const CODE: [&str; 7] =
-    [" = ", "format 3", "birth_date, ", "[constants]", "ddmmyyyy", "Claims, at least one", ", for example "];
+const CODE: [&str; 6] = [" = ", "format 3", "birth_date, ", "[constants]", "ddmmyyyy", ", for example "];
 
 #[test]
 fn finished_texts_for_clerks_are_vietnamese() {

@@ -18,8 +18,6 @@ mod people;
 mod records;
 mod refusals;
 
-pub use self::help::CLAP;
-
 /// All texts: English and Vietnamese.
 pub fn texts() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     [
