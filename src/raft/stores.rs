@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustix::process::{Resource, getrlimit};
+
 use crate::audit::{Audit, Owner};
 use crate::config::NodeConfig;
 use crate::machine::{self, now_ms};
@@ -14,6 +16,9 @@ use crate::storage::error::StorageError;
 use crate::storage::log::{LogOptions, LogStore};
 use crate::storage::sealing::{Keyring, Masters};
 use crate::storage::state::{StateOptions, StateStore};
+
+/// The most open files of the state: a terabyte, at 64 MiB each.
+const MAX_OPEN_FILES: i32 = 16_384;
 
 /// The identity in the audit log and in receipts: it keeps the id of the first cluster.
 pub fn signer(identity: &Identity, lineage: &Lineage) -> Identity {
@@ -35,6 +40,14 @@ pub async fn open(
         Ok((log, state))
     });
     opening.await?
+}
+
+/// How many files the state keeps open: a quarter of the descriptors that clients leave, because two states are open while a snapshot is
+/// installed. A country takes thousands of files, and a look-up in a closed one first reads its footer, index and dictionary.
+fn open_files(connections: usize) -> i32 {
+    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let quarter = i32::try_from(descriptors.saturating_sub(connections as u64) / 4).unwrap_or(i32::MAX);
+    quarter.clamp(StateOptions::default().max_open_files, MAX_OPEN_FILES)
 }
 
 /// The stores of a folder before they are opened, with its encryption keys.
@@ -60,6 +73,7 @@ impl Opening {
         let state = StateOptions {
             block_cache_bytes: config.storage.block_cache_mb << 20,
             memtable_bytes: config.storage.memtable_mb << 20,
+            max_open_files: open_files(config.limits.max_connections),
             keyring,
             ..StateOptions::default()
         };

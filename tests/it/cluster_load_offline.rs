@@ -52,3 +52,30 @@ async fn cluster_begins_with_loaded_people() {
     assert_eq!(written.person_uid, PEOPLE + 1);
     cluster.assert_no_errors();
 }
+
+/// Each file of a load becomes a file of the state: one for each of 3,321 communes, or for each 50,000 people of a country.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_keeps_the_files_of_a_large_register_open() {
+    const FILES: u64 = 600;
+    let mut cluster = Cluster::waiting(1, |config| config.limits.max_connections = 16);
+    let folder = tempfile::tempdir().unwrap();
+    cluster.node(0).kill().unwrap();
+    cluster.node(0).wipe().unwrap();
+    let mut load = command::dancu(["--json", "load", "--agency", AGENCY, "--config"]);
+    load.arg(cluster.fleet.nodes[0].config_file());
+    for index in 0..FILES {
+        let (file, person) =
+            (folder.path().join(format!("{index}.ndjson")), Population::new(5).person(index));
+        std::fs::write(&file, format!("{}\n", serde_json::to_string(&person).unwrap())).unwrap();
+        load.arg(file);
+    }
+    command::json(&mut load, 0);
+
+    cluster.restart(0).await;
+    // It reads every row.
+    cluster.only(0).digest(0).await.unwrap();
+    let descriptors = std::fs::read_dir(format!("/proc/{}/fd", cluster.fleet.nodes[0].pid().unwrap()));
+    let files = descriptors.unwrap().filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
+    let tables = files.filter(|file| file.extension().is_some_and(|kind| kind == "sst")).count();
+    assert!(tables as u64 >= FILES, "{tables} files are open");
+}
