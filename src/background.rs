@@ -34,8 +34,8 @@ const REST: u32 = 9;
 /// Pieces that took less time together earn no rest: it would be shorter than the timers of the system are exact.
 const SHORT: Duration = Duration::from_millis(2);
 
-/// How often resting work looks whether calls still wait.
-const LOOK: Duration = Duration::from_millis(1);
+/// How often resting work checks whether calls still wait.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 static THREADS: Mutex<Option<Runtime>> = Mutex::new(None);
 
@@ -129,14 +129,14 @@ impl Pace {
     /// Rests while callers wait, if the last pieces earned it.
     pub async fn rest(&self) {
         while self.rests() {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// The same on a thread that may block.
     pub fn rest_blocking(&self) {
         while self.rests() {
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -163,14 +163,17 @@ mod tests {
         assert_eq!(rest_after(piece).await, Duration::ZERO, "nobody waits");
         let caller = Caller::waits();
         let rested = rest_after(piece).await;
-        assert!((REST * piece..=REST * piece + 2 * LOOK).contains(&rested), "{rested:?}");
+        assert!((REST * piece..=REST * piece + 2 * POLL_INTERVAL).contains(&rested), "{rested:?}");
         assert_eq!(rest_after(SHORT / 2).await, Duration::ZERO, "it earned no rest yet");
 
         let resting = tokio::spawn(rest_after(piece));
         sleep(piece).await;
         drop(caller);
         let rested = resting.await.unwrap();
-        assert!((piece..=piece + 2 * LOOK).contains(&rested), "it goes on with the last answer: {rested:?}");
+        assert!(
+            (piece..=piece + 2 * POLL_INTERVAL).contains(&rested),
+            "it goes on with the last answer: {rested:?}"
+        );
     }
 
     #[test]

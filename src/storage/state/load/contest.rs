@@ -150,18 +150,18 @@ impl Building {
         let mut outcomes = Vec::with_capacity(people.len());
         self.write(|generation, rows| {
             let tables = Tables::new(generation);
-            let mut sight = Overlay::new(&tables);
+            let mut view = Overlay::new(&tables);
             let mut gone = 0;
             for (person, is_wanted) in people {
                 let decided =
-                    if *is_wanted { author.add(&sight, person.uid, person.clone())? } else { Ok(Vec::new()) };
+                    if *is_wanted { author.add(&view, person.uid, person.clone())? } else { Ok(Vec::new()) };
                 let effects = decided.as_deref().unwrap_or_default();
                 if effects.is_empty() {
                     rows.delete(Table::Person, &id_key(person.uid));
                     gone += 1;
                 } else {
                     put_keys(effects, rows);
-                    sight.apply(effects);
+                    view.apply(effects);
                 }
                 outcomes.push(match decided {
                     Ok(effects) if effects.is_empty() => Decided::There,
