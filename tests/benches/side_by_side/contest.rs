@@ -135,7 +135,7 @@ impl Contest {
                 Some(guarded) => Some(guarded.measure(work, plan).await),
                 None => None,
             },
-            // Measured separately: see `backup`.
+            // Measured separately: see `background`.
             System::Busy => None,
             System::Etcd => match &self.etcd {
                 Some(etcd) => Some(etcd.measure(work, plan).await),

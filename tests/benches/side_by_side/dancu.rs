@@ -21,6 +21,10 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 pub const POLL: Duration = Duration::from_millis(20);
 /// The agency of the load.
 pub const AGENCY: &str = "dancu-bench";
+/// The metric of the bytes of snapshots that a node has received.
+pub const RECEIVED: &str = "dancu_snapshot_received_bytes_total";
+/// The metric of the bases of backups that a node has written since its start.
+pub const BASES: &str = "dancu_backup_bases_total";
 
 /// Nodes that form a cluster.
 pub struct Dancu {
@@ -40,19 +44,18 @@ impl Dancu {
             fleet.settings.audit.enabled = false;
             fleet.encrypted = false;
         };
-        Self::start_with(folder, 3, people, None, open).await
+        Self::start_with(folder, people, None, open).await
     }
 
     /// The same with all protections of a real cluster: mutual TLS, licences, the audit trail and encryption.
     pub async fn start_guarded(folder: &Path, people: u64) -> Result<Self, String> {
         let issuer = Issuer::of(&folder.join("certs"), AGENCY).map_err(|e| e.to_string())?;
-        Self::start_with(folder, 3, people, Some(Arc::new(issuer)), |_| {}).await
+        Self::start_with(folder, people, Some(Arc::new(issuer)), |_| {}).await
     }
 
-    /// Starts this many nodes, with TLS if there is an issuer, and with changed settings.
+    /// Starts three nodes, with TLS if there is an issuer, and with changed settings.
     pub async fn start_with(
         folder: &Path,
-        nodes: usize,
         people: u64,
         issuer: Option<Arc<Issuer>>,
         change: impl FnOnce(&mut Fleet),
@@ -62,7 +65,7 @@ impl Dancu {
         fleet.settings.storage = StorageConfig::default();
         issuer.iter().for_each(|issuer| fleet.secure(issuer.clone()));
         change(&mut fleet);
-        for n in 1..=nodes {
+        for n in 1..=3 {
             fleet.spawn(&format!("central-{n}"), Role::Central).map_err(|e| e.to_string())?;
         }
         bootstrap::form(&mut fleet, TIMEOUT).await.map_err(|e| e.to_string())?;
@@ -90,15 +93,21 @@ impl Dancu {
     }
 
     /// The HTTP address of a node.
-    pub fn http(&self, place: usize) -> String {
+    fn http(&self, place: usize) -> String {
         let address = self.fleet.nodes[place].config().http_listen;
         address.map(|address| address.to_string()).unwrap_or_default()
+    }
+
+    /// A metric of a node; 0 if it is missing.
+    pub async fn metric(&self, place: usize, name: &str) -> Result<f64, String> {
+        let text = fetch::get(&self.http(place), "/metrics").await.map_err(|e| format!("{name}: {e}"))?;
+        Ok(text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).unwrap_or_default())
     }
 
     /// Adds a learner.
     pub async fn add_learner(&mut self, number: u32) -> Result<(), String> {
         let place = self.spawn_learner(number)?;
-        self.join(place, TIMEOUT).await
+        self.join(place, TIMEOUT).await.map(drop)
     }
 
     /// Starts a node that will be a learner, and returns its index in the fleet.
@@ -109,16 +118,25 @@ impl Dancu {
         Ok(place)
     }
 
-    /// Adds a started node, and waits until it has caught up.
-    pub async fn join(&self, place: usize, limit: Duration) -> Result<(), String> {
+    /// Adds a started node, and waits until it has caught up. Returns its id.
+    pub async fn join(&self, place: usize, limit: Duration) -> Result<u64, String> {
         let client = |place: usize| {
             bootstrap::only(&self.fleet.nodes[place].client_address(), &self.fleet.certificates)
                 .map_err(|e| e.to_string())
         };
         let (leader, learner) = (client(0)?, client(place)?);
         let peer = self.fleet.nodes[place].peer_address();
-        bootstrap::add(&leader, &peer, limit).await.map_err(|e| e.to_string())?;
-        bootstrap::ready(&learner, limit).await.map(drop).map_err(|e| e.to_string())
+        let member = bootstrap::add(&leader, &peer, limit).await.map_err(|e| e.to_string())?;
+        bootstrap::ready(&learner, limit).await.map_err(|e| e.to_string())?;
+        self.ready(place, limit).await?;
+        Ok(member.node_id)
+    }
+
+    /// Removes the node that was started last, which has this id, with its data.
+    pub async fn remove_last(&mut self, node_id: u64) -> Result<(), String> {
+        let mut node = self.fleet.nodes.pop().ok_or("there is no node")?;
+        node.kill().and_then(|()| node.wipe()).map_err(|e| e.to_string())?;
+        self.client(AGENCY, 0)?.remove_node(node_id).await.map_err(|e| e.to_string())
     }
 
     /// A client of all nodes with the certificate of an agency, which it issues if necessary, and those of the operators.

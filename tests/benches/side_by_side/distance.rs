@@ -135,7 +135,7 @@ async fn timed(folder: &Path, people: u64, pace: &Pace) -> Result<String, String
         fleet.encrypted = false;
         fleet.advertise = Some(far(TIMED_AT));
     };
-    let mut dancu = Dancu::start_with(&folder.join("dancu-far"), 3, people, None, open).await?;
+    let mut dancu = Dancu::start_with(&folder.join("dancu-far"), people, None, open).await?;
     dancu.add_learner(1).await?;
     let line = Distance { round_trip: Duration::from_millis(TIMED_AT), jitter: Duration::ZERO };
     let etcd = match Etcd::version() {

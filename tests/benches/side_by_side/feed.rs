@@ -204,7 +204,7 @@ async fn delay(dancu: &Dancu, pace: &Pace) -> Found {
 async fn write(dancu: &Dancu, pace: &Pace) -> Result<Vec<(u64, Instant)>, String> {
     let measure = pace.measure * u32::try_from(pace.rounds).unwrap_or(u32::MAX);
     let plan = Plan { clients: WRITERS, rate: Some(WRITES_PER_S), warm_up: Duration::ZERO, measure };
-    let (writer, people) = (dancu.client(AGENCY, 0)?, Arc::new(living(dancu.people)));
+    let (writer, people) = (dancu.client(AGENCY, 0)?, Arc::new(living(0..dancu.people)));
     let written = Arc::new(Mutex::new(Vec::new()));
     let load = Load::start(&plan, |number, seat| {
         let (writer, people, written) = (writer.clone(), people.clone(), written.clone());
@@ -229,10 +229,10 @@ async fn write(dancu: &Dancu, pace: &Pace) -> Result<Vec<(u64, Instant)>, String
     }
 }
 
-/// The personal ids of people who can move, among the first ones of the population.
-fn living(people: u64) -> Vec<String> {
+/// The personal ids of people who can move, among these of the population.
+pub fn living(people: impl Iterator<Item = u64>) -> Vec<String> {
     use PhysicalStatusKind::{Deceased, Missing};
-    let all = (0..people).map(|index| Population::new(SEED).person(index));
+    let all = people.map(|index| Population::new(SEED).person(index));
     let is_gone = |person: &Person| {
         person.physical_status.is_some_and(|status| matches!(status.kind(), Deceased | Missing))
     };
@@ -240,7 +240,8 @@ fn living(people: u64) -> Vec<String> {
     living.map(|person| person.personal_id).collect()
 }
 
-fn moves(personal_id: &str, number: usize) -> PatchPerson {
+/// A move to the house with this number.
+pub fn moves(personal_id: &str, number: usize) -> PatchPerson {
     let residence = Address {
         unit_code: "01".to_owned(),
         unit_edition: UnitEdition::V34.into(),

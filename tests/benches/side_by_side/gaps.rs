@@ -31,7 +31,7 @@ pub async fn measure(folder: &Path, ms: u64, kills: usize, writers: u64) -> Resu
         fleet.encrypted = false;
         fleet.advertise = Some(far(ms));
     };
-    let mut cluster = Dancu::start_with(folder, 3, 100, None, open).await?;
+    let mut cluster = Dancu::start_with(folder, 100, None, open).await?;
     cluster.add_learner(1).await?;
     let addresses = cluster.fleet.client_addresses();
     let (central, province) = addresses.split_at(3);

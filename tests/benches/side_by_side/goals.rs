@@ -16,7 +16,7 @@ pub struct Row {
     pub yardstick: String,
     /// The ratio of the two, with its goal.
     pub ratio: String,
-    /// Whether the goal is met; `None` if it was not measured.
+    /// Whether the goal is met; `None` if there is none, or it was not measured.
     pub met: Option<bool>,
 }
 
@@ -30,6 +30,11 @@ impl Row {
             ratio: String::new(),
             met: Some(bound.holds(value)),
         }
+    }
+
+    /// A figure without a goal.
+    pub fn plain(name: &str, (value, unit): (f64, Unit), beside: String) -> Self {
+        Self { goal: name.to_owned(), figure: unit.text(value), ..nothing(&beside) }
     }
 
     /// A figure in relation to another one; without a ratio if that is 0.
@@ -87,7 +92,7 @@ impl Outcome {
         match found {
             Ok((rows, figures)) => {
                 for row in &rows {
-                    note(&format!("{}: {} {}", row.goal, row.figure, row.ratio));
+                    note(&format!("{}: {} {} {}", row.goal, row.figure, row.yardstick, row.ratio));
                 }
                 self.rows.extend(rows);
                 self.figures.insert(what.to_owned(), figures);

@@ -1,252 +1,194 @@
-//! A registry with many people: memory usage, restart time, the time to add a node, and the cost of verifications.
+//! What grows with the number of people, at one node that does nothing else meanwhile.
 //!
 //! ```text
-//! one node         1,000,000 people ... all of them     memory when idle; a restart
-//! another          100,000                              verifications of both, in turns: A B A B ...
-//! two more         join the first during writes, and during verifications
+//! load -> restart -> look-ups -> history -> statistics -> memory -> a node joins -> backup -> restore
 //! ```
 //!
-//! A single node has the same data as each of three nodes, and is filled in a third of the time. The figures come from
-//! the nodes' metrics and from the system.
+//! Look-ups and histories are compared with those of a small node, in turns. The people are never in a file, and each copy is deleted
+//! before the next one is made: the disk holds the register twice at most.
 
 use std::path::Path;
-use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use dancu::cli::fetch;
-use dancu::cli::lab::fleet::Fleet;
+use dancu::client::Client;
+use dancu::proto::registry::ReadOptions;
+use dancu::proto::registry::person_key::Key;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::contest::{Pace, note, step};
-use super::dancu::{Dancu, POLL, run};
+use super::contest::{Pace, step};
+use super::dancu::{AGENCY, BASES, Dancu, POLL, RECEIVED};
+use super::feed::{living, moves};
 use super::goals::{Bound, Found, Outcome, Row, Unit};
-use super::machine;
-use super::sample::{Results, Sample, System, Work};
+use super::register::{self, Backup, TIMEOUT, check_room, command, empty_node, text};
+use super::sample::{Results, Sample, System, Work, median};
+use super::{machine, statistics};
 
-/// Interval of progress messages in people, and the size at which the memory is first measured.
-const MILLION: u64 = 1_000_000;
-/// People in the small cluster.
+/// People in the small node.
 const SMALL: u64 = 100_000;
-/// People before the import, which determine its first index.
-const FIRST: u64 = 1_000;
-/// The most disk space per person on a node while files are merged, in bytes: record, index entries and log.
-const BYTES_A_PERSON: u64 = 1_500;
-/// Log size per person, in bytes.
-const LOGGED_BYTES: u64 = 600;
-/// The loads while a node joins: what they are, their arguments, and the metric that counts them.
-const LOADS: [(&str, [&str; 2], &str); 2] =
-    [("writes", ["write", "--clients=8"], WRITTEN), ("verifications", ["verify", "--clients=64"], VERIFIED)];
+/// About so many people get a history, of so many changes.
+const CHANGED: (u64, usize) = (1_000, 3);
 
-/// Time limit of every step but the import.
-const TIMEOUT: Duration = Duration::from_secs(1800);
-
-/// Fills a node with this many people and runs all measurements. Fails if the import fails.
+/// Loads a node with this many people and runs all measurements. Fails if a load fails.
 pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome, String> {
-    check_room(folder, people, 2 * BYTES_A_PERSON)?;
+    check_room(folder, people, 2)?;
     let mut found = Outcome::default();
-    step(&format!("a node with {people} people"));
-    // A new node must get a snapshot, so the log must not go back to the start, even with fewer than ten million
-    // people.
-    let log_mb = (people * LOGGED_BYTES / 4) >> 20;
-    let short_log = |fleet: &mut Fleet| {
-        let raft = &mut fleet.settings.raft;
-        raft.snapshot_every_mb = log_mb.min(raft.snapshot_every_mb);
-    };
-    let mut grown = Dancu::start_with(&folder.join("grown"), 1, FIRST, None, short_log).await?;
-    let mut there = FIRST;
-    while there < people {
-        let next = (there / MILLION * MILLION + MILLION).min(people);
-        let imported = grown.import(next - there).await;
-        there = next;
-        match imported {
-            Ok(imported) => note(&format!("{there:>11} people {:>10.0}/s", imported.per_s)),
-            // A failed chunk does not invalidate the other results.
-            Err(why) => found.add("import", Err(why)),
-        }
-        let [persons] = metrics(&grown.http(0), [PERSONS]).await?;
-        if persons < there as f64 * 0.99 {
-            return Err(format!("the node has {persons} people where it should have {there}"));
-        }
-        if there == MILLION || there == people {
-            found.add(&format!("memory, {there} people"), memory(&grown, there).await);
-        }
-    }
-    grown.people = people;
+    step(&format!("generating and loading {people} people"));
+    let (mut grown, loaded) = register::load(&folder.join("grown"), people, None).await?;
+    let memory = format!("{:.0} MB of memory", loaded.memory / 1e6);
+    let row = Row::plain("dancu load, beside the generator", (loaded.seconds, Unit::Seconds), memory);
+    found.add("load", Ok((vec![row], loaded.json())));
     found.add("restart", restart(&mut grown).await);
-    step(&format!("verifications, beside a node with {SMALL} people"));
-    found.add("verification", verification(folder, &grown, pace).await);
-    for (number, load) in (1..).zip(LOADS) {
-        step(&format!("a node joins during {}", load.0));
-        found.add(&format!("joining, {}", load.0), joining(&mut grown, number, load, pace).await);
-    }
+    step(&format!("look-ups and histories, beside a node with {SMALL} people"));
+    let (mut small, _) = register::load(&folder.join("small"), SMALL, None).await?;
+    found.add("look-ups", look_ups([&grown, &small], pace).await);
+    found.add("memory after look-ups", self::memory(&grown, "after these look-ups"));
+    found.add("history", history([&mut grown, &mut small]).await);
+    drop(small);
+    step("statistics");
+    let counted = statistics::count(&grown.client(AGENCY, 0)?, people).await;
+    found
+        .add("statistics", counted.map(|seconds| (vec![statistics::first(people, seconds)], json!(seconds))));
+    step("a node joins");
+    found.add("joining", joining(&mut grown).await);
+    found.add("memory after a snapshot", self::memory(&grown, "after the count and a snapshot"));
+    step("a backup, and its restore");
+    let backup = Backup::new(folder).await?;
+    found.add("backup", base(&mut grown, &backup).await);
+    found.add("restore", restore(&mut grown, &backup).await);
     Ok(found)
 }
 
-/// Fails early if the disk is too small for so many bytes a person.
-pub fn check_room(folder: &Path, people: u64, bytes: u64) -> Result<(), String> {
-    let disk = rustix::fs::statvfs(folder).map_err(|e| format!("{}: {e}", folder.display()))?;
-    let (free, needed) = (disk.f_bavail * disk.f_frsize, people * bytes);
-    if free >= needed {
-        return Ok(());
-    }
-    let (free, needed) = (free / 1_000_000_000, needed.div_ceil(1_000_000_000));
-    let folder = folder.display();
-    Err(format!(
-        "{people} people may need {needed} GB here, and {folder} has {free} GB left: name a folder on a larger disk with --data, or \
-         fewer people"
-    ))
-}
-
-/// The memory of the node after it has merged its files.
-async fn memory(grown: &Dancu, people: u64) -> Found {
+/// The memory of the node now, and the most since its start.
+fn memory(grown: &Dancu, when: &str) -> Found {
     let process = grown.fleet.nodes[0].pid().ok_or("the node has ended")?;
-    let begun = Instant::now();
-    let calm = machine::calm(process).await;
-    let (bytes, seconds) = (machine::resident_bytes(process), begun.elapsed().as_secs());
-    let most = if people <= MILLION { 400e6 } else { 800e6 };
-    let name = format!("memory of a node with {people} people");
-    let beside = format!("{seconds} s after the import{}", if calm { "" } else { ", still at work" });
-    let row = Row::bounded(&name, (bytes, Unit::Megabytes), Bound::AtMost(most), beside);
-    Ok((vec![row], json!({ "resident_bytes": bytes, "seconds_after_import": seconds, "calm": calm })))
+    let (bytes, peak) = (machine::resident_bytes(process), machine::peak_bytes(process));
+    let (name, beside) = (format!("memory {when}"), format!("at most {:.0} MB", peak / 1e6));
+    let row = Row::bounded(&name, (bytes, Unit::Megabytes), Bound::AtMost(800e6), beside);
+    Ok((vec![row], json!({ "resident_bytes": bytes, "peak_bytes": peak })))
 }
 
 /// The time from the stop command until the node is ready again.
 async fn restart(grown: &mut Dancu) -> Found {
-    let people = grown.people;
-    let node = &mut grown.fleet.nodes[0];
     let begun = Instant::now();
-    node.stop(TIMEOUT).map_err(|e| e.to_string())?;
-    let stopped = begun.elapsed().as_secs_f64();
-    node.start().map_err(|e| e.to_string())?;
-    grown.ready(0, TIMEOUT).await?;
-    let ready = begun.elapsed().as_secs_f64();
-    let name = format!("restart of a node with {people} people, until it is ready");
-    let beside = format!("{stopped:.1} s of it to stop");
-    let row = Row::bounded(&name, (ready, Unit::Seconds), Bound::AtMost(5.0), beside);
-    Ok((vec![row], json!({ "seconds_to_stop": stopped, "seconds_until_ready": ready })))
+    register::restart(grown).await?;
+    let seconds = begun.elapsed().as_secs_f64();
+    let row =
+        Row::bounded("restart until ready", (seconds, Unit::Seconds), Bound::AtMost(5.0), String::new());
+    Ok((vec![row], json!(seconds)))
 }
 
-/// Latency and cost of verifications by one client, compared with a small cluster.
-async fn verification(folder: &Path, grown: &Dancu, pace: &Pace) -> Found {
-    let small = Dancu::start_with(&folder.join("small"), 1, SMALL, None, |_| {}).await?;
+/// Verifications of people from all over the large register, and the small one.
+async fn look_ups(both: [&Dancu; 2], pace: &Pace) -> Found {
     let mut all = [Results::default(), Results::default()];
     for _ in 0..pace.rounds {
-        for (results, dancu) in all.iter_mut().zip([grown, &small]) {
-            results.add(System::Dancu, Work::Read(1), dancu.measure(Work::Read(1), pace.plan(1)).await);
+        for clients in [64, 1] {
+            let work = Work::Read(clients);
+            for (results, dancu) in all.iter_mut().zip(both) {
+                results.add(System::Dancu, work, dancu.measure(work, pace.plan(clients)).await);
+            }
         }
     }
-    let medians = all.each_ref().map(|results| results.median(System::Dancu, Work::Read(1)));
-    let row = |what: &str, figure: fn(&Sample) -> Option<f64>, unit: Unit| {
-        let [many, few] = medians.each_ref().map(|median| median.as_ref().and_then(figure));
-        let name = format!("{what} with {} people against {SMALL}", grown.people);
-        many.zip(few).map(|both| Row::compared(&name, both, unit, Bound::AtMost(1.3)))
+    let row = |what: &str, clients, figure: fn(Sample) -> Option<f64>, unit, bound| {
+        let [many, few] =
+            all.each_ref().map(|all| all.median(System::Dancu, Work::Read(clients)).and_then(figure));
+        let both =
+            many.zip(few).ok_or_else(|| all.each_ref().map(|all| all.troubles.join("; ")).join("; "))?;
+        Ok::<_, String>(Row::compared(&format!("Verify, {what} against {SMALL} people"), both, unit, bound))
     };
-    let latency = row("Verify, 1 client, p50,", |sample| sample.p50_us, Unit::Milliseconds);
-    let cost = row("the same, CPU,", |sample| sample.cpu_us, Unit::Microseconds);
-    match latency.zip(cost) {
-        Some((latency, cost)) => Ok((vec![latency, cost], json!(all.each_ref().map(Results::json)))),
-        None => Err(all.map(|results| results.troubles.join("; ")).join("; ")),
+    let rows = vec![
+        row("1 client, p50,", 1, |sample| sample.p50_us, Unit::Milliseconds, Bound::AtMost(1.3))?,
+        row("1 client, CPU,", 1, |sample| sample.cpu_us, Unit::Microseconds, Bound::AtMost(1.3))?,
+        row("64 clients,", 64, |sample| Some(sample.per_s), Unit::PerSecond, Bound::AtLeast(0.7))?,
+    ];
+    Ok((rows, json!(all.each_ref().map(Results::json))))
+}
+
+/// The median time to read the versions of a person, which are in no cache of the node.
+async fn history(both: [&mut Dancu; 2]) -> Found {
+    let mut nodes = Vec::new();
+    for dancu in both {
+        let people = living((0..CHANGED.0).map(|part| part * (dancu.people / CHANGED.0)));
+        let client = dancu.client(AGENCY, 0)?;
+        for (number, person) in people.iter().cycle().take(people.len() * CHANGED.1).enumerate() {
+            client.patch(client.context(), moves(person, number)).await.map_err(|e| e.to_string())?;
+        }
+        register::restart(dancu).await?;
+        nodes.push((client, people, Vec::new()));
+    }
+    for turn in 0..CHANGED.0 as usize {
+        for (client, people, times) in &mut nodes {
+            if let Some(person) = people.get(turn) {
+                times.push(versions(client, person).await?);
+            }
+        }
+    }
+    let [many, few] = [0, 1].map(|node| median(nodes[node].2.clone()).unwrap_or_default());
+    let name = format!("history of a person, p50, against {SMALL} people");
+    let row = Row::compared(&name, (many, few), Unit::Milliseconds, Bound::AtMost(1.3));
+    Ok((vec![row], json!({ "p50_us": many, "small_p50_us": few })))
+}
+
+/// The microseconds until all versions of a person are read.
+async fn versions(client: &Client, personal_id: &str) -> Result<f64, String> {
+    let begun = Instant::now();
+    let history =
+        client.history(Key::PersonalId(personal_id.to_owned()).into(), ReadOptions::default(), 0, 0);
+    match history.await.map_err(|e| e.to_string())?.versions.len() {
+        found if found == CHANGED.1 + 1 => Ok(begun.elapsed().as_secs_f64() * 1e6),
+        found => Err(format!("a person has {found} versions after {} changes", CHANGED.1)),
     }
 }
 
-/// A node joins by a snapshot from the first one, under a load.
-async fn joining(
-    grown: &mut Dancu,
-    number: u32,
-    (load, arguments, counter): (&str, [&str; 2], &'static str),
-    pace: &Pace,
-) -> Found {
-    let endless = [&arguments[..], &["--seconds=86400", "--existing", "--target=leader"]].concat();
-    let calls = run(grown.tool(&endless));
-    tokio::select! {
-        ended = calls => Err(format!("the {load} ended: {ended:?}")),
-        found = join(grown, number, load, counter, pace) => found,
-    }
+/// The size of a snapshot, which is that of the register, and the time until a new node is ready with it.
+async fn joining(grown: &mut Dancu) -> Found {
+    let place = grown.spawn_learner(1)?;
+    let begun = Instant::now();
+    let node_id = grown.join(place, TIMEOUT).await?;
+    let (seconds, bytes) = (begun.elapsed().as_secs_f64(), grown.metric(place, RECEIVED).await?);
+    grown.remove_last(node_id).await?;
+    let (each, speed) = (bytes / grown.people as f64, (bytes / seconds, Unit::MegabytesPerSecond));
+    let rows = vec![
+        Row::plain("the register on disk", (bytes, Unit::Megabytes), format!("{each:.0} bytes a person")),
+        Row::bounded("a node joins", speed, Bound::AtLeast(200e6), format!("ready after {seconds:.1} s")),
+    ];
+    Ok((rows, json!({ "bytes": bytes, "seconds": seconds })))
 }
 
-async fn join(grown: &mut Dancu, number: u32, load: &str, counter: &'static str, pace: &Pace) -> Found {
-    let leader = grown.http(0);
-    let before = metrics(&leader, [counter]).await?;
-    while metrics(&leader, [counter]).await? == before {
+/// The time until the first base of a backup is in a folder.
+async fn base(grown: &mut Dancu, backup: &Backup) -> Found {
+    let begun = Instant::now();
+    backup.restart(grown, true).await?;
+    while grown.metric(0, BASES).await? == 0.0 {
+        if begun.elapsed() > TIMEOUT {
+            return Err("no base was written".to_owned());
+        }
         sleep(POLL).await;
     }
-    sleep(pace.plan(1).warm_up).await;
-    let alone = Glance::at(&leader, &leader, counter).await?;
-    sleep(pace.plan(1).measure).await;
-    let usual = Glance::at(&leader, &leader, counter).await?.calls_per_s(&alone);
-
-    let place = grown.spawn_learner(number)?;
-    let learner = grown.http(place);
-    let asked = Instant::now();
-    let mut joining = pin!(grown.join(place, TIMEOUT));
-    // The last state before any data arrived, and the first one with the installed snapshot.
-    let (mut begun, mut installed) = (Glance::at(&leader, &learner, counter).await?, None);
-    let mut ready = false;
-    while !ready {
-        ready = tokio::select! {
-            joined = &mut joining => joined.map(|()| true)?,
-            () = sleep(POLL) => false,
-        };
-        let glance = Glance::at(&leader, &learner, counter).await?;
-        if glance.received == 0.0 {
-            begun = glance;
-        } else if glance.installed > 0.0 {
-            installed.get_or_insert(glance);
-        }
-    }
-    let until_ready = asked.elapsed().as_secs_f64();
-    let installed = installed.ok_or("it got the log and not a snapshot")?;
-    let seconds = (installed.at - begun.at).as_secs_f64();
-    let (speed, meanwhile) = (installed.received / seconds, installed.calls_per_s(&begun));
-    let megabytes = installed.received / 1e6;
-    let beside = format!("{megabytes:.0} MB; ready {until_ready:.1} s after it was added");
-    let name = format!("a node joins {} people during {load}, snapshot", grown.people);
-    let rows = vec![
-        Row::bounded(&name, (speed, Unit::MegabytesPerSecond), Bound::AtLeast(200.0e6), beside),
-        Row::compared(&format!("{load} meanwhile"), (meanwhile, usual), Unit::PerSecond, Bound::AtLeast(0.8)),
-    ];
-    let figures = json!({
-        "bytes": installed.received,
-        "seconds_until_installed": seconds,
-        "seconds_until_ready": until_ready,
-        "calls_per_s_before": usual,
-        "calls_per_s_meanwhile": meanwhile,
-    });
-    Ok((rows, figures))
+    let seconds = begun.elapsed().as_secs_f64();
+    Ok((
+        vec![Row::plain("the first base of a backup", (seconds, Unit::Seconds), String::new())],
+        json!(seconds),
+    ))
 }
 
-/// The metrics of two nodes at one time: the one with the calls, and the one that joins.
-#[derive(Clone, Copy)]
-struct Glance {
-    at: Instant,
-    answered: f64,
-    /// Received bytes of snapshots.
-    received: f64,
-    installed: f64,
-}
-
-impl Glance {
-    async fn at(leader: &str, learner: &str, counter: &str) -> Result<Self, String> {
-        let [answered] = metrics(leader, [counter]).await?;
-        let [received, installed] = metrics(learner, [RECEIVED, INSTALLED]).await?;
-        Ok(Self { at: Instant::now(), answered, received, installed })
+/// The time until a node with an empty folder is ready with the backup.
+async fn restore(dancu: &mut Dancu, backup: &Backup) -> Found {
+    let (people, lost) = (dancu.people, &mut dancu.fleet.nodes[0]);
+    lost.stop(TIMEOUT).and_then(|_| lost.wipe()).map_err(|e| e.to_string())?;
+    let place = empty_node(&mut dancu.fleet, "central-1b")?;
+    let config = text(dancu.fleet.nodes[place].config_file()).to_owned();
+    let begun = Instant::now();
+    let restored =
+        command(&["restore", text(&backup.place), "--key", text(&backup.key), "--config", &config]).await?;
+    let made = begun.elapsed().as_secs_f64();
+    if restored["persons"] != people {
+        return Err(format!("not all of {people} people came back: {restored}"));
     }
-
-    fn calls_per_s(&self, before: &Self) -> f64 {
-        (self.answered - before.answered) / (self.at - before.at).as_secs_f64()
-    }
-}
-
-const PERSONS: &str = "dancu_persons";
-const WRITTEN: &str = r#"dancu_grpc_requests_total{method="PopulationRegistry/PatchPerson",code="OK"}"#;
-const VERIFIED: &str = r#"dancu_grpc_requests_total{method="Verification/Verify",code="OK"}"#;
-const RECEIVED: &str = "dancu_snapshot_received_bytes_total";
-const INSTALLED: &str = "dancu_snapshots_installed_total";
-
-/// Some metrics of a node; 0 for missing ones.
-pub async fn metrics<const N: usize>(address: &str, names: [&str; N]) -> Result<[f64; N], String> {
-    let text = fetch::get(address, "/metrics").await.map_err(|e| format!("{address}: {e}"))?;
-    let value = |name| text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
-    Ok(names.map(|name| value(name).unwrap_or_default()))
+    register::start(dancu, place).await?;
+    let seconds = begun.elapsed().as_secs_f64();
+    let name = format!("restore of {people} people from a folder, until the node is ready");
+    let beside = format!("{made:.1} s of it for dancu restore");
+    let row = Row::bounded(&name, (seconds, Unit::Seconds), Bound::AtMost(300.0), beside);
+    Ok((vec![row], json!({ "seconds_to_restore": made, "seconds_until_ready": seconds })))
 }

@@ -12,10 +12,10 @@
 //! guards    three nodes with all protections, three without           plot     latency against throughput
 //! distance  nodes with network latency: killed leaders, single calls
 //! gaps      the same: verifications while the leader is killed
-//! grown     one node with 10,000,000 people
 //! feed      change feeds: delay, catching up, snapshots, cost for others
-//! backup    the same loaded from a file, backed up and restored
-//! statistics of the loaded register
+//! register  one node with many people, made by `dancu load`
+//! grown     what grows with their number
+//! background, statistics   what callers notice of a count, a backup and a node that joins
 //! week      the log of a week, restored from a slow store
 //! ```
 //!
@@ -24,7 +24,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod backup;
+mod background;
 mod ceiling;
 mod contest;
 mod dancu;
@@ -39,6 +39,7 @@ mod guards;
 mod machine;
 mod plot;
 mod postgres;
+mod register;
 #[allow(dead_code, reason = "only the unit tests look at uploads")]
 #[path = "../../s3/mod.rs"]
 mod s3;
@@ -81,24 +82,24 @@ struct Args {
     /// Number of people to import into fresh nodes [default: 1000000, with --quick 30000]
     #[arg(long)]
     import: Option<u64>,
-    /// Only measure memory, restart, a new node and verifications with many people [default number: 10000000]
+    /// Only measure one node with many people: memory, restart, look-ups, history, statistics, a new node, backup and restore [default number: 10000000]
     #[arg(long, value_name = "PEOPLE", num_args = 0..=1, default_missing_value = "10000000",
         value_parser = clap::value_parser!(u64).range(100_000..=100_000_000))]
     grown: Option<u64>,
-    /// Only measure the load of a file, statistics, writes and verifications beside a backup, and a restore [default number: 10000000]
-    #[arg(long, value_name = "PEOPLE", num_args = 0..=1, default_missing_value = "10000000",
+    /// Only measure the load of a file, and calls beside a count, a backup and a node that joins [default number: 1000000]
+    #[arg(long, alias = "backup", value_name = "PEOPLE", num_args = 0..=1, default_missing_value = "1000000",
         value_parser = clap::value_parser!(u64).range(1_000..=100_000_000), conflicts_with = "grown")]
-    backup: Option<u64>,
+    background: Option<u64>,
     /// Only measure the cost of mutual TLS, licences, the audit trail and encryption, in 60 turns of a second
-    #[arg(long, conflicts_with_all = ["grown", "backup"])]
+    #[arg(long, conflicts_with_all = ["grown", "background"])]
     guards: bool,
     /// Only measure nodes with network latency: 30 killed leaders (or --rounds) at round trips of 0, 50 and 200 ms, and
     /// single calls at 50 ms
-    #[arg(long, conflicts_with_all = ["grown", "backup", "guards"])]
+    #[arg(long, conflicts_with_all = ["grown", "background", "guards"])]
     distance: bool,
     /// Only measure change feeds: the delay of a change, a snapshot of all people (--import), a consumer that catches up,
     /// and verifications beside 100 feeds
-    #[arg(long, conflicts_with_all = ["grown", "backup", "guards", "distance"])]
+    #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance"])]
     feed: bool,
     /// Folder for all data, on a real disk [default: the system's temporary folder]
     #[arg(long)]
@@ -193,9 +194,9 @@ async fn measure(args: &Args) -> Result<(), String> {
         let outcome = feed::measure(folder, args.people.min(people), people, &pace).await?;
         return report_outcome(args, (&pace, begun), people, outcome, "feed.json");
     }
-    if let Some(people) = args.backup {
-        let outcome = backup::measure(folder, people, &pace).await?;
-        return report_outcome(args, (&pace, begun), people, outcome, "backup.json");
+    if let Some(people) = args.background {
+        let outcome = background::measure(folder, people, &pace).await?;
+        return report_outcome(args, (&pace, begun), people, outcome, "background.json");
     }
     if args.guards {
         let results = guards::measure(folder, args.people, &pace).await?;

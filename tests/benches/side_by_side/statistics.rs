@@ -1,7 +1,7 @@
 //! Statistics of a large register: the first figures, those of a later revision, and what verifications pay for the count.
 
 use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use dancu::client::Client;
 use dancu::proto::registry::{CountPopulationRequest, StatisticsGroup};
@@ -11,12 +11,11 @@ use serde_json::json;
 use super::contest::Pace;
 use super::dancu::{AGENCY, Dancu};
 use super::goals::{Bound, Found, Row, Unit, paired};
+use super::register;
 use super::sample::{Results, System, Work};
 
 const CLIENTS: u32 = 64;
 const WORK: Work = Work::Read(CLIENTS);
-/// Time limit of a restart.
-const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Counts the people of a node that has just started, twice, and then beside verifications.
 pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
@@ -28,9 +27,7 @@ pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
     let mut results = Results::default();
     for _ in 0..pace.rounds {
         // A node that has just started knows no result.
-        dancu.fleet.nodes[0].stop(TIMEOUT).map_err(|e| e.to_string())?;
-        dancu.fleet.nodes[0].start().map_err(|e| e.to_string())?;
-        dancu.ready(0, TIMEOUT).await?;
+        register::restart(dancu).await?;
         results.add(System::Dancu, WORK, dancu.measure(WORK, pace.plan(CLIENTS)).await);
         let (verifying, counting) = (dancu.measure(WORK, pace.plan(CLIENTS)), count(&client, people));
         let sample = match select(pin!(verifying), pin!(counting)).await {
@@ -42,20 +39,29 @@ pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
     if let Some(trouble) = results.troubles.first() {
         return Err(trouble.clone());
     }
-    let bounded = |name: &str, seconds: f64, most: f64| {
-        Row::bounded(name, (seconds, Unit::Seconds), Bound::AtMost(most), String::new())
-    };
     let beside = "Verify, 64 clients, while people are counted against without";
     let rows = vec![
-        bounded(&format!("statistics of {people} people, the first answer"), first, 30.0),
-        bounded("the same at a later revision", next, 1.0),
+        self::first(people, first),
+        Row::bounded(
+            "the same at a later revision",
+            (next, Unit::Seconds),
+            Bound::AtMost(1.0),
+            String::new(),
+        ),
         paired(&results, beside, WORK, (System::Busy, System::Dancu), 0.9),
     ];
     Ok((rows, json!({ "first_s": first, "next_s": next, "beside": results.json() })))
 }
 
+/// The row of the first count. The goal is that of ten million people, and grows with more.
+pub fn first(people: u64, seconds: f64) -> Row {
+    let (name, most) =
+        (format!("statistics of {people} people, the first answer"), 30.0 * (people as f64 / 1e7).max(1.0));
+    Row::bounded(&name, (seconds, Unit::Seconds), Bound::AtMost(most), String::new())
+}
+
 /// The seconds until people are counted by province, gender and age.
-async fn count(client: &Client, people: u64) -> Result<f64, String> {
+pub async fn count(client: &Client, people: u64) -> Result<f64, String> {
     let by = [StatisticsGroup::Province, StatisticsGroup::Gender, StatisticsGroup::Age];
     let request = CountPopulationRequest {
         by: by.map(Into::into).into(),

@@ -26,8 +26,8 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::backup::{answer, text, tool};
 use super::goals::{Bound, Found, Row, Unit};
+use super::register::{answer, text, tool};
 use super::s3::Store;
 
 /// The default interval of the log, in milliseconds, and so many of them.

@@ -1,0 +1,176 @@
+//! One node with many people, made by `dancu load`. It has the same data as each of three nodes, sealed.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use dancu::cli::lab::fleet::Fleet;
+use dancu::config::{BackupConfig, NodeConfig, Role, StorageConfig};
+use serde_json::{Value, json};
+use tokio::process::Command;
+use tokio::time::sleep;
+
+use super::dancu::{Dancu, POLL};
+use super::machine;
+
+/// Time limit of every step.
+pub const TIMEOUT: Duration = Duration::from_secs(3600);
+/// The most disk space for a person in a node or a backup, in bytes.
+const BYTES_A_PERSON: u64 = 900;
+/// Interval of the backup of the log, in milliseconds.
+const LOG_EVERY_MS: u64 = 1_000;
+/// The file that a node looks for before it writes to a folder.
+const MARKER: &str = "dancu-backup";
+
+/// Fails early if the disk is too small for so many copies of these people.
+pub fn check_room(folder: &Path, people: u64, copies: u64) -> Result<(), String> {
+    let disk = dancu::machine::disk_space(folder).map_err(|e| format!("{}: {e}", folder.display()))?;
+    let (free, needed) = (disk.free, people * copies * BYTES_A_PERSON);
+    if free >= needed {
+        return Ok(());
+    }
+    let (free, needed) = (free / 1_000_000_000, needed.div_ceil(1_000_000_000));
+    let folder = folder.display();
+    Err(format!(
+        "{people} people may need {needed} GB here, and {folder} has {free} GB left: name a folder on a larger disk with --data, or \
+         fewer people"
+    ))
+}
+
+/// What a load took.
+pub struct Loaded {
+    pub seconds: f64,
+    /// The most memory, in bytes.
+    pub memory: f64,
+    /// What the command said.
+    pub summary: Value,
+}
+
+/// Loads people from a file, or without one from a generator that runs meanwhile, and starts the node.
+pub async fn load(folder: &Path, people: u64, file: Option<&Path>) -> Result<(Dancu, Loaded), String> {
+    std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
+    let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
+    fleet.settings.storage = StorageConfig::default();
+    let first = empty_node(&mut fleet, "central-1")?;
+    let (config, rejects) = (fleet.nodes[first].config_file(), folder.join("rejects.ndjson"));
+    let mut load =
+        tool(&["load", file.map_or("-", text), "--config", text(config), "--rejects", text(&rejects)]);
+    let generate = || tool(&["generate", "--count", &people.to_string()]).spawn();
+    let mut generator = file.is_none().then(generate).transpose().map_err(|e| e.to_string())?;
+    if let Some(lines) = generator.as_mut().and_then(|generator| generator.stdout.take()) {
+        load.stdin(lines.into_owned_fd().map_err(|e| e.to_string())?);
+    }
+    let begun = Instant::now();
+    let loading = load.spawn().map_err(|e| e.to_string())?;
+    let process = loading.id().ok_or("it ended at once")?;
+    let mut ended = std::pin::pin!(loading.wait_with_output());
+    let mut memory = 0.0_f64;
+    let output = loop {
+        tokio::select! {
+            output = &mut ended => break output.map_err(|e| e.to_string())?,
+            () = sleep(POLL) => memory = memory.max(machine::peak_bytes(process)),
+        }
+    };
+    let seconds = begun.elapsed().as_secs_f64();
+    let summary = answer(&output)?;
+    if summary["created"] != people {
+        return Err(format!("not all of {people} people were loaded: {summary}"));
+    }
+    let mut dancu = Dancu::existing(fleet, people);
+    start(&mut dancu, first).await?;
+    Ok((dancu, Loaded { seconds, memory, summary }))
+}
+
+impl Loaded {
+    pub fn json(&self) -> Value {
+        json!({ "seconds": self.seconds, "peak_bytes": self.memory, "summary": self.summary })
+    }
+}
+
+/// Starts a stopped node, and waits until it is ready.
+pub async fn start(dancu: &mut Dancu, place: usize) -> Result<(), String> {
+    dancu.fleet.nodes[place].start().map_err(|e| e.to_string())?;
+    dancu.ready(place, TIMEOUT).await
+}
+
+/// Stops the first node and starts it again, with empty caches.
+pub async fn restart(dancu: &mut Dancu) -> Result<(), String> {
+    dancu.fleet.nodes[0].stop(TIMEOUT).map_err(|e| e.to_string())?;
+    start(dancu, 0).await
+}
+
+/// Adds a stopped central node with an empty data folder, and returns its index.
+pub fn empty_node(fleet: &mut Fleet, name: &str) -> Result<usize, String> {
+    let place = fleet.spawn(name, Role::Central).map_err(|e| e.to_string())?;
+    let node = &mut fleet.nodes[place];
+    node.wait_serving(TIMEOUT).and_then(|()| node.kill()).map_err(|e| e.to_string())?;
+    node.wipe().map_err(|e| e.to_string())?;
+    Ok(place)
+}
+
+/// Where a node backs up to.
+pub struct Backup {
+    pub place: PathBuf,
+    /// The file of the private key.
+    pub key: PathBuf,
+    public: String,
+}
+
+impl Backup {
+    /// A place and a key in this folder.
+    pub async fn new(folder: &Path) -> Result<Self, String> {
+        let key = folder.join("backup.key");
+        let made = command(&["backup", "key", text(&key)]).await?;
+        let public = made["public_key"].as_str().ok_or("the key has no public half")?.to_owned();
+        Ok(Self { place: folder.join("backup"), key, public })
+    }
+
+    /// Starts the node anew, with a backup to an empty place or without one.
+    pub async fn restart(&self, dancu: &mut Dancu, is_on: bool) -> Result<(), String> {
+        let node = &mut dancu.fleet.nodes[0];
+        node.stop(TIMEOUT).map_err(|e| e.to_string())?;
+        let to = is_on.then(|| text(&self.place).to_owned());
+        let key = is_on.then(|| self.public.clone());
+        let backup = BackupConfig { to, key, log_every_ms: LOG_EVERY_MS, ..BackupConfig::default() };
+        let config = NodeConfig { backup, ..node.config().clone() }.to_toml().map_err(|e| e.to_string())?;
+        std::fs::write(node.config_file(), config).map_err(|e| e.to_string())?;
+        if is_on {
+            // Missing at the first turn.
+            let _ = std::fs::remove_dir_all(&self.place);
+            std::fs::create_dir(&self.place).map_err(|e| e.to_string())?;
+            // The node has written there before, and would take the empty folder for a disk that is not mounted.
+            std::fs::write(self.place.join(MARKER), "").map_err(|e| e.to_string())?;
+        }
+        start(dancu, 0).await?;
+        while is_on && std::fs::read_dir(&self.place).map_err(|e| e.to_string())?.nth(1).is_none() {
+            sleep(POLL).await;
+        }
+        Ok(())
+    }
+}
+
+/// A command of the measured program.
+pub fn tool(arguments: &[&str]) -> Command {
+    let mut tool = Command::new(env!("CARGO_BIN_EXE_dancu"));
+    tool.arg("--json").args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    tool
+}
+
+/// Runs a command, and returns what it answers.
+pub async fn command(arguments: &[&str]) -> Result<Value, String> {
+    answer(&tool(arguments).output().await.map_err(|e| e.to_string())?)
+}
+
+/// The JSON that a command printed.
+pub fn answer(output: &std::process::Output) -> Result<Value, String> {
+    if !output.status.success() {
+        return Err(format!("{}: {}", output.status, String::from_utf8_lossy(&output.stderr)));
+    }
+    // A command without a result prints nothing.
+    Ok(serde_json::from_slice(&output.stdout).unwrap_or_default())
+}
+
+/// A path as an argument.
+pub fn text(path: &Path) -> &str {
+    path.to_str().expect("the folder has a name in UTF-8")
+}
