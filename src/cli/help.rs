@@ -82,7 +82,8 @@ fn with_own_words(command: Command) -> Command {
     let template =
         format!("{{about-with-newline}}\n{} {{usage}}\n\n{{all-args}}{{after-help}}", usage_heading());
     let help = Arg::new("help").short('h').long("help").action(ArgAction::Help).display_order(usize::MAX);
-    let command = command.disable_help_flag(true).arg(help.help("Print help: -h in short, --help in full"));
+    let help = help.help("Print help: -h in short, --help in full").help_heading(None);
+    let command = command.disable_help_flag(true).arg(help);
     let command = command.about(about).long_about(long_about).after_long_help(after).help_template(template);
     let command = command.subcommand_help_heading(tr("Commands")).subcommand_value_name(tr("COMMAND"));
     // Headings stand in the order of their first argument, and `mut_arg` moves one to the end.
@@ -371,6 +372,8 @@ mod tests {
             assert!(places[0].is_some() && places.is_sorted(), "{places:?} in: {help}");
             assert!(help.contains("[mặc định: 127.0.0.1:7001]"), "{help}");
         }
+        let help = answer("dancu verify -h");
+        assert!(help.find("-h, --help").is_some_and(|at| help[at..].contains("ít nhất một:")), "{help}");
         assert!(answer("dancu --version").starts_with("dancu 0."));
     }
 
