@@ -373,7 +373,7 @@ mod tests {
             assert!(help.contains("[mặc định: 127.0.0.1:7001]"), "{help}");
         }
         let help = answer("dancu verify -h");
-        assert!(help.find("-h, --help").is_some_and(|at| help[at..].contains("ít nhất một:")), "{help}");
+        assert!(help.find("Xem trợ giúp").is_some_and(|at| help[at..].contains("ít nhất một:")), "{help}");
         assert!(answer("dancu --version").starts_with("dancu 0."));
     }
 
