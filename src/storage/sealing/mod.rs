@@ -27,8 +27,9 @@
 //! The keys of RocksDB rows are not encrypted, because it searches by them: personal numbers, old numbers and folded names are
 //! in the keys of the alias table. The values of the tables alias, expiry, superseded, node and meta reveal no more than their
 //! keys. Data keys are never deleted, because a file may still have a value that needs them. An intruder with write access to
-//! the disk may put back an old value at its own position, or an unencrypted one. Encryption protects a stolen disk, but not a
-//! running machine, which has the keys in memory.
+//! the disk may put back an old value at its own position, or an unencrypted one. The row keys, the audit log and the private
+//! signing keys are readable on a stolen disk, which therefore still identifies everyone in the register. A running machine has the
+//! encryption keys in memory.
 
 mod file;
 mod master;
