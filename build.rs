@@ -1,7 +1,8 @@
 //! Compiles `proto/` with protox, which needs no installed protoc, and stores the descriptors for reflection.
+//!
+//! This is the build script of `dancu-proto`, so it runs in `src/proto`.
 
 use std::fmt::Write;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
@@ -12,8 +13,11 @@ use protox::prost_reflect::{
     MessageDescriptor, OneofDescriptor, ReflectMessage, ServiceDescriptor,
 };
 
-#[path = "src/service/connect/openapi.rs"]
-mod openapi;
+use self::proto::openapi;
+
+mod proto {
+    pub mod openapi;
+}
 
 /// Where the options of messages and fields are defined. They are for this file alone.
 const OPTIONS: &str = "dancu/options.proto";
@@ -29,11 +33,10 @@ const BY_HAND: &[&str] = &["dancu.registry.v1.PartialDate"];
 const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let root = Path::new("proto");
-    println!("cargo:rerun-if-changed=proto");
-    println!("cargo:rustc-env=DANCU_RULES_DIGEST={:016x}", rules_digest()?);
+    let root = Path::new("../../proto");
+    println!("cargo:rerun-if-changed={}", root.display());
     let mut files = Vec::new();
-    collect(root, &["proto"], &mut files)?;
+    collect(root, &mut files)?;
     files.sort();
 
     let mut compiler = Compiler::new([root])?;
@@ -67,9 +70,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for kind in ["create", "update", "patch", "event"] {
         config.boxed(format!(".dancu.registry.v1.Write.write.{kind}"));
     }
-    tonic_prost_build::configure()
-        .codec_path("crate::proto::Codec")
-        .compile_fds_with_config(descriptors, config)?;
+    tonic_prost_build::configure().codec_path("crate::Codec").compile_fds_with_config(descriptors, config)?;
     Ok(())
 }
 
@@ -161,17 +162,21 @@ fn json_form(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     Ok(code)
 }
 
-/// The path and the messages of each public method, for `src/service/connect/json.rs`.
+/// A macro with the path and the messages of each public method.
 fn methods(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
-    let mut code = "const METHODS: &[(&str, Messages)] = &[\n".to_owned();
+    let mut code =
+        "/// Calls the given macro with `(path, request type, response type),` for each public method.
+        #[macro_export]
+        macro_rules! with_public_methods { ($callback:ident) => { $callback! {\n"
+            .to_owned();
     let services: Vec<_> = pool.services().collect();
     let public = services.iter().filter(|it| PUBLIC.contains(&it.parent_file().package_name()));
     for method in public.flat_map(ServiceDescriptor::methods) {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         let [request, answer] = [method.input(), method.output()].map(|of| rust_path(of.full_name()));
-        writeln!(code, "({path:?}, Messages::of::<proto::{request}, proto::{answer}>()),")?;
+        writeln!(code, "({path:?}, $crate::{request}, $crate::{answer}),")?;
     }
-    Ok(code + "];\n")
+    Ok(code + "} }; }\n")
 }
 
 /// Functions for single fields of a person, by their numbers.
@@ -218,7 +223,7 @@ fn status_codes(pool: &DescriptorPool) -> String {
     )
 }
 
-/// The path of a public type in `src/proto.rs`.
+/// The path of a public type in `src/proto/lib.rs`.
 fn rust_path(full_name: &str) -> String {
     full_name.trim_start_matches("dancu.").replace('.', "::")
 }
@@ -421,28 +426,13 @@ fn camel(name: &str) -> String {
     name.split('_').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
 }
 
-/// A digest of all source code that affects the result of a write.
-fn rules_digest() -> Result<u64, Box<dyn std::error::Error>> {
-    // It makes the table of fields, by which a patch is applied.
-    let mut files = vec![PathBuf::from("build.rs")];
-    for folder in ["src/domain", "src/storage/state", "src/proto", "proto"] {
-        println!("cargo:rerun-if-changed={folder}");
-        collect(Path::new(folder), &["rs", "proto"], &mut files)?;
-    }
-    files.sort();
-    let mut hasher = DefaultHasher::new();
-    for file in files {
-        fs::read(file)?.hash(&mut hasher);
-    }
-    Ok(hasher.finish())
-}
-
-fn collect(folder: &Path, extensions: &[&str], files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+/// Adds the .proto files below a directory.
+fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         if path.is_dir() {
-            collect(&path, extensions, files)?;
-        } else if path.extension().is_some_and(|e| extensions.iter().any(|it| e == *it)) {
+            collect(&path, files)?;
+        } else if path.extension().is_some_and(|extension| extension == "proto") {
             files.push(path);
         }
     }

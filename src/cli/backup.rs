@@ -7,19 +7,18 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use indicatif::ProgressBar;
-use serde_json::{Value, json};
-
-use super::connect::Connect;
-use super::failure::file_failure;
-use super::language::fill;
-use super::output::{Output, bar_style, grouped, table, yes_or_no};
-use super::{Failure, time};
-use crate::backup::{
+use dancu_node::backup::{
     Archive, BackupError, Complaint, DrillResult, Expected, Place, PrivateKey, Progress, Range, Source,
 };
-use crate::config::NodeConfig;
-use crate::machine::now_ms;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::now_ms;
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::failure::file_failure;
+use dancu_ui::output::{Output, bar_style, grouped, table, yes_or_no};
+use dancu_ui::time::{self, ago};
+use indicatif::ProgressBar;
+use serde_json::{Value, json};
 
 /// A backup without a newer instant is old. The alert rules have the same limit.
 const LATE_MS: u64 = 300_000;
@@ -87,7 +86,7 @@ impl Location {
             (None, None) => None,
         };
         let from = from.ok_or_else(|| Failure::Input("the configuration names no backup.to".to_owned()))?;
-        Ok(Place::open(&from)?)
+        Place::open(&from).map_err(failure)
     }
 }
 
@@ -124,17 +123,16 @@ impl Opener {
     /// # Errors
     /// If there is none, or the key is invalid.
     pub async fn source(&self, place: &Place) -> Result<Source, Failure> {
-        Ok(Source::find(place, self.key()?, self.cluster.as_deref()).await?)
+        Source::find(place, self.key()?, self.cluster.as_deref()).await.map_err(failure)
     }
 }
 
-impl From<BackupError> for Failure {
-    fn from(error: BackupError) -> Self {
-        match error {
-            BackupError::Input(text) => Self::Input(text),
-            BackupError::Store { .. } => Self::Unavailable(error.to_string()),
-            error => Self::Fault(error.to_string()),
-        }
+/// The exit code and message for a backup error.
+pub fn failure(error: BackupError) -> Failure {
+    match error {
+        BackupError::Input(text) => Failure::Input(text),
+        BackupError::Store { .. } => Failure::Unavailable(error.to_string()),
+        error => Failure::Fault(error.to_string()),
     }
 }
 
@@ -154,8 +152,8 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
 }
 
 fn key(file: &Path, output: &Output) -> Result<ExitCode, Failure> {
-    let private = PrivateKey::generate()?;
-    let public = PrivateKey::parse(&private)?.public().to_string();
+    let private = PrivateKey::generate().map_err(failure)?;
+    let public = PrivateKey::parse(&private).map_err(failure)?.public().to_string();
     let text = format!(
         "# The private half of a backup key. Anyone with this key and the backup can read the whole register; without it the backup is lost.\n\
          # Keep it off the nodes, in two places, for example on paper.\n{private}\n"
@@ -187,7 +185,8 @@ struct Seen {
 
 impl Seen {
     async fn of(archive: Archive, late_ms: u64) -> Result<Self, Failure> {
-        let (survey, drill) = (archive.survey().await?, archive.last_drill().await?);
+        let (survey, drill) =
+            (archive.survey().await.map_err(failure)?, archive.last_drill().await.map_err(failure)?);
         let newest_ms = survey.catalog.newest.map(|(_, at_ms)| at_ms);
         let complaints = survey.complaints(now_ms(), late_ms);
         Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, complaints, drill })
@@ -200,7 +199,7 @@ impl Seen {
 
 async fn status(place: &Place, late_ms: u64, output: &Output) -> Result<ExitCode, Failure> {
     let mut all = Vec::new();
-    for archive in Archive::all(place).await? {
+    for archive in Archive::all(place).await.map_err(failure)? {
         all.push(Seen::of(archive, late_ms).await?);
     }
     if all.is_empty() {
@@ -215,7 +214,7 @@ async fn status(place: &Place, late_ms: u64, output: &Output) -> Result<ExitCode
 }
 
 fn seen_json(seen: &Seen) -> Value {
-    let point = |point: crate::backup::Point| json!({ "index": point.index, "revision": point.revision, "at": time::utc(point.at_ms) });
+    let point = |point: dancu_node::backup::Point| json!({ "index": point.index, "revision": point.revision, "at": time::utc(point.at_ms) });
     let ranges = seen.ranges.iter().map(|range| json!({ "from": point(range.from), "to": point(range.to) }));
     json!({
         "cluster_id": seen.archive.cluster_id,
@@ -285,15 +284,6 @@ fn drill_text(drill: &DrillResult) -> String {
     format!("{outcome} {}: {detail}", ago(drill.at_ms, now_ms()))
 }
 
-/// The age of an event, in its largest unit.
-pub fn ago(at_ms: u64, now_ms: u64) -> String {
-    let seconds = now_ms.saturating_sub(at_ms) / 1000;
-    let units = [("{} days ago", 86_400), ("{} hours ago", 3600), ("{} minutes ago", 60)];
-    let unit = units.into_iter().find(|(_, length)| seconds >= 2 * length);
-    let (text, length) = unit.unwrap_or(("{} seconds ago", 1));
-    fill(text, &[&(seconds / length)])
-}
-
 async fn drill(
     connect: &Connect,
     source: &Source,
@@ -309,9 +299,9 @@ async fn drill(
         tempfile::tempdir_in(scratch).map_err(|error| file_failure("make a folder in", scratch, &error))?;
     let bar = restore_bar();
     let show = |progress| show_progress(&bar, progress);
-    let drilled = crate::backup::drill(source, folder.path(), &expected, show).await;
+    let drilled = dancu_node::backup::drill(source, folder.path(), &expected, show).await;
     bar.finish_and_clear();
-    let result = drilled?;
+    let result = drilled.map_err(failure)?;
     output.result(|| json!(result), || drill_text(&result))?;
     Ok(yes_or_no(result.passed))
 }

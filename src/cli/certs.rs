@@ -5,16 +5,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use dancu_runtime::config::is_node_name;
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::tls::authority::{self, Authority, Listed, list};
+use dancu_runtime::tls::{Circle, Principal, Right, date, left};
+use dancu_ui::Failure;
+use dancu_ui::options::value_name;
+use dancu_ui::output::{Output, table};
 use serde_json::{Value, json};
-
-use super::Failure;
-use super::help::value_name;
-use super::output::{Output, table};
-use crate::config::is_node_name;
-use crate::machine::now_ms;
-use crate::proto::cluster::{CertificateStatus, NodeStatus};
-use crate::tls::authority::{Authority, AuthorityError, Listed, list};
-use crate::tls::{Circle, Ends, Expiring, Notice, Principal, Right, authority, date, left};
 
 /// The two authorities: for nodes among themselves, and for clients.
 const CIRCLES: [Circle; 2] = [Circle::Peers, Circle::Clients];
@@ -326,12 +324,6 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
     }
 }
 
-impl From<AuthorityError> for Failure {
-    fn from(error: AuthorityError) -> Self {
-        Self::Input(error.to_string())
-    }
-}
-
 /// Lists the certificates.
 ///
 /// # Errors
@@ -360,40 +352,6 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
     };
     let row = |one: &Listed| vec![named(one), date(one.ends), state(one), one.folder.display().to_string()];
     output.result(json, || table(&["certificate of", "ends", "", "folder"], listed.iter().map(row).collect()))
-}
-
-/// The certificates of a node, as JSON.
-pub fn status_json(node: &NodeStatus) -> Value {
-    let one = |one: &CertificateStatus| {
-        json!({
-            "listener": one.listener,
-            "ends": date(one.ends_ms / 1000),
-            "authority_ends": date(one.authority_ends_ms / 1000),
-        })
-    };
-    node.certificates.iter().map(one).collect()
-}
-
-/// Notices about certificates that expire soon or have expired.
-pub fn notices(node: &NodeStatus) -> Vec<Notice> {
-    let now = now_ms() / 1000;
-    ends(node).flat_map(|(circle, ends)| ends.notices(circle, now)).collect()
-}
-
-/// The same without words: what expires at which listener, and when, in milliseconds since 1970.
-pub fn due(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = (Circle, Expiring, u64)> {
-    let due = move |(circle, ends): (Circle, Ends)| {
-        ends.due(now_ms / 1000).map(move |(what, ends)| (circle, what, ends * 1000))
-    };
-    ends(node).flat_map(due)
-}
-
-fn ends(node: &NodeStatus) -> impl Iterator<Item = (Circle, Ends)> {
-    node.certificates.iter().map(|one| {
-        let ends = Ends { certificate: one.ends_ms / 1000, authority: one.authority_ends_ms / 1000 };
-        let circle = if one.listener == Circle::Peers.name() { Circle::Peers } else { Circle::Clients };
-        (circle, ends)
-    })
 }
 
 /// The steps, in order.

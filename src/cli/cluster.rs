@@ -8,29 +8,24 @@
 //! upgrade    the level of the cluster, and the nodes that keep it
 //! ```
 
-mod advice;
-mod diagnosis;
 mod members;
-mod status;
 mod upgrade;
 
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-pub use self::advice::{Advice, Place, Urgency, advice};
-use self::diagnosis::against_removal;
-pub use self::diagnosis::{Diagnosis, Finding, id, is_electing, leader_id, name, trouble};
+use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
+use dancu_ui::cluster::status::{described, nodes_json};
+
 use self::members::{at, id_of, misnamed, read_status};
-use self::status::{described, nodes_json};
-pub use self::status::{lag, node_json, state_word, status_text, under_way};
-pub use self::upgrade::Upgrade;
-use super::Failure;
-use super::connect::Connect;
-use super::json::whole;
-use super::language::{Language, within};
-use super::output::{Output, asked};
-use crate::proto::cluster::{Member, StatusResponse};
+use dancu_proto::cluster::{Member, StatusResponse};
+use dancu_ui::Failure;
+use dancu_ui::cluster::upgrade::Upgrade;
+use dancu_ui::connect::Connect;
+use dancu_ui::json::whole;
+use dancu_ui::language::{Language, within};
+use dancu_ui::output::{Output, asked};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

@@ -2,16 +2,15 @@
 
 use std::process::ExitCode;
 
+use dancu_proto::registry::{ConsentRecord, ConsentResponse, PersonField};
+use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::json::word;
+use dancu_ui::language::tr;
+use dancu_ui::output::{Output, table, yes_or_no};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
-use super::Failure;
-use super::connect::{Connect, Whom};
-use super::json::word;
-use super::language::tr;
-use super::output::{Output, table, yes_or_no};
 use super::register::field;
-use super::time;
-use crate::proto::registry::{ConsentRecord, ConsentResponse, PersonField};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -80,7 +79,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 agency_id: grant.to,
                 fields: grant.fields.into_iter().map(Into::into).collect(),
                 purposes: grant.purposes,
-                from_ms: grant.from.unwrap_or_else(crate::machine::now_ms),
+                from_ms: grant.from.unwrap_or_else(dancu_runtime::machine::now_ms),
                 until_ms: grant.until,
                 ..ConsentRecord::default()
             };

@@ -8,19 +8,13 @@ use std::process::ExitCode;
 
 use clap::builder::{PossibleValue, Resettable, StyledStr, Styles};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Arg, ArgAction, ArgMatches, Command, ValueEnum};
-
-use super::import;
-use super::language::{fill, is_vietnamese, told, tr, word};
-
-/// The help heading of the connection options, including those of the request context.
-pub const CONNECTION: &str = "Connection";
+use clap::{Arg, ArgAction, ArgMatches, Command};
+use dancu_lists::import;
+use dancu_ui::language::{fill, is_vietnamese, told, tr, word};
+use dancu_ui::options::CONNECTION;
 
 /// The help heading of the claims of a verification.
 pub const CLAIMS: &str = "Claims, at least one";
-
-/// The place of options that many commands share: behind a command's own.
-pub const SHARED: usize = 900;
 
 /// The groups of commands.
 const GROUPS: [(&str, &[&str]); 5] = [
@@ -153,11 +147,6 @@ fn values_in_words(arg: &Arg) -> String {
     format!(": {}", values.iter().map(in_words).collect::<Vec<_>>().join(", "))
 }
 
-/// The word of a value on the command line.
-pub fn value_name(value: &impl ValueEnum) -> String {
-    value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
-}
-
 /// Prints what clap answers instead of running a command: help, the version or a mistake. Returns the exit code.
 pub fn print(error: clap::Error) -> ExitCode {
     let (is_mistake, exit_code) = (error.use_stderr(), error.exit_code());
@@ -274,13 +263,14 @@ fn grouped(command: Command) -> Command {
 
 #[cfg(test)]
 mod tests {
+    use dancu_ui::language::{Language, within};
+
     use super::*;
-    use crate::cli::language::{Language, within};
 
     /// What the command line answers in Vietnamese.
     fn answer(words: &str) -> String {
         let words = words.split(' ').map(OsString::from);
-        let read = || read(translated(crate::cli::command()), words).map_err(in_words);
+        let read = || read(translated(crate::command()), words).map_err(in_words);
         within(Language::Vi, read).expect_err("it is no complete command")
     }
 
@@ -292,7 +282,7 @@ mod tests {
             let own = texts.filter(|text| within(Language::Vi, || tr(text) == text));
             own.chain(command.get_subcommands().flat_map(missing)).collect()
         }
-        let command = crate::cli::command();
+        let command = crate::command();
         let clerks =
             GROUPS.iter().filter(|(title, _)| *title == "The register").flat_map(|(_, names)| *names);
         for name in clerks.chain(&["verify", "link"]) {
@@ -334,8 +324,8 @@ mod tests {
             let below = command.get_subcommands().flat_map(|command| all(command, &words));
             below.chain(["-h", "--help"].map(|flag| format!("{words}{flag}"))).collect()
         }
-        let command = within(Language::Vi, || translated(crate::cli::command()));
-        for words in all(&crate::cli::command(), "") {
+        let command = within(Language::Vi, || translated(crate::command()));
+        for words in all(&crate::command(), "") {
             let help = command.clone().try_get_matches_from(words.split(' ')).expect_err("it asks for help");
             let help = within(Language::Vi, || in_words(help));
             let english = [
@@ -381,7 +371,7 @@ mod tests {
     fn example_of_a_mapping_is_in_the_language_of_the_reader() {
         let vietnamese = answer("dancu import --help");
         assert!(vietnamese.contains("\"Ngày sinh\" = ") && !vietnamese.contains("\"Born\""), "{vietnamese}");
-        let english = read(crate::cli::command(), ["dancu", "import", "--help"].map(OsString::from));
+        let english = read(crate::command(), ["dancu", "import", "--help"].map(OsString::from));
         let english = english.expect_err("it asks for help").to_string();
         assert!(english.contains("\"Born\" = ") && !english.contains("Ngày sinh"), "{english}");
     }

@@ -6,9 +6,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap_complete::Shell;
-
-use super::Failure;
-use super::failure::file_failure;
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
 
 /// The target.
 #[derive(clap::Args)]

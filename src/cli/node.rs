@@ -3,10 +3,13 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use super::serving::{Serving, stop_signal};
-use super::{Failure, service_manager};
-use crate::config::NodeConfig;
-use crate::telemetry;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::telemetry;
+use dancu_ui::Failure;
+use dancu_ui::signal::stop_signal;
+
+use super::service_manager;
+use super::serving::Serving;
 
 /// Options of the node.
 #[derive(clap::Args)]

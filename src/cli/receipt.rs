@@ -5,18 +5,17 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use dancu_proto::registry::{Receipt, ReceiptVerdict, VerifyReceiptResponse};
+use dancu_ui::connect::Connect;
+use dancu_ui::failure::{create_private, file_failure};
+use dancu_ui::json::word;
+use dancu_ui::output::{Output, line as print, table, yes_or_no};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
-use super::Failure;
-use super::connect::Connect;
-use super::failure::{create_private, file_failure};
 use super::fetch;
-use super::json::word;
-use super::output::{Output, line as print, table, yes_or_no};
-use super::time;
-use crate::proto::registry::{Receipt, ReceiptVerdict, VerifyReceiptResponse};
-pub use crate::receipt::KEYS_PATH;
-use crate::receipt::{Checked, Content, KeySet, Opened, check};
+pub use dancu_node::receipt::KEYS_PATH;
+use dancu_node::receipt::{Checked, Content, KeySet, Opened, check};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -149,7 +148,7 @@ fn checked_text(checked: &Checked) -> String {
         let shown = opened.iter().find(|opened| opened.verdict == Some(place));
         shown.map(|opened| value_text(&opened.value)).unwrap_or_default()
     };
-    let row = |(place, told): (usize, &crate::receipt::Disclosed)| {
+    let row = |(place, told): (usize, &dancu_node::receipt::Disclosed)| {
         vec![
             told.attribute.clone(),
             told.verdict.clone(),

@@ -6,19 +6,18 @@ mod plan;
 
 use std::process::ExitCode;
 
+use dancu_node::raft::recovery::{self, JoinError, Survivor};
+use dancu_node::storage::data_dir::Identity;
+use dancu_node::storage::error::StorageError;
+use dancu_proto::cluster::{EndedCluster, LostChange, Member, ReadRecoveryResponse};
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::machine;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::{Output, asked, grouped, table};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use self::nodes::{Folder, Nodes};
-use super::Failure;
-use super::connect::Connect;
-use super::output::{Output, asked, grouped, table};
-use super::time;
-use crate::config::{NodeConfig, Role};
-use crate::machine;
-use crate::proto::cluster::{EndedCluster, LostChange, Member, ReadRecoveryResponse};
-use crate::raft::recovery::{self, JoinError, Survivor};
-use crate::storage::data_dir::Identity;
-use crate::storage::error::StorageError;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use dancu_node::backup::{Place, Point, Source, Target, Withdrawn};
+use dancu_node::raft::restoration;
+use dancu_ui::output::{Output, grouped, shell_word, table};
+use dancu_ui::{Failure, time};
 use serde_json::json;
 
 use super::backup::{Opener, restore_bar, show_progress};
 use super::load::first_node;
-use super::output::{Output, grouped, shell_word, table};
-use super::{Failure, time};
-use crate::backup::{Place, Point, Source, Target, Withdrawn};
-use crate::raft::restoration;
 
 /// Options of the restore.
 #[derive(clap::Args)]
@@ -51,7 +51,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let restored =
         restoration::restore(&config, &source, target, |progress| show_progress(&bar, progress)).await;
     bar.finish_and_clear();
-    let (restored, noted) = restored?;
+    let (restored, noted) = restored.map_err(crate::backup::failure)?;
     let (identity, revision, persons) = (&restored.identity, restored.revision, restored.persons);
     output.result(
         || {
@@ -86,7 +86,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 /// Where the location has backups of several clusters and none is named, or another one has the target: which there are, and the command
 /// to go on with.
 async fn chosen(from: &str, opener: &Opener, target: Target) -> Result<Source, Failure> {
-    let (all, named) = (Source::all(&Place::open(from)?, opener.key()?).await?, opener.cluster.as_deref());
+    let (all, named) = (
+        Source::all(&Place::open(from).map_err(crate::backup::failure)?, opener.key()?)
+            .await
+            .map_err(crate::backup::failure)?,
+        opener.cluster.as_deref(),
+    );
     let mut found = Vec::new();
     for source in all.iter().filter(|_| all.len() > 1) {
         found.push(Found::of(source, target).await?);
@@ -97,7 +102,7 @@ async fn chosen(from: &str, opener: &Opener, target: Target) -> Result<Source, F
         Some(named) => has_target(named) || !found.iter().any(|it| it.has_target),
     };
     if is_clear {
-        return Ok(Source::one(all, named)?);
+        return Source::one(all, named).map_err(crate::backup::failure);
     }
     let words: Vec<String> = std::env::args().skip(1).collect();
     Err(Failure::Input(several(from, &mut found, &words)))
@@ -114,11 +119,11 @@ struct Found {
 
 impl Found {
     async fn of(source: &Source, target: Target) -> Result<Self, Failure> {
-        let forks = source.lineage().await?.unwrap_or_default().forks;
+        let forks = source.lineage().await.map_err(crate::backup::failure)?.unwrap_or_default().forks;
         Ok(Self {
             cluster_id: source.archive().cluster_id.clone(),
             before: forks.last().map(|fork| fork.cluster_id.clone()),
-            end: source.end().await?,
+            end: source.end().await.map_err(crate::backup::failure)?,
             has_target: source.plan(target).await.is_ok(),
         })
     }

@@ -11,16 +11,14 @@
 //!
 //! Deliberately absent: a watchdog. It would kill a node whose disk hangs, which would not restart any sooner.
 
-use std::env;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{env, thread};
 
+use dancu_node::raft::Node;
+use dancu_proto::cluster::{NodeState, NodeStatus};
 use sd_notify::{NotifyState, notify};
-
-use crate::proto::cluster::{NodeState, NodeStatus};
-use crate::raft::Node;
 
 /// Interval between checks of the node.
 const EVERY: Duration = Duration::from_secs(1);

@@ -4,21 +4,19 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use dancu_node::raft::Node;
+use dancu_node::service;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::http::{self, StatusSource};
+use dancu_runtime::metrics::Metrics;
+use dancu_runtime::tls::{Principal, Tls, warn_of_plaintext};
+use dancu_ui::Failure;
+use dancu_ui::cluster::node_json;
 use futures::future::BoxFuture;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinError, JoinHandle};
 use tokio_util::sync::CancellationToken;
-
-use super::Failure;
-use super::cluster::node_json;
-use crate::config::NodeConfig;
-use crate::http::{self, StatusSource};
-use crate::metrics::Metrics;
-use crate::raft::Node;
-use crate::service;
-use crate::tls::{Principal, Tls, warn_of_plaintext};
 
 /// File descriptors in addition to those of clients: for files of the stores, other nodes, and HTTP.
 const OTHER_DESCRIPTORS: u64 = 1024;
@@ -184,28 +182,4 @@ impl StatusSource for Source {
             keys.map(|keys| keys.to_json()).map_err(|error| error.to_string())
         })
     }
-}
-
-/// Waits for the first SIGINT or SIGTERM. From then on a second one ends the process at once.
-///
-/// # Errors
-/// If the process cannot listen to signals.
-pub async fn stop_signal() -> Result<(), Failure> {
-    let failed = |e| Failure::Fault(format!("cannot listen to signals: {e}"));
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;
-    let mut terminate = signal(SignalKind::terminate()).map_err(failed)?;
-    let mut either = async move || {
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
-        }
-    };
-    either().await;
-    tokio::spawn(async move {
-        either().await;
-        eprintln!("dancu: stopped at once by a second signal; acknowledged writes are on disk");
-        #[expect(clippy::exit, reason = "a second signal means to stop without waiting")]
-        std::process::exit(130);
-    });
-    Ok(())
 }

@@ -3,15 +3,14 @@
 
 use std::process::ExitCode;
 
+use dancu_domain::text;
+use dancu_domain::units::{self, FormerName};
+use dancu_proto::registry::{Unit, UnitEdition};
+use dancu_ui::connect::Connect;
+use dancu_ui::language::fill;
+use dancu_ui::output::{Output, table};
+use dancu_ui::{Failure, json};
 use serde_json::{Value, json};
-
-use super::connect::Connect;
-use super::language::fill;
-use super::output::{Output, table};
-use super::{Failure, json};
-use crate::domain::units::FormerName;
-use crate::domain::{text, units};
-use crate::proto::registry::{Unit, UnitEdition};
 
 /// Options of the command.
 #[derive(clap::Args)]

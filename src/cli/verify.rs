@@ -4,23 +4,23 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use serde_json::json;
-
-use super::Failure;
-use super::answer::{resolution_text, verified};
-use super::connect::{Connect, Freshness, Whom};
-use super::help::CLAIMS;
-use super::import::address;
-use super::json::{named, whole, word};
-use super::language::{self, fill, tr};
-use super::output::{Output, table};
-use super::receipt;
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{
+use dancu_lists::import::address;
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{
     Address, AgeClaim, Attribute, AttributeVerdict, BloodType, Claim, DatePrecision, EidLevel, Gender,
     HouseholdRole, MaritalStatus, MatchStrength, PartialDate, PhysicalStatusKind, Subject, UnitEdition,
     Verdict, VerifyResponse,
 };
+use dancu_ui::Failure;
+use dancu_ui::answer::{resolution_text, verified};
+use dancu_ui::connect::{Connect, Freshness, Whom};
+use dancu_ui::json::{named, whole, word};
+use dancu_ui::language::{self, fill, tr};
+use dancu_ui::output::{Output, table};
+use serde_json::json;
+
+use super::help::CLAIMS;
+use super::receipt;
 
 /// Options of the command.
 #[derive(clap::Args)]

@@ -1,12 +1,13 @@
 //! Calls that read selected fields of a record, and households.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::data_access_client::DataAccessClient;
-use crate::proto::registry::{
+use dancu_proto::registry::data_access_client::DataAccessClient;
+use dancu_proto::registry::{
     AttributeSet, PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse,
     ReadHouseholdResponse, ReadOptions, ReadPersonAttributesResponse, RequestContext,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     registry::data_access_client::DataAccessClient;

@@ -1,15 +1,15 @@
 //! Calls on the audit trail, over connections with an auditor's certificate, and an agency's to disclose accesses.
 
-use tonic::Streaming;
-
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::audit_client::AuditClient;
-use crate::proto::registry::{
+use dancu_proto::registry::audit_client::AuditClient;
+use dancu_proto::registry::{
     AccessHistoryResponse, Checkpoint, DiscloseAccessesResponse, ExportAccessesRequest,
     ExportAccessesResponse, PersonKey, ProveConsistencyResponse, ProveInclusionResponse,
     QueryAccessesRequest, QueryAccessesResponse, ReadOptions, RequestContext,
 };
+use tonic::Streaming;
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     registry::audit_client::AuditClient;

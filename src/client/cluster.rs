@@ -3,13 +3,14 @@
 //! Changes of members have no request id, so they are sent only once. If the answer is lost, the outcome is unknown
 //! ([`ClientError::is_unknown`]), and [`Client::status`] shows it.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::cluster::cluster_admin_client::ClusterAdminClient;
-use crate::proto::cluster::{
+use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;
+use dancu_proto::cluster::{
     DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadRecoveryResponse,
     RotateReceiptKeyResponse, StatusResponse,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     cluster::cluster_admin_client::ClusterAdminClient;

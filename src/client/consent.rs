@@ -1,8 +1,9 @@
 //! Calls on the consents of people.
 
+use dancu_proto::registry::{ConsentRecord, ConsentResponse, PersonKey};
+
 use super::retry::Kind;
 use super::{Client, ClientError};
-use crate::proto::registry::{ConsentRecord, ConsentResponse, PersonKey};
 
 calls! {
     registry::consent_client::ConsentClient;

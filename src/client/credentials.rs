@@ -1,11 +1,12 @@
 //! Calls on credentials, and on electronic identity accounts.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Credential, CredentialKey, EidLevel, PartialDate, PersonKey, ReadCredentialsResponse, ReadEidResponse,
     ReadOptions, WriteResponse,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     /// Credentials: cards, licences and certificates.

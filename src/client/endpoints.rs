@@ -4,19 +4,19 @@
 //! once, if it is one of the endpoints, because to forward them takes processor time and a round trip. A leader that this client
 //! cannot reach, unlike the nodes, is left alone until another node leads.
 
-use parking_lot::RwLock;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use dancu_proto::LEADER_ADDRESS;
+use dancu_runtime::machine;
+use dancu_runtime::tls::Tls;
+use parking_lot::RwLock;
 use tonic::metadata::MetadataMap;
 use tonic::transport::{Channel, Endpoint};
 
 use super::retry::Kind;
 use super::{Certificates, ClientError};
-use crate::machine;
-use crate::proto::LEADER_ADDRESS;
-use crate::tls::Tls;
 
 /// Time limit for opening a TCP connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -159,7 +159,7 @@ impl Endpoints {
 }
 
 /// An address as people write or copy it: ` https://host:port/`. Whether the connection has TLS depends on the certificates.
-pub(crate) fn bare(address: &str) -> &str {
+pub fn bare(address: &str) -> &str {
     let address = address.trim();
     let (scheme, rest) = address.split_once("://").unwrap_or(("", address));
     let is_web = ["http", "https"].iter().any(|known| scheme.eq_ignore_ascii_case(known));

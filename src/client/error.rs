@@ -4,11 +4,10 @@ use std::collections::HashMap;
 use std::error::Error as _;
 use std::time::Duration;
 
+use dancu_proto::error::{doubt_named, reason_named};
+use dancu_proto::registry::{Doubt, ErrorReason};
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
-
-use crate::domain::error::{doubt_named, reason_named};
-use crate::proto::registry::{Doubt, ErrorReason};
 
 /// The effect of a failed call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,14 +1,14 @@
 //! Follows a feed: receives messages from any node, each continuing after the previous one.
 
+use dancu_proto::registry::change_feed_client::ChangeFeedClient;
+use dancu_proto::registry::{
+    Feed, FeedCursor, FollowRequest, FollowResponse, ListFeedsResponse, PutPolicyResponse,
+};
 use tonic::{Status, Streaming};
 
 use super::endpoints::Target;
 use super::retry::{Attempts, Kind, hung};
 use super::{Client, ClientError};
-use crate::proto::registry::change_feed_client::ChangeFeedClient;
-use crate::proto::registry::{
-    Feed, FeedCursor, FollowRequest, FollowResponse, ListFeedsResponse, PutPolicyResponse,
-};
 
 /// Time limit for a message, in attempt time-outs: normally there is one every second, but a page of a snapshot may
 /// take longer.

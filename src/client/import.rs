@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use dancu_proto::registry::population_registry_client::PopulationRegistryClient;
+use dancu_proto::registry::{ImportRequest, ImportResponse, Person, RequestContext};
+
 use super::retry::Kind;
 use super::session::{Exchange, Session};
 use super::{Client, ClientError};
-use crate::proto::registry::population_registry_client::PopulationRegistryClient;
-use crate::proto::registry::{ImportRequest, ImportResponse, Person, RequestContext};
 
 /// Time limit for the answer to a chunk on a live connection. A node answers within its own longest deadline, if only with an
 /// error, and sending the whole window again would add to the load that makes it slow. Keepalive detects a dead node sooner.

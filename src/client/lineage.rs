@@ -3,11 +3,9 @@
 //! An old majority that returns after a recovery still acts as the cluster. A client that knows the new cluster is refused there
 //! (`OTHER_CLUSTER`) and asks the next endpoint. A client of the old cluster is served by the new one, and remembers that one.
 
+use dancu_proto::CLUSTER_ID;
 use parking_lot::RwLock;
-
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
-
-use crate::proto::CLUSTER_ID;
 
 /// What a client knows of it; clones of the client share it.
 #[derive(Debug, Default)]

@@ -13,12 +13,12 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
+use dancu_runtime::machine::{self, Spoken, UnknownHost};
+use dancu_runtime::tls::Refusal;
 use tonic::Status;
 
 use super::Client;
 use super::endpoints::Target;
-use crate::machine::{self, Spoken, UnknownHost};
-use crate::tls::Refusal;
 
 /// Time for a node to restart, if the client has never reached a node and so does not know whether one exists.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,12 +1,13 @@
 //! Calls on people: writes, reads and searches.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Atomicity, BatchReadPersonsResponse, CommitBatchResponse, CreatePerson, Event, FindPersonsRequest,
     FindPersonsResponse, MergePersons, PatchPerson, PersonKey, PersonStatus, ReadOptions,
     ReadPersonHistoryResponse, ReadPersonResponse, SetPersonStatus, UpdatePerson, Write, WriteResponse,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     /// Writes. [`Client::context`] creates the context of a new write. To repeat a write with an unknown outcome, use its

@@ -3,12 +3,13 @@
 //! A policy is written as a whole under its name, so writing it again changes nothing: these calls are repeated like
 //! reads.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     AccessPolicy, Agency, ApplyPoliciesRequest, ExplainRequest, ExplainResponse, LiftGuessesRequest,
     Procedure, PutPolicyResponse, ReadPoliciesResponse, SuspendAgencyRequest,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     registry::policy_client::PolicyClient;

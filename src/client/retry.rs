@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::time::Duration;
 
+use dancu_proto::registry::ErrorReason;
 use rand::RngExt;
 use tokio::time::Instant;
 use tonic::metadata::MetadataMap;
@@ -12,7 +13,6 @@ use tonic::{Code, Request, Response, Status};
 use super::endpoints::Target;
 use super::obstacle::{Obstacle, Obstacles, cause};
 use super::{Client, ClientError};
-use crate::proto::registry::ErrorReason;
 
 /// The upper limit of the first pause. It is doubled after each round over all endpoints.
 const FIRST_PAUSE: Duration = Duration::from_millis(25);

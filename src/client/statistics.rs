@@ -1,14 +1,14 @@
 //! Statistics, for agencies, operators and auditors.
 
+use dancu_proto::registry::statistics_client::StatisticsClient;
+use dancu_proto::registry::{
+    CountEventsRequest, CountEventsResponse, CountPopulationRequest, CountPopulationResponse, RequestContext,
+};
 use tonic::transport::Channel;
 
 use super::endpoints::Target;
 use super::retry::Kind;
 use super::{Client, ClientError};
-use crate::proto::registry::statistics_client::StatisticsClient;
-use crate::proto::registry::{
-    CountEventsRequest, CountEventsResponse, CountPopulationRequest, CountPopulationResponse, RequestContext,
-};
 
 impl Client {
     /// Counts people. The context of the request is filled in. While the response says that the node is still counting, ask

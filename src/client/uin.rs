@@ -1,11 +1,12 @@
 //! Calls on personal ids: generate, reissue, cancel, check.
 
-use super::retry::Kind;
-use super::{Client, ClientError};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     AssignPersonalId, CancelPersonalId, CheckUinStructureRequest, CheckUinStructureResponse, NewPersonalId,
     PersonKey, WriteResponse,
 };
+
+use super::retry::Kind;
+use super::{Client, ClientError};
 
 calls! {
     registry::uin_management_client::UinManagementClient;

@@ -1,8 +1,9 @@
 //! Calls on administrative units. They do not read the register.
 
+use dancu_proto::registry::{ConvertUnitResponse, GetUnitResponse, UnitEdition};
+
 use super::retry::Kind;
 use super::{Client, ClientError};
-use crate::proto::registry::{ConvertUnitResponse, GetUnitResponse, UnitEdition};
 
 calls! {
     registry::admin_units_client::AdminUnitsClient;

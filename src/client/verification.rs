@@ -1,5 +1,10 @@
 //! Calls that verify claims, identifiers, credentials and households. A mismatch is an answer, never an error.
 
+use dancu_proto::registry::{
+    BatchVerifyResponse, ReadOptions, ResolveIdentifierResponse, Subject, VerifyCredentialRequest,
+    VerifyCredentialResponse, VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkResponse,
+    VerifyReceiptResponse, VerifyResponse,
+};
 use http_body_util::BodyExt as _;
 use hyper::StatusCode;
 use tonic::body::Body;
@@ -9,11 +14,6 @@ use tower::{Service as _, ServiceExt as _};
 
 use super::retry::Kind;
 use super::{Client, ClientError};
-use crate::proto::registry::{
-    BatchVerifyResponse, ReadOptions, ResolveIdentifierResponse, Subject, VerifyCredentialRequest,
-    VerifyCredentialResponse, VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkResponse,
-    VerifyReceiptResponse, VerifyResponse,
-};
 
 calls! {
     registry::verification_client::VerificationClient;

@@ -4,18 +4,16 @@
 //! (`VerifyStreamResponse.error`), and the session continues. After an error of a node, the session continues at the
 //! next one, as single calls do.
 
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::verification_client::VerificationClient;
+use dancu_proto::registry::verify_stream_response::Result as Answer;
+use dancu_proto::registry::{ReadOptions, Subject, VerifyRequest, VerifyStreamRequest, VerifyStreamResponse};
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
 use super::retry::{Failure, Kind};
 use super::session::{Exchange, Session};
 use super::{Client, ClientError};
-use crate::domain::error::reason_name;
-use crate::proto::registry::verification_client::VerificationClient;
-use crate::proto::registry::verify_stream_response::Result as Answer;
-use crate::proto::registry::{
-    ReadOptions, Subject, VerifyRequest, VerifyStreamRequest, VerifyStreamResponse,
-};
 
 /// A session of verifications.
 pub type VerifySession = Session<VerifyStreamRequest, VerifyStreamResponse>;

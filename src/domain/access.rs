@@ -6,9 +6,10 @@
 
 use std::sync::LazyLock;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{AttributeSet, ErrorReason, Person, PersonField, Procedure, Rejection};
+
 use super::data::PROCEDURES;
-use super::error::rejection;
-use crate::proto::registry::{AttributeSet, ErrorReason, Person, PersonField, Procedure, Rejection};
 
 /// The most fields in one request.
 pub const FIELDS: usize = 32;
@@ -91,8 +92,9 @@ pub fn changed(before: &Person, after: &Person, fields: &[PersonField]) -> Vec<P
 mod tests {
     use std::collections::BTreeSet;
 
+    use dancu_testkit::fixtures::full_person;
+
     use super::*;
-    use crate::domain::fixtures::full_person;
 
     #[test]
     fn sets_are_in_order_and_well_formed() {

@@ -13,8 +13,9 @@
 
 use std::cmp::Ordering;
 
+use dancu_proto::registry::{Credential, CredentialStatus, CredentialVerdict, DatePrecision, PartialDate};
+
 use super::date;
-use crate::proto::registry::{Credential, CredentialStatus, CredentialVerdict, DatePrecision, PartialDate};
 
 /// The position of a day relative to a date that may be imprecise.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,7 +74,7 @@ pub fn verdict(credential: &Credential, on: &PartialDate) -> CredentialVerdict {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::date::tests::date;
+    use crate::date::tests::date;
 
     #[test]
     fn in_force_at_a_date() {

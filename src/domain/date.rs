@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use crate::proto::registry::{DatePrecision, PartialDate};
+use dancu_proto::registry::{DatePrecision, PartialDate};
 
 /// The years allowed in a record.
 pub const YEARS: std::ops::RangeInclusive<u32> = 1800..=2399;
@@ -226,7 +226,7 @@ pub(crate) mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::domain::fixtures::random_cases("domain::date"))]
+        #![proptest_config(dancu_testkit::fixtures::random_cases("date"))]
 
         #[test]
         fn comparison_is_symmetric(a in any_date(), b in any_date()) {

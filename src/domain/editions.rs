@@ -1,4 +1,4 @@
-//! Translates records written at an earlier [level](crate::domain::level) to the current one.
+//! Translates records written at an earlier [level](crate::level) to the current one.
 //!
 //! Each row names the level at which it was written. If a later edition represents a value differently, the row is
 //! translated whenever it is read, for decisions and for replies; the row on disk stays until the record changes. All
@@ -8,9 +8,10 @@
 //! |---|---|
 //! | 1 | ethnicities have the codes of the list of 2008 instead of 1979: the ethnicity stays, its code changes |
 
-use crate::domain::matching::ethnicity_of_1979;
-use crate::proto::registry::Person;
-use crate::proto::store::PersonRow;
+use dancu_proto::registry::Person;
+use dancu_proto::store::PersonRow;
+
+use crate::matching::ethnicity_of_1979;
 
 /// The record in a row at this level, if that differs from the stored one.
 pub fn reworded(row: &PersonRow, level: u32) -> Option<Person> {

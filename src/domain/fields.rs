@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use crate::proto::registry::PersonField;
+use dancu_proto::registry::PersonField;
 
 /// Some values of an enum, by their numbers in the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

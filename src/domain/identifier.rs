@@ -17,7 +17,7 @@
 
 use std::fmt;
 
-use crate::proto::registry::{Gender, PartialDate};
+use dancu_proto::registry::{Gender, PartialDate};
 
 /// Digits of a personal id.
 pub const PERSONAL_ID_DIGITS: usize = 12;
@@ -123,7 +123,7 @@ pub(super) fn is_digits(number: &str, count: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::date::tests::date;
+    use crate::date::tests::date;
 
     #[test]
     fn structure() {

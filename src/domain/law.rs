@@ -24,7 +24,7 @@
 //! earlier numbers (since 15 March 2026), and the civil status law that comes into force on 1 March 2027. Whoever has their texts
 //! holds this table against them.
 
-use crate::proto::registry::PartialDate;
+use dancu_proto::registry::PartialDate;
 
 /// The least age of a man who marries, in years.
 pub const MAN_MARRIES: u32 = 20;

@@ -32,12 +32,14 @@
 //!
 //! A new level needs a row here and in [`added`], a new [`HIGHEST`], and a line in [`needed`] for each new kind of command.
 
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{AccessPolicy, Operation, PersonKey, Write};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::{Command, PutPolicyItem};
+
 use super::command::is_annulment;
 use super::policy::refusal::named;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{AccessPolicy, Operation, PersonKey, Write};
-use crate::proto::store::put_policy_item::Item;
-use crate::proto::store::{Command, PutPolicyItem, command::Op};
 
 /// The lowest level at which this version runs.
 pub const LOWEST: u32 = 0;
@@ -128,13 +130,14 @@ pub fn needed(command: &Command) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::proto::registry::event::Event as Life;
-    use crate::proto::registry::write::Write as Kind;
-    use crate::proto::registry::{
+    use dancu_proto::registry::event::Event as Life;
+    use dancu_proto::registry::write::Write as Kind;
+    use dancu_proto::registry::{
         AnnulDeath, ApplyPoliciesRequest, Event, LiftGuessesRequest, SetPersonStatus,
     };
-    use crate::proto::store::{GrantConsent, WriteSet};
+    use dancu_proto::store::{GrantConsent, WriteSet};
+
+    use super::*;
 
     #[test]
     fn every_level_up_to_the_highest_is_known_and_described() {

@@ -14,12 +14,11 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
+use dancu_sha256::{hex, unhex};
 use prost_types::FieldMask;
 use serde::de::{self, DeserializeSeed, MapAccess, Visitor};
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::sha256::{hex, unhex};
 
 mod date;
 mod person_key;
@@ -38,9 +37,11 @@ mod generated {
     use serde::ser::SerializeStruct;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    use super::{Digest, Field, Fields, Hex, Kind, Message, Paths, Texts, Word, Words};
-    use super::{case, list, put, read_message as read, take, write_message as write};
-    use crate::proto::{cluster, registry};
+    use super::{
+        Digest, Field, Fields, Hex, Kind, Message, Paths, Texts, Word, Words, case, list, put,
+        read_message as read, take, write_message as write,
+    };
+    use crate::{cluster, registry};
 
     include!(concat!(env!("OUT_DIR"), "/dancu.json.rs"));
 }

@@ -168,11 +168,11 @@ fn varint(bytes: &mut &[u8]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::peer::OfferSnapshotRequest;
-    use crate::proto::registry::{
+    use crate::peer::OfferSnapshotRequest;
+    use crate::registry::{
         BatchVerifyRequest, Claim, Credential, ImportRequest, Person, RelatedPerson, Subject,
     };
-    use crate::proto::store::{SnapshotFile, SnapshotManifest};
+    use crate::store::{SnapshotFile, SnapshotManifest};
 
     #[test]
     fn objects_in_json_are_limited_like_messages() {

@@ -1,9 +1,8 @@
 //! Observes the installation of a snapshot on a node's disk, and kills the node at a chosen step.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use dancu::cli::lab::fleet::Process;
 
@@ -14,7 +13,7 @@ const LIMIT: Duration = Duration::from_secs(10);
 /// The first generation of a new folder.
 const FIRST: &[u8] = b"g000001";
 
-/// The steps, in order: see `src/storage/state/install.rs`.
+/// The steps, in order: see `src/node/storage/state/install.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
     /// Files of the snapshot arrive.

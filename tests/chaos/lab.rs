@@ -8,6 +8,8 @@ use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::{Advertise, Host};
 use dancu::proto::cluster::NodeState;
 use dancu::testing::{Wrong, falsify};
+use dancu_harness::distance::{Distance, apart};
+use dancu_harness::{Cluster, Place, TIMEOUT, damage, eventually};
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
@@ -19,8 +21,6 @@ use super::net::{self, Net, Rule};
 use super::power_log;
 use super::strace::Injector;
 use super::watch::Watch;
-use crate::harness::distance::{Distance, apart};
-use crate::harness::{Cluster, Place, TIMEOUT, damage, eventually};
 
 /// The number of voters; the provincial nodes are learners.
 pub const CENTRAL: usize = 3;

@@ -11,22 +11,16 @@
 //!                                                            read_rounds  how reads were confirmed
 //! ```
 //!
-//! The clients and the checkers are shared with the integration tests: `tests/workload` and `tests/check`.
+//! The clients and the checkers are shared with the integration tests: `tests/testkit/workload` and `tests/testkit/check`.
 //!
 //! Exit codes: 0 all guarantees were kept, 1 one was violated, 2 invalid command line, 3 the run was rejected as
 //! insufficient.
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "../check/mod.rs"]
-#[allow(dead_code, unused_imports, reason = "its tests run with the integration tests")]
-mod check;
 mod command;
 mod disks;
 mod fault;
-#[path = "../it/harness/mod.rs"]
-#[allow(dead_code, unused_imports, reason = "the integration tests use the rest")]
-mod harness;
 mod install;
 mod lab;
 mod nemesis;
@@ -40,9 +34,6 @@ mod strace;
 mod timeline;
 mod verdict;
 mod watch;
-#[path = "../workload/mod.rs"]
-#[allow(dead_code, reason = "only the integration tests restore a backup")]
-mod workload;
 
 use std::any::Any;
 use std::io::IsTerminal as _;
@@ -52,22 +43,21 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use futures::FutureExt as _;
-use rand::SeedableRng as _;
-use rand_chacha::ChaCha8Rng;
-use tokio::task::JoinSet;
-
+use dancu_harness::{Cluster, TIMEOUT};
+use dancu_testkit::workload::Workload;
 use fault::{FAULTS, Fault, Needs};
-use harness::{Cluster, TIMEOUT};
+use futures::FutureExt as _;
 use lab::{Lab, Trouble};
 use nemesis::Nemesis;
 use picture::Board;
+use rand::SeedableRng as _;
+use rand_chacha::ChaCha8Rng;
 use read_rounds::ReadRounds;
 use report::Run;
 use resources::Resources;
+use tokio::task::JoinSet;
 use verdict::{Made, Outcome, Verdict, judge};
 use watch::Watch;
-use workload::Workload;
 
 /// Groups of eight clients.
 const GROUPS: u32 = 3;
@@ -192,7 +182,7 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
     let mut lab = Lab::build(!arguments.near, net, arguments.disks, &mut random).await?;
     let names: Vec<String> = lab.cluster.fleet.nodes.iter().map(|node| node.name().to_owned()).collect();
     let addresses = lab.cluster.fleet.client_addresses();
-    let workload = Workload::start(&addresses, GROUPS, seed);
+    let workload = Workload::start(&addresses, &dancu_harness::shown(), GROUPS, seed);
     let begun = workload.begun();
     let end = begun + arguments.length();
     let calm = arguments.hours.map(|_| arguments.length() / 2);

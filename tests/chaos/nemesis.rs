@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use dancu::proto::cluster::NodeState;
+use dancu_harness::TIMEOUT;
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
@@ -10,7 +11,6 @@ use rand_chacha::ChaCha8Rng;
 use super::fault::Fault;
 use super::lab::{Active, Lab, Trouble};
 use super::watch::Watch;
-use crate::harness::TIMEOUT;
 
 /// The most concurrent faults.
 const AT_ONCE: usize = 2;

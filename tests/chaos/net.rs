@@ -5,10 +5,9 @@
 //! left behind, however it ends.
 
 use std::fs::File;
-use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::os::fd::AsFd as _;
-use std::thread;
+use std::{io, thread};
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 

@@ -1,17 +1,17 @@
 //! The live picture of a run on a terminal: nodes, faults and rates.
 
-use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use dancu::proto::cluster::{NodeState, NodeStatus};
+use dancu_testkit::workload::Tally;
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use super::lab::Active;
 use super::watch::Watch;
-use crate::workload::Tally;
 
 const EVERY: Duration = Duration::from_millis(200);
 

@@ -4,22 +4,21 @@
 //! vote. So an unsynced vote is only lost if the power is cut between the two. Here nothing follows the vote. Also,
 //! nodes rarely write batches that reach the disk in several parts, of which any may be missing: here every batch does.
 
-use std::io;
 use std::sync::{Arc, mpsc};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use bytes::Bytes;
+use dancu::proto::store::entry::Payload;
+use dancu::proto::store::{Entry, LogId, Vote};
+use dancu::storage::log::{Done, LogEntry, LogOptions, LogStore};
+use dancu_harness::TIMEOUT;
 use prost::Message as _;
 use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 
-use dancu::proto::store::{Entry, LogId, Vote, entry::Payload};
-use dancu::storage::log::{Done, LogEntry, LogOptions, LogStore};
-
 use super::disks::Disks;
 use super::lab::Trouble;
-use crate::harness::TIMEOUT;
 
 /// Number of votes followed by a power cut.
 const VOTES: usize = 2;

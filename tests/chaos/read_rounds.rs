@@ -1,14 +1,13 @@
-//! How the nodes that did not lead confirmed their reads, from their metrics: see `src/raft/quorum_read.rs`.
+//! How the nodes that did not lead confirmed their reads, from their metrics: see `src/node/raft/quorum_read.rs`.
 
-use parking_lot::Mutex;
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_harness::Cluster;
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
-
-use crate::harness::Cluster;
 
 const EVERY: Duration = Duration::from_millis(500);
 /// Time limit of a connection and of an answer: a paused node gives none.

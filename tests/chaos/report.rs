@@ -2,16 +2,16 @@
 //! record as text, in the format of the checkers' fixtures.
 
 use std::fmt::Write as _;
-use std::fs;
-use std::io;
 use std::path::Path;
+use std::{fs, io};
+
+use dancu_harness::distance::Distance;
+use dancu_testkit::workload::{Told, Wrong};
 
 use super::nemesis::Past;
 use super::resources::Resource;
 use super::timeline::timeline;
 use super::verdict::{Outcome, Verdict};
-use crate::harness::distance::Distance;
-use crate::workload::{Told, Wrong};
 
 /// The content of the report.
 pub struct Run<'a> {

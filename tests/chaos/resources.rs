@@ -3,7 +3,6 @@
 //! Every node is sampled every few seconds, also during faults. A soak checks the growth: in its second half no fault
 //! ends a process, so that leaks become visible. `check::growth` defines a leak, and this file the limits.
 
-use parking_lot::Mutex;
 use std::collections::HashSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -11,12 +10,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use dancu_harness::Cluster;
+use dancu_testkit::check::growth::grown;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
 use super::watch::Watch;
-use crate::check::growth::grown;
-use crate::harness::Cluster;
 
 const EVERY: Duration = Duration::from_secs(2);
 /// The shortest period whose growth is checked, in seconds.

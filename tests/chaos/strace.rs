@@ -1,9 +1,8 @@
 //! Manipulates the fsync of a running process with `strace`, which injects faults into system calls.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::{fs, io};
 
 use super::command::run;
 

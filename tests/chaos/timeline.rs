@@ -3,8 +3,9 @@
 
 use std::fmt::Write as _;
 
+use dancu_testkit::workload::Pace;
+
 use super::report::Run;
-use crate::workload::Pace;
 
 const WIDTH: f64 = 1160.0;
 const LEFT: f64 = 120.0;

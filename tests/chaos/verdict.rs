@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
+use dancu_testkit::check;
+use dancu_testkit::workload::{Judged, Tally, Told, Wrong};
 use serde::Serialize;
 
 use super::fault::Fault;
 use super::nemesis::Past;
 use super::resources::Resource;
-use crate::check;
-use crate::workload::{Judged, Tally, Told, Wrong};
 
 /// The least number of answered calls per second for a conclusive run.
 const LEAST_RATE: f64 = 10.0;

@@ -1,14 +1,13 @@
 //! Observes the leader and the progress of every node, several times a second.
 
-use parking_lot::{Mutex, MutexGuard};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use dancu::proto::cluster::{NodeState, NodeStatus};
+use dancu_harness::api;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-
-use crate::harness::api;
 
 const EVERY: Duration = Duration::from_millis(150);
 const LIMIT: Duration = Duration::from_millis(400);

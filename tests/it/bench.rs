@@ -1,10 +1,9 @@
 //! `dancu bench` on a real cluster: every operation is counted, timed and charged to the nodes, and errors are
 //! reported. Speed is not checked, because other tests may run at the same time.
 
+use dancu_harness::Cluster;
+use dancu_harness::command::{dancu, ended};
 use serde_json::Value;
-
-use crate::harness::Cluster;
-use crate::harness::command::{dancu, ended};
 
 /// The type of a file system in memory (`statfs(2)`).
 const TMPFS: u64 = 0x0102_1994;

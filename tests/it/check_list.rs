@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use dancu_harness::command::{dancu, json as json_of, run};
 use serde_json::{Value, json};
 
-use crate::harness::command::{dancu, json as json_of, run};
 use crate::register_tools::{Clerk, two_clerks};
 
 /// Imports made-up people and returns them as the file says them.

@@ -8,11 +8,11 @@ use dancu::config::NodeConfig;
 use dancu::proto::cluster::RemoveNodeRequest;
 use dancu::proto::registry::{Consistency, CreatePerson, PatchPerson, Person};
 use dancu::testing::{Wrong, falsify};
+use dancu_harness::api::{self, create, within};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, eventually};
 
 use crate::cluster_snapshot::short_log;
-use crate::harness::api::{self, create, within};
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, eventually};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {

@@ -12,13 +12,12 @@ use dancu::proto::registry::{
     AccessHistoryRequest, AccessRecord, Attribute, BatchReadPersonsRequest, Claim, LogCoverage,
     ReadPersonRequest, Subject, VerifyRequest, claim,
 };
+use dancu_harness::people::{NAMES, citizen};
+use dancu_harness::{Cluster, TIMEOUT, api, command, eventually};
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tonic::Code;
-
-use crate::harness::people::{NAMES, citizen};
-use crate::harness::{Cluster, TIMEOUT, api, command, eventually};
 
 /// Answers before the answering node is killed.
 const ANSWERS: u64 = 10_000;

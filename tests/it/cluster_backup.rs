@@ -9,14 +9,14 @@ use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::load::Ack;
 use dancu::cli::lab::fleet::master_key;
 use dancu::config::{BackupConfig, NodeConfig, Role};
+use dancu_harness::{Cluster, TIMEOUT, command, eventually, seed};
+use dancu_testkit::check::judge;
+use dancu_testkit::check::restored::{divide, until};
+use dancu_testkit::workload::{Tally, Workload};
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::check::judge;
-use crate::check::restored::{divide, until};
 use crate::data_format::unpacked;
-use crate::harness::{Cluster, TIMEOUT, command, eventually, seed};
-use crate::workload::{Tally, Workload};
 
 /// More revisions than a lost cluster can have given out: the restored one goes on behind them.
 const SKIPPED: u64 = 1_000_000_000_000;
@@ -162,7 +162,7 @@ async fn cluster_backup_restores_a_history_that_is_judged_sound_up_to_the_stated
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
     let mut cluster = backed_up(3, &to, text(&key)).await;
-    let workload = Workload::start(&cluster.fleet.client_addresses(), 1, seed);
+    let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
     let tally = workload.tally();
     // What counts of a history is only known after the restore.
     workload.keep_whole();
@@ -254,7 +254,7 @@ async fn cluster_backup_waits_for_its_disk_and_says_so() {
     complains(&cluster, 0, "").await;
 }
 
-/// The fixture is described in src/backup/tests/restoring.rs.
+/// The fixture is described in src/node/backup/tests/restoring.rs.
 #[test]
 fn backup_of_an_earlier_version_is_restored_and_its_losses_are_named() {
     let (folder, data) = unpacked("backup_format_1");

@@ -6,10 +6,9 @@ use dancu::proto::registry::{
     Address, CommitBatchRequest, PartialDate, PatchPerson, PatchPersonRequest, Person, ReadOptions,
     UnitEdition, Write, write,
 };
+use dancu_harness::people::{NAMES, citizen, personal_id};
+use dancu_harness::{Cluster, api};
 use tonic::Code;
-
-use crate::harness::people::{NAMES, citizen, personal_id};
-use crate::harness::{Cluster, api};
 
 /// Invalid people, with the expected reason and field.
 fn bad_people() -> Vec<(&'static str, &'static str, Person)> {

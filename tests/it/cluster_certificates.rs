@@ -6,10 +6,9 @@ use std::time::{Duration, SystemTime};
 
 use dancu::tls::Circle;
 use dancu::tls::authority::Authority;
+use dancu_harness::command::run;
+use dancu_harness::{Cluster, TIMEOUT, eventually, http_get};
 use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, Issuer, KeyPair, SanType};
-
-use crate::harness::command::run;
-use crate::harness::{Cluster, TIMEOUT, eventually, http_get};
 
 /// Validity of a certificate, long enough for a node to start.
 const SHORT: Duration = Duration::from_secs(10);
@@ -44,7 +43,8 @@ async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() 
         let log = fs::read_to_string(cluster.fleet.nodes[0].log_file()).unwrap();
         log.lines().any(|line| line.contains(level) && line.contains(text))
     };
-    assert!(logged("WARN", "the certificate for clients expires on 20"));
+    let warned = async || logged("WARN", "the certificate for clients expires on 20").then_some(());
+    eventually("the warning is in the log", TIMEOUT, warned).await;
     assert!(http_get(http, "/status").contains("\"listener\":\"clients\""));
 
     let over = async || {

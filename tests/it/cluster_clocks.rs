@@ -8,9 +8,8 @@ use std::time::Duration;
 use dancu::cli::lab::fleet::Host;
 use dancu::machine::now_ms;
 use dancu::proto::registry::ReadOptions;
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Gives a process another time. Not libfaketime, because a node does not start with it.
 const SHIM: &str = r"

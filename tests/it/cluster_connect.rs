@@ -7,12 +7,11 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use dancu::cli::lab::fleet::Process;
+use dancu_harness::command::{dancu, ended};
+use dancu_harness::dev::Dev;
+use dancu_harness::people::{citizen, personal_id};
+use dancu_harness::{Cluster, TIMEOUT, api};
 use serde_json::Value;
-
-use crate::harness::command::{dancu, ended};
-use crate::harness::dev::Dev;
-use crate::harness::people::{citizen, personal_id};
-use crate::harness::{Cluster, TIMEOUT, api};
 
 /// The shell commands of the manual's block that has this text.
 fn printed(text: &str) -> String {
@@ -51,7 +50,12 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
     let (code, out, err) = ended(asked);
     assert!(code == 0 && out.contains("\"all_match\":true"), "{verify}\n{out}{err}");
 
-    for program in ["tests/clients/verify.py", "tests/clients/verify.js", "tests/clients/verify.php"] {
+    for program in [
+        "tests/clients/verify.py",
+        "tests/clients/verify.js",
+        "tests/clients/verify.php",
+        "tests/clients/rust",
+    ] {
         let (code, out, err) = ended(client(program, &address, &bank, "001190987654").output().unwrap());
         assert_eq!((code, out.as_str()), (0, "verdicts: match match\n"), "{program}: {err}");
     }

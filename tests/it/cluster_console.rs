@@ -5,10 +5,9 @@
 
 use dancu::cli::lab::fleet::Process;
 use dancu::proto::registry::CreatePerson;
-
-use crate::harness::browser::Browser;
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, eventually};
+use dancu_harness::browser::Browser;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, eventually};
 
 /// The most bytes of a page.
 const PAGE: usize = 200 << 10;

@@ -7,10 +7,9 @@ use std::path::{Path, PathBuf};
 use dancu::config::NodeConfig;
 use dancu::proto::cluster::{NodeState, NodeStatus};
 use dancu::proto::registry::{Person, PersonKey};
-
-use crate::harness::command::dancu;
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, eventually, image};
+use dancu_harness::command::dancu;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually, image};
 
 /// The message of such a node.
 const OUTDATED: &str = "its data folder is an outdated copy";

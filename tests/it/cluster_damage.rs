@@ -5,9 +5,8 @@ use std::path::Path;
 
 use dancu::cli::lab::bootstrap;
 use dancu::proto::cluster::{PromoteRequest, RemoveNodeRequest};
-
-use crate::harness::damage::{cut, delete, flip, tear, unmark};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
+use dancu_harness::damage::{cut, delete, flip, tear, unmark};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// A kind of damage to a data folder, and whether the node may start afterwards.
 struct Damage {

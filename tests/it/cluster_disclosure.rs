@@ -5,11 +5,11 @@ use dancu::client::Client;
 use dancu::proto::registry::{
     AccessPolicy, Agency, CreatePerson, ErrorReason, Operation, PersonField, ReadOptions,
 };
+use dancu_harness::command::run;
+use dancu_harness::people::citizen;
+use dancu_harness::{AGENCY, Cluster, api};
 
 use crate::cluster_licences::{client, policy};
-use crate::harness::command::run;
-use crate::harness::people::citizen;
-use crate::harness::{AGENCY, Cluster, api};
 
 /// Licenses an agency for one purpose, which has its name.
 async fn licensed(cluster: &Cluster, operator: &Client, id: &str, permitted: AccessPolicy) -> Client {

@@ -1,13 +1,12 @@
 //! Life events on a cluster: each has the outcome that a model predicts, although the leader is killed meanwhile. At
 //! the end every node has the people of the model, and all nodes have identical data.
 
-use crate::events::{Events, Foreseen};
 use dancu::client::Client;
 use dancu::proto::registry::person_key::Key;
 use dancu::proto::registry::write_outcome::Outcome;
 use dancu::proto::registry::{Atomicity, PersonKey, ReadOptions, RequestContext, person_result};
-
-use crate::harness::{Cluster, seed};
+use dancu_harness::{Cluster, seed};
+use dancu_testkit::events::{Events, Foreseen};
 
 const BATCHES: usize = 40;
 const BATCH: usize = 500;

@@ -7,12 +7,11 @@ use std::time::Duration;
 use dancu::client::request_id;
 use dancu::config::RaftConfig;
 use dancu::proto::registry::ReadOptions;
+use dancu_harness::command::{dancu, ended, run};
+use dancu_harness::distance::{Distance, apart};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually};
 use tokio::time::Instant;
-
-use crate::harness::command::{dancu, ended, run};
-use crate::harness::distance::{Distance, apart};
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, Place, TIMEOUT, api, eventually};
 
 /// Number of killed leaders, unless `DANCU_KILLS` sets another one.
 const KILLS: usize = 20;

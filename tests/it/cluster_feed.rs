@@ -2,16 +2,16 @@
 //! the nodes or the consumer.
 //!
 //! Ways in which users of other systems lose changes, and the tests that exclude them here. Those without a path are in
-//! `src/service/tests/live/feed.rs`:
+//! `src/node/service/tests/live/feed.rs`:
 //!
 //! | what fails | test |
 //! |---|---|
 //! | a quiet consumer loses its place | `feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor` |
 //! | two consumers share a name | the same |
-//! | changes at the start of the history are skipped | `scan_starts_no_earlier_than_the_history` (`src/storage/state/tests/feed.rs`) |
+//! | changes at the start of the history are skipped | `scan_starts_no_earlier_than_the_history` (`src/node/storage/state/tests/feed.rs`) |
 //! | a cursor that is too old is refused for ever | `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor` |
 //! | a cursor from before a recovery skips changes | `cluster_lineage_after_a_lost_majority` (`tests/it/cluster_lineage.rs`) |
-//! | changes of one event share a position, and some are skipped | `scans_return_every_change_once_in_order` (`src/storage/state/tests/feed.rs`) |
+//! | changes of one event share a position, and some are skipped | `scans_return_every_change_once_in_order` (`src/node/storage/state/tests/feed.rs`) |
 //! | an interrupted snapshot starts from the beginning | `interrupted_snapshot_continues_unless_the_feed_was_narrowed` |
 //! | a leader or a consumer is killed within a message | `cluster_feed_copy_stays_correct_whatever_is_killed` |
 //! | people who move out and back, or are merged | the same; `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`) |
@@ -23,7 +23,7 @@
 //! | a receiver is too small or too slow for a message | the same; `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`) |
 //! | a receiver accepts a message and loses it | the same; a new snapshot repairs the copy |
 //! | one person blocks a feed | `changes_of_a_parked_person_wait_and_the_last_one_is_sent_on_release` (`src/cli/feed/parked.rs`) |
-//! | a message is too large to be sent | `large_message_is_split_and_only_the_last_part_advances_the_cursor` (`src/service/endpoints/feed/message.rs`) |
+//! | a message is too large to be sent | `large_message_is_split_and_only_the_last_part_advances_the_cursor` (`src/node/service/endpoints/feed/message.rs`) |
 //! | nobody knows who sent a message or made a file | `signature_is_of_the_body_as_it_was_sent` (`src/cli/feed/tests/answers.rs`), `signatures_prove_who_made_a_folder` (`src/cli/feed/check.rs`) |
 
 mod copy;
@@ -35,7 +35,6 @@ use std::net::TcpStream;
 use std::ops::Range;
 use std::process::Stdio;
 
-use crate::events::Events;
 use dancu::client::{Client, ClientOptions};
 use dancu::config::NodeConfig;
 use dancu::proto::registry::change_feed_client::ChangeFeedClient;
@@ -45,6 +44,10 @@ use dancu::proto::registry::{
     AccessPolicy, Address, Agency, Atomicity, CreatePerson, ErrorReason, Feed, FollowRequest, FollowResponse,
     LegalBasis, Person, PersonField, RequestContext, SnapshotReason, SuspendAgencyRequest, Write,
 };
+use dancu_harness::command::dancu;
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{Cluster, TIMEOUT, eventually, options, seed};
+use dancu_testkit::events::Events;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
@@ -54,9 +57,6 @@ use tonic::Code;
 use self::copy::Kept;
 use self::register::{PROVINCES, Writer};
 use crate::cluster_licences::{certificate, policy};
-use crate::harness::command::dancu;
-use crate::harness::people::{citizen, residence};
-use crate::harness::{Cluster, TIMEOUT, eventually, options, seed};
 
 const FIELDS: [PersonField; 5] = [
     PersonField::PersonalId,

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use dancu::config::NodeConfig;
 use dancu::proto::registry::{Consistency, PatchPerson, Person};
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tonic::Code;
-
-use crate::harness::people::{citizen, residence};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Versions are kept for the shortest permitted time, that of the longest request.
 fn short_history(config: &mut NodeConfig) {

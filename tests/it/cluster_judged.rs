@@ -1,11 +1,11 @@
 //! The history of eight clients on a few records at every node, while leaders are killed and paused. Both checkers of
-//! `tests/check` must accept it. `scripts/chaos` is the long version.
+//! `tests/testkit/check` must accept it. `scripts/chaos` is the long version.
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::check::judge;
-use crate::harness::{Cluster, TIMEOUT, eventually, seed};
-use crate::workload::{Tally, Told, Workload};
+use dancu_harness::{Cluster, TIMEOUT, eventually, seed};
+use dancu_testkit::check::judge;
+use dancu_testkit::workload::{Tally, Told, Workload};
 
 /// Number of answered calls: enough for the first records to be closed and checked before the end.
 pub const CALLS: u64 = 4800;
@@ -58,7 +58,7 @@ pub fn judge_all(told: &Told, tally: &Tally, seed: u64) {
 async fn cluster_judged_histories_are_linearizable_while_leaders_fail() {
     let seed = seed("cluster_judged");
     let mut cluster = Cluster::start(3, 1).await;
-    let workload = Workload::start(&cluster.fleet.client_addresses(), 1, seed);
+    let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
     let tally = workload.tally();
     let answered = || tally.reads.load(Relaxed) + tally.writes.load(Relaxed);
     let reached = async |wanted| {

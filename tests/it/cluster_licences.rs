@@ -26,12 +26,12 @@ use dancu::proto::registry::{
 };
 use dancu::tls::authority::Authority;
 use dancu::tls::{Circle, Principal};
+use dancu_harness::people::{NAMES, citizen, personal_id};
+use dancu_harness::{AGENCY, Cluster, api, http_get, options};
 use prost::Message;
 use tonic::transport::Channel;
 
 use crate::cluster_roles::{Method, call, expected, methods, reason};
-use crate::harness::people::{NAMES, citizen, personal_id};
-use crate::harness::{AGENCY, Cluster, api, http_get, options};
 
 /// Methods without personal data, which every agency may call.
 const OF_NOBODY: [&str; 8] = [

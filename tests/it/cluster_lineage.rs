@@ -7,10 +7,9 @@ use dancu::proto::registry::{
     Consistency, CreatePerson, ErrorReason, Feed, FeedCursor, LegalBasis, PersonField, ReadOptions,
     RequestContext, SnapshotReason,
 };
+use dancu_harness::people::{citizen, personal_id};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 use serde_json::Value;
-
-use crate::harness::people::{citizen, personal_id};
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 
 /// The remaining central node.
 const LEFT: usize = 2;

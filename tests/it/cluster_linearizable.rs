@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use dancu::client::Client;
 use dancu::proto::registry::{CreatePerson, PatchPerson, Person, PersonKey, ReadOptions};
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tokio::task::JoinSet;
-
-use crate::harness::people::{citizen, residence};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 const READS: u64 = 10_000;
 const READERS: u64 = 8;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use dancu::cli::lab::fleet::load::Load;
 use dancu::client::{Client, ClientError};
 use dancu::proto::registry::ReadOptions;
+use dancu_harness as harness;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use rustix::fs::{CWD, FileType, Mode, OFlags, mknodat, open};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::Instant;
-
-use crate::harness::people::citizen;
-use crate::harness::{self, Cluster, TIMEOUT, api, eventually};
 
 /// etcd issue 22214: a blocked log sink hung every read, while the node reported itself as healthy.
 #[tokio::test(flavor = "multi_thread")]

@@ -2,9 +2,8 @@
 
 use dancu::cli::lab::bootstrap;
 use dancu::domain::population::Population;
-
-use crate::harness::people::citizen;
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
+use dancu_harness::people::citizen;
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 
 /// People in the file.
 const PEOPLE: u64 = 1_000;

@@ -8,11 +8,10 @@ use dancu::config::Role;
 use dancu::proto::cluster::{
     AddNodeRequest, InitRequest, NodeState, PromoteRequest, RemoveNodeRequest, TransferLeadershipRequest,
 };
+use dancu_harness::command::run;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tokio::time::Instant;
 use tonic::Code;
-
-use crate::harness::command::run;
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 async fn id(cluster: &Cluster, i: usize) -> u64 {
     cluster.status(i).await.member.unwrap().node_id

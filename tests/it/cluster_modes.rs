@@ -5,10 +5,9 @@ use std::time::{Duration, Instant};
 
 use dancu::proto::LEADER_ADDRESS;
 use dancu::proto::registry::{Consistency, PatchPerson, Person, ReadOptions, ResponseMeta};
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tonic::Code;
-
-use crate::harness::people::{citizen, residence};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 struct Written {
     uid: u64,

@@ -4,10 +4,9 @@
 use std::time::Duration;
 
 use dancu::cli::lab::fleet::Process;
+use dancu_harness::command::{dancu, json, run};
+use dancu_harness::{Cluster, TIMEOUT, eventually, http_get};
 use tokio::time::Instant;
-
-use crate::harness::command::{dancu, json, run};
-use crate::harness::{Cluster, TIMEOUT, eventually, http_get};
 
 /// The log lines of a node that mention another node.
 fn lines_about(node: &Process, name: &str) -> Vec<String> {

@@ -8,11 +8,10 @@ use std::process::Command;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use dancu_harness::Cluster;
+use dancu_harness::command::{dancu, ended};
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
-
-use crate::harness::Cluster;
-use crate::harness::command::{dancu, ended};
 
 /// Duration of the overload in seconds, unless `DANCU_SECONDS` sets another one.
 const SECONDS: u64 = 5;

@@ -11,13 +11,13 @@ use dancu::proto::registry::{
     LegalBasis, LiftGuessesRequest, MatchStrength, Person, PersonField, QueryAccessesRequest, ReadOptions,
     RequestContext, Subject, SuspendAgencyRequest, VerifyHouseholdRequest, VerifyPermission, VerifyRequest,
 };
+use dancu_harness::command::run;
+use dancu_harness::people::{citizen, personal_id};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::cluster_licences::{certificate, claim, client, policy, verifies};
-use crate::harness::command::run;
-use crate::harness::people::{citizen, personal_id};
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 
 /// The reason of an error; UNSPECIFIED if there was none.
 pub fn refused<T>(answer: Result<T, ClientError>) -> ErrorReason {

@@ -7,11 +7,11 @@ use dancu::proto::registry::{
     LegalBasis, MatchStrength, Operation, PatchPerson, Person, PersonField, PersonKey, ReadOptions,
     UnitEdition,
 };
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 use crate::cluster_licences::{client, policy, verifies};
 use crate::cluster_policy::{NAME, consent, create, refused, relying, says};
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_provinces_agency_sees_only_residents() {

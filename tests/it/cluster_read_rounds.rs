@@ -1,11 +1,10 @@
 //! Linearizable reads at a provincial node share their read-index requests to the leader.
 
 use dancu::proto::registry::ReadOptions;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, api};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, api};
 
 const READERS: u32 = 64;
 const READS_EACH: u32 = 300;

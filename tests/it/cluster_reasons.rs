@@ -14,10 +14,9 @@ use dancu::proto::registry::{
     EidLevel, ErrorReason, Event, Marriage, PartialDate, PatchPerson, Person, PersonKey, PersonStatus,
     UnitEdition, Write, person_key, write,
 };
+use dancu_harness::people::{citizen, personal_id};
+use dancu_harness::{Cluster, api};
 use tonic::Code;
-
-use crate::harness::people::{citizen, personal_id};
-use crate::harness::{Cluster, api};
 
 /// Tests for reasons that a healthy new node never returns. They use calls, except for three reasons: NODE_FAULT, where
 /// the mapping of disk faults to a status is tested, and ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, which are
@@ -32,9 +31,9 @@ const ELSEWHERE: [(ErrorReason, &str); 26] = [
     (ErrorReason::StalenessExceeded, "tests/it/cluster_modes.rs"),
     (ErrorReason::NotReady, "tests/it/cluster_membership.rs"),
     (ErrorReason::RevisionCompacted, "tests/it/cluster_history.rs"),
-    (ErrorReason::NodeFault, "src/service/tests/mod.rs"),
+    (ErrorReason::NodeFault, "src/node/service/tests/mod.rs"),
     (ErrorReason::ClusterState, "tests/it/cluster_membership.rs"),
-    (ErrorReason::AuditUnavailable, "src/service/tests/live/audit.rs"),
+    (ErrorReason::AuditUnavailable, "src/node/service/tests/live/audit.rs"),
     (ErrorReason::MethodNotPermitted, "tests/it/cluster_tls.rs"),
     (ErrorReason::AgencyMismatch, "tests/it/cluster_tls.rs"),
     (ErrorReason::IdSpaceExhausted, "src/domain/command/numbers.rs"),

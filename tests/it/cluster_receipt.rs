@@ -9,11 +9,10 @@ use dancu::proto::registry::{
     VerifyStreamRequest, claim,
 };
 use dancu::receipt::{Checked, KeySet, check};
+use dancu_harness::people::{NAMES, citizen, personal_id};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually, http_get};
 use futures::stream;
 use serde_json::Value;
-
-use crate::harness::people::{NAMES, citizen, personal_id};
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually, http_get};
 
 fn request(receipt: bool) -> VerifyRequest {
     let claim = Claim {

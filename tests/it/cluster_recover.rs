@@ -10,10 +10,9 @@ use dancu::config::Role;
 use dancu::proto::cluster::NodeState;
 use dancu::proto::registry::{Person, PersonKey};
 use dancu::sha256::{Sha256, hex};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, command, eventually};
 use serde_json::Value;
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, command, eventually};
 
 /// `dancu recover` for a node, as run by an operator.
 fn recover(cluster: &Cluster, i: usize, words: &[&str]) -> (i32, String, String) {

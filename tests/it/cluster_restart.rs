@@ -2,10 +2,9 @@
 //! reply. Restarts of one node after another are in `upgrade_under_load`.
 
 use dancu::cli::lab::fleet::load::Ack;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api};
 use tokio::time::Instant;
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_restart_all_nodes_killed_at_once() {

@@ -8,14 +8,13 @@ use dancu::proto::registry::verify_stream_response::Result as Part;
 use dancu::proto::registry::{ErrorReason, RequestContext, VerifyStreamResponse};
 use dancu::tls::authority::Authority;
 use dancu::tls::{Circle, Principal, Right};
+use dancu_harness::{AGENCY, Cluster, raw};
 use prost::Message as _;
 use prost::encoding::{WireType, encode_key, encode_varint};
 use prost_types::{DescriptorProto, FileDescriptorSet};
 use tonic::Status;
 use tonic::transport::Channel;
 use tonic_types::StatusExt as _;
-
-use crate::harness::{AGENCY, Cluster, raw};
 
 /// A method and its request message.
 pub struct Method {

@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use dancu::cli::lab::fleet::master_key;
 use dancu::config::{EncryptionConfig, NodeConfig, Role};
 use dancu::proto::registry::{Address, Person, PersonName, UpdatePerson, UpdatePersonRequest};
-
-use crate::harness::people::{citizen, residence};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Texts that must not be found in any value of the log, the tables or a snapshot.
 const SECRETS: [&str; 4] = ["Quỳnh-Sương", "ngõ 77 phố Cầu Gỗ", "+84987650123", "số 9 Hàng Quạt"];

@@ -7,10 +7,9 @@ use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::load::{Ack, read_back};
 use dancu::client::Client;
 use dancu::config::Role;
-
-use crate::harness::line::Line;
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, eventually};
+use dancu_harness::line::Line;
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, eventually};
 
 /// The dimensions of the test.
 struct Shape {

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use dancu::cli::lab::fleet::load::Ack;
 use dancu::config::{NodeConfig, Role};
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Frequent snapshots, and hardly any log kept before them.
 pub fn short_log(config: &mut NodeConfig) {

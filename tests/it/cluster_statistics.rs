@@ -6,10 +6,9 @@ use dancu::proto::registry::{
     CountPopulationRequest, CountPopulationResponse, CreatePerson, ErrorReason, QueryAccessesRequest,
     StatisticsGroup,
 };
-
-use crate::harness::command::{dancu, json, run};
-use crate::harness::people::citizen;
-use crate::harness::{AGENCY, Cluster, options, shown};
+use dancu_harness::command::{dancu, json, run};
+use dancu_harness::people::citizen;
+use dancu_harness::{AGENCY, Cluster, options, shown};
 
 const PEOPLE: u32 = 12;
 

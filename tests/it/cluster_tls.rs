@@ -13,12 +13,11 @@ use dancu::proto::registry::population_registry_client::PopulationRegistryClient
 use dancu::proto::registry::{AccessRecord, CreatePerson, ErrorReason, QueryAccessesRequest, ReadOptions};
 use dancu::tls::authority::Authority;
 use dancu::tls::{Circle, Principal, Right};
+use dancu_harness::command::{dancu, ended, run};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options, people};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tonic::Code;
-
-use crate::harness::command::{dancu, ended, run};
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options, people};
 
 fn certs(cluster: &Cluster, arguments: &[&str]) {
     let folder = ["--folder", cluster.certified.root().to_str().unwrap()];

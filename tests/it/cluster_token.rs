@@ -6,12 +6,12 @@ use dancu::proto::registry::person_key::Key;
 use dancu::proto::registry::{
     AccessPolicy, Agency, Attribute, ErrorReason, MatchStrength, Operation, PersonKey, ReadOptions, Subject,
 };
+use dancu_harness::people::{citizen, personal_id};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 use crate::cluster_backup::{backed_up, burn, newest, restore};
 use crate::cluster_licences::{claim, client, policy, verifies};
 use crate::cluster_policy::{NAME, create, refused};
-use crate::harness::people::{citizen, personal_id};
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Licenses two agencies that know people by tokens.
 async fn shops(cluster: &Cluster) {

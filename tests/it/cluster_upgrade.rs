@@ -21,13 +21,13 @@ use dancu::proto::registry::{
     ReadOptions, RelationKind, ResidenceKind, SnapshotReason,
 };
 use dancu::sha256::hex;
+use dancu_harness::command::run;
+use dancu_harness::people::{citizen, residence};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 use tokio::time::Instant;
 
 use crate::cluster_licences::certificate;
 use crate::data_format::{SECOND_RELEASE, start, unpacked};
-use crate::harness::command::run;
-use crate::harness::people::{citizen, residence};
-use crate::harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 
 const FOLDERS: &str = "cluster_of_first_release";
 const NAMES: [&str; 3] = ["central-1", "central-2", "central-3"];

@@ -4,14 +4,14 @@
 use std::path::Path;
 use std::time::Duration;
 
+use dancu_harness::TIMEOUT;
+use dancu_harness::browser::Browser;
+use dancu_harness::command::dancu;
+use dancu_harness::dev::{Dev, base_port};
 use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::check_list::population;
-use crate::harness::TIMEOUT;
-use crate::harness::browser::Browser;
-use crate::harness::command::dancu;
-use crate::harness::dev::{Dev, base_port};
 use crate::register_tools::Clerk;
 
 /// A console whose temporary files are in this folder.

@@ -2,11 +2,10 @@
 
 use std::thread;
 
+use dancu_harness::browser::Browser;
+use dancu_harness::command::{dancu, json};
+use dancu_harness::dev::Dev;
 use serde_json::json;
-
-use crate::harness::browser::Browser;
-use crate::harness::command::{dancu, json};
-use crate::harness::dev::Dev;
 
 fn entries(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()

@@ -27,10 +27,9 @@ use dancu::config::{NodeConfig, Role};
 use dancu::metrics::Metrics;
 use dancu::raft::{Node, ReadMode};
 use dancu::sha256::hex;
+use dancu_harness::{TIMEOUT, eventually};
 use tempfile::TempDir;
 use tokio::time::Instant;
-
-use crate::harness::{TIMEOUT, eventually};
 
 /// The oldest folder, and the name of its node.
 const FOLDER: &str = "data_folder";

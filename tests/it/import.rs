@@ -5,10 +5,9 @@ use std::path::Path;
 
 use dancu::domain::population::Population;
 use dancu::proto::registry::PartialDate;
+use dancu_harness::command::{dancu, ended, json, run};
+use dancu_harness::dev::Dev;
 use serde_json::{Value, json};
-
-use crate::harness::command::{dancu, ended, json, run};
-use crate::harness::dev::Dev;
 
 /// Valid rows between two invalid ones.
 const GOOD: u64 = 99;

@@ -8,12 +8,11 @@ use std::process::Stdio;
 use std::time::Instant;
 
 use dancu::domain::population::Population;
+use dancu_harness::TIMEOUT;
+use dancu_harness::command::{dancu, ended, json, run};
+use dancu_harness::dev::{Dev, signal};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-
-use crate::harness::TIMEOUT;
-use crate::harness::command::{dancu, ended, json, run};
-use crate::harness::dev::{Dev, signal};
 
 const HEADER: &str = "\"STT\",\"Họ và tên\",\"Ngày sinh\",\"Giới tính\",\"Số ĐDCN/\nCCCD/CMND\",\"Số HSCT\",\"Họ và tên chủ hộ\",\
     \"Nơi thường trú\",\"Nơi ở hiện tại\",\"Họ tên cha\",\"Họ tên mẹ\",\"Trạng thái NK quản lý đặc thù\",\n";

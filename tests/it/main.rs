@@ -3,8 +3,6 @@
 #![allow(clippy::unwrap_used)]
 
 mod bench;
-#[path = "../check/mod.rs"]
-mod check;
 mod check_list;
 mod cluster_agreement;
 mod cluster_audit;
@@ -49,9 +47,7 @@ mod cluster_upgrade;
 mod console_lists;
 mod console_register;
 mod data_format;
-#[path = "../events/mod.rs"]
-mod events;
-mod harness;
+mod harness_checks;
 mod import;
 mod import_ward;
 mod node_flood;
@@ -62,6 +58,3 @@ mod register_tools;
 mod tidy;
 mod tools;
 mod upgrade_under_load;
-#[path = "../workload/mod.rs"]
-#[allow(dead_code, unused_imports, reason = "scripts/chaos uses the rest")]
-mod workload;

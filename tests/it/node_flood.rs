@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use dancu::proto::registry::{BatchVerifyRequest, ReadOptions, Subject, VerifyRequest};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
@@ -17,9 +19,6 @@ use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-
-use crate::harness::people::citizen;
-use crate::harness::{Cluster, TIMEOUT, api, eventually};
 
 /// Duration of each flood, unless the node ends it.
 const FLOOD: Duration = Duration::from_secs(4);

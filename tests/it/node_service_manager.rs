@@ -3,8 +3,8 @@
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
-use crate::harness::TIMEOUT;
-use crate::harness::command::dancu;
+use dancu_harness::TIMEOUT;
+use dancu_harness::command::dancu;
 
 #[test]
 fn service_manager_gets_the_start_and_the_state_of_a_node() {

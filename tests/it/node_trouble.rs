@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::harness::command::run;
-use crate::harness::{Cluster, TIMEOUT};
+use dancu_harness::command::run;
+use dancu_harness::{Cluster, TIMEOUT};
 
 struct Folder(tempfile::TempDir);
 

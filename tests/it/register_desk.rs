@@ -1,9 +1,9 @@
 //! What goes wrong at a registration desk, as commands: each mistake with others of its kind. Afterwards no record may contradict
 //! another one.
 
+use dancu_harness::command::run;
 use serde_json::{Value, json};
 
-use crate::harness::command::run;
 use crate::register_tools::{Clerk, two_clerks};
 
 const HOME: &str = "Số 9, phường Hoàn Kiếm, Hà Nội";

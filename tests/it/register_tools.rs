@@ -1,9 +1,8 @@
 //! The register on the command line: each command once, as a clerk would use it, at one node and then at another.
 
+use dancu_harness::command::{dancu, json, run};
+use dancu_harness::dev::Dev;
 use serde_json::{Value, json};
-
-use crate::harness::command::{dancu, json, run};
-use crate::harness::dev::Dev;
 
 /// The node of a clerk.
 pub struct Clerk {

@@ -3,11 +3,26 @@
 use std::time::{Duration, Instant};
 
 use dancu::cli::lab::fleet::Issuer;
+use dancu_harness::command::{VARIABLES, dancu, ended, json, run};
+use dancu_harness::dev::{Dev, base_port};
+use dancu_harness::{TIMEOUT, people};
 use serde_json::Value;
 
-use crate::harness::command::{VARIABLES, dancu, ended, json, run};
-use crate::harness::dev::{Dev, base_port};
-use crate::harness::{TIMEOUT, people};
+/// The linker drops public test hooks because no command calls them; features keep the others out.
+#[test]
+fn optimised_binary_has_no_test_hooks() {
+    let contains = |text: &str| {
+        let mut grep = std::process::Command::new("grep");
+        grep.args(["-qF", text]).arg(dancu_harness::program()).status().unwrap().success()
+    };
+    assert!(contains("the store has stopped"), "the search is blind");
+    // A workspace-wide debug build has the features of all unit tests.
+    if !cfg!(debug_assertions) {
+        for hook in ["there is none to falsify", "DANCU_FAILPOINT", "time is already frozen"] {
+            assert!(!contains(hook), "{hook}");
+        }
+    }
+}
 
 #[test]
 fn tools_dev_is_ready_soon_and_keeps_its_data() {

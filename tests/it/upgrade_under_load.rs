@@ -6,7 +6,7 @@
 //!                  then:            the level rises; the old build no longer starts
 //! ```
 //!
-//! Three kinds of clients call meanwhile: those of `tests/workload`, whose history both checkers must accept, services that know
+//! Three kinds of clients call meanwhile: those of `tests/testkit/workload`, whose history both checkers must accept, services that know
 //! all nodes, none of whose calls may fail, and a registrar of marriages, whose rules may differ between the builds.
 
 use std::path::{Path, PathBuf};
@@ -18,14 +18,14 @@ use dancu::domain::level::CHANGES;
 use dancu::proto::cluster::LevelStatus;
 use dancu::proto::registry::event::Event as Life;
 use dancu::proto::registry::{CreatePerson, ErrorReason, Event, Marriage, PartialDate, RelatedPerson};
+use dancu_harness::people::citizen;
+use dancu_harness::service::Services;
+use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually, seed};
+use dancu_testkit::check::history::Call;
+use dancu_testkit::workload::{Told, Workload};
 use tokio_util::sync::CancellationToken;
 
-use crate::check::history::Call;
 use crate::cluster_judged::{CALLS, judge_all};
-use crate::harness::people::citizen;
-use crate::harness::service::Services;
-use crate::harness::{Cluster, Place, TIMEOUT, api, eventually, seed};
-use crate::workload::{Told, Workload};
 
 /// Number of central nodes, and of all.
 const CENTRAL: usize = 3;
@@ -49,7 +49,7 @@ async fn upgrade_under_load_fails_no_call() {
     let place = Place { program: old.clone(), ..Place::default() };
     let mut cluster = Cluster::start_at(place, CENTRAL, NODES - CENTRAL, |_| {}).await;
     let is_final = cluster.status(0).await.levels.is_some();
-    let workload = Workload::start(&cluster.fleet.client_addresses(), 1, seed);
+    let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
     let tally = workload.tally();
     let services = Services::start(&cluster, SERVICES);
     let stop = CancellationToken::new();

@@ -5,12 +5,14 @@ use std::io::{BufWriter, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use super::{Log, line};
-use crate::audit::record;
-use crate::cli::Failure;
-use crate::cli::failure::file_failure;
-use crate::cli::output::is_read;
-use crate::proto::registry::export_accesses_response::Part;
+use crate::audit::line;
+use dancu_node::audit::record;
+use dancu_proto::registry::export_accesses_response::Part;
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
+use dancu_ui::output::is_read;
+
+use super::Log;
 
 /// Selects the log and the range.
 #[derive(clap::Args)]

@@ -3,19 +3,20 @@
 
 use std::process::ExitCode;
 
+use super::line;
 use bytes::Bytes;
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
+use dancu_ui::audit::gaps;
+use dancu_ui::audit::words::{AccessInWords, Names};
+use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::json::whole;
+use dancu_ui::language::tr;
+use dancu_ui::output::{Output, table, table_that_fits};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
-use super::line;
-use super::words::{AccessInWords, Names};
-use crate::cli::connect::{Connect, Whom};
-use crate::cli::json::whole;
-use crate::cli::language::{fill, tr};
-use crate::cli::output::{Output, table, table_that_fits};
-use crate::cli::register::Ask;
-use crate::cli::{Failure, time};
-use crate::client::{Client, ClientError};
-use crate::proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
+use crate::register::Ask;
 
 /// Selects the person.
 #[derive(clap::Args)]
@@ -187,20 +188,6 @@ pub fn about(coverage: &[LogCoverage], more: bool) -> String {
     more.into_iter().chain(gaps(coverage)).collect::<Vec<_>>().join("\n")
 }
 
-/// The nodes of which not all records were searched.
-pub fn gaps(coverage: &[LogCoverage]) -> Vec<String> {
-    let behind = coverage.iter().filter(|of| of.held < of.known || of.asked_at_ms == 0);
-    let remark = |of: &LogCoverage| {
-        let when = match of.asked_at_ms {
-            0 => tr("it was not reached").to_owned(),
-            ms => fill("it had {} at {}", &[&of.known, &time::local(ms)]),
-        };
-        let name = if of.name.is_empty() { of.node_id.to_string() } else { of.name.clone() };
-        fill("of node {} only the first {} records were searched: {}", &[&name, &of.held, &when])
-    };
-    behind.map(remark).collect()
-}
-
 /// Selects the person.
 #[derive(clap::Args)]
 pub struct Disclose {
@@ -246,8 +233,9 @@ fn text(accesses: &[DisclosedAccess]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::registry::{Agency, LegalBasis, ReadPoliciesResponse, RequestContext};
+
     use super::*;
-    use crate::proto::registry::{Agency, LegalBasis, ReadPoliciesResponse, RequestContext};
 
     #[test]
     fn access_names_the_agency_and_its_basis() {

@@ -9,16 +9,16 @@
 //!
 //! The version number in the header (`dancu_audit`) changes whenever the rendering of the same bytes changes.
 
+use dancu_node::audit::merkle;
+use dancu_proto::registry::{
+    AccessRecord, AccessedPerson, Checkpoint, ExportStart, LegalBasis, MatchStrength, RequestContext,
+};
+use dancu_sha256::{hex, unhex};
+use dancu_ui::audit::reason;
 use serde_json::{Value, json};
 
-use crate::audit::merkle;
-use crate::cli::json::word;
-use crate::cli::time;
-use crate::proto::registry::{
-    AccessRecord, AccessedPerson, Checkpoint, ErrorReason, ExportStart, LegalBasis, MatchStrength,
-    RequestContext,
-};
-use crate::sha256::{hex, unhex};
+use dancu_ui::json::word;
+use dancu_ui::time;
 
 /// The version of the format.
 pub const FORM: u64 = 1;
@@ -112,14 +112,6 @@ pub fn access(record: &AccessRecord) -> Value {
         "reason": reason(record),
         "result": record.result,
     })
-}
-
-/// The reason why an access was refused; empty if it was answered.
-pub fn reason(record: &AccessRecord) -> &'static str {
-    match record.reason() {
-        ErrorReason::Unspecified => "",
-        reason => crate::domain::error::reason_name(reason),
-    }
 }
 
 fn context(context: &RequestContext) -> Value {

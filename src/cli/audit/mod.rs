@@ -9,18 +9,17 @@
 
 mod export;
 mod history;
-pub(in crate::cli) mod line;
+mod line;
 mod proof;
-pub(in crate::cli) mod usage;
-pub(in crate::cli) mod words;
+pub mod usage;
 
 use std::process::ExitCode;
 
-use super::Failure;
-use super::connect::Connect;
-use super::output::Output;
-use crate::client::Client;
-use crate::proto::registry::QueryAccessesRequest;
+use dancu_client::Client;
+use dancu_proto::registry::QueryAccessesRequest;
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::Output;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -78,9 +77,8 @@ async fn node_id(client: &Client, named: Option<&str>) -> Result<u64, Failure> {
     found.ok_or_else(|| Failure::Input(format!("no node is called {named}")))
 }
 
-pub use self::history::{gaps, table_of};
+pub use self::history::table_of;
 pub use self::proof::is_included;
-pub use self::words::Names;
 
 /// Runs the subcommand.
 ///

@@ -9,22 +9,23 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use crate::audit::line;
+use dancu_node::audit::checkpoint::{is_signed, root};
+use dancu_node::audit::merkle::{self, Hash};
+use dancu_node::audit::note::{self, Head, VerifierKey, signed};
+use dancu_node::audit::record;
+use dancu_node::audit::verify::{Bad, Check, Report, folder};
+use dancu_proto::registry::{AccessRecord, Checkpoint, ProveInclusionResponse};
+use dancu_sha256::{hex, unhex};
+use dancu_ui::audit::words::Names;
+use dancu_ui::connect::Connect;
+use dancu_ui::failure::file_failure;
+use dancu_ui::output::{Output, yes_or_no};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use super::history::table_of;
-use super::words::Names;
-use super::{Log, line, node_id};
-use crate::audit::checkpoint::{is_signed, root};
-use crate::audit::merkle::Hash;
-use crate::audit::note::{Head, VerifierKey, signed};
-use crate::audit::verify::{Bad, Check, Report, folder};
-use crate::audit::{merkle, note, record};
-use crate::cli::connect::Connect;
-use crate::cli::failure::file_failure;
-use crate::cli::output::{Output, yes_or_no};
-use crate::cli::{Failure, time};
-use crate::proto::registry::{AccessRecord, Checkpoint, ProveInclusionResponse};
-use crate::sha256::{hex, unhex};
+use super::{Log, node_id};
 
 /// The hint for a key that was not compared with a trusted one.
 const COMPARE_KEY: &str =
@@ -427,13 +428,14 @@ fn one(check: &mut Check, covered: &mut u64, text: &str) -> Result<(), Bad> {
 
 #[cfg(test)]
 mod tests {
+    use dancu_node::audit::checkpoint::Key;
+    use dancu_node::audit::log::Owner;
+    use dancu_node::audit::merkle::{self, Frontier};
+    use dancu_node::audit::record;
+    use dancu_node::storage::codec;
+    use dancu_proto::registry::{AccessRecord, AccessedPerson, ExportStart};
+
     use super::*;
-    use crate::audit::checkpoint::Key;
-    use crate::audit::log::Owner;
-    use crate::audit::merkle::Frontier;
-    use crate::audit::{merkle, record};
-    use crate::proto::registry::{AccessRecord, AccessedPerson, ExportStart};
-    use crate::storage::codec;
 
     /// The proof of the only record of a log.
     fn proof() -> Value {

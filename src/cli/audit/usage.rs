@@ -1,28 +1,17 @@
 //! `dancu audit usage`: how often each agency used the register, by procedure and method, and on which days.
 
-use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use serde::Serialize;
-use serde_json::{Value, json};
-use tokio::time::{Instant, timeout_at};
+use dancu_proto::registry::QueryAccessesRequest;
+use dancu_ui::audit::usage::{MOST, Uses};
+use dancu_ui::audit::words::Names;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::Output;
+use dancu_ui::{Failure, time};
+use serde_json::json;
 
 use super::history::about;
-use super::words::Names;
-use crate::cli::Failure;
-use crate::cli::connect::Connect;
-use crate::cli::json::joined;
-use crate::cli::output::{Output, grouped, table};
-use crate::cli::time;
-use crate::client::{Client, ClientError};
-use crate::proto::registry::{AccessRecord, LogCoverage, QueryAccessesRequest, Verdict};
-
-/// The most accesses in one request.
-const PAGE: u32 = 500;
-
-/// Rows of the table. Procedures are text of callers, so their number has no other limit.
-const MOST: usize = 10_000;
 
 /// Selects accesses.
 #[derive(clap::Args)]
@@ -38,114 +27,6 @@ pub struct Usage {
     /// Only this agency
     #[arg(long, default_value = "")]
     by_agency: String,
-}
-
-/// Who used which method in which procedure.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Use {
-    /// The agency by name and id, or another caller.
-    pub caller: String,
-    /// The code of the procedure.
-    pub procedure: String,
-    /// The method: "Verification/Verify".
-    pub method: String,
-}
-
-/// Numbers of accesses.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Counts {
-    /// All of them.
-    pub calls: u64,
-    /// Those that were refused.
-    pub refused: u64,
-    /// Claims that did not match.
-    pub mismatches: u64,
-    /// People concerned, each time.
-    pub people: u64,
-}
-
-impl Counts {
-    fn add(&mut self, access: &AccessRecord) {
-        let verdicts = access.persons.iter().flat_map(|person| &person.verdicts);
-        self.calls += 1;
-        self.refused += u64::from(access.code != 0);
-        self.mismatches += verdicts.filter(|verdict| **verdict == Verdict::NoMatch as i32).count() as u64;
-        self.people += access.persons.len() as u64;
-    }
-}
-
-/// The accesses of a period, counted.
-#[derive(Default)]
-pub struct Uses {
-    /// By caller, procedure and method.
-    pub by_use: BTreeMap<Use, Counts>,
-    /// By day in Viet Nam: see [`time::day`].
-    pub by_day: BTreeMap<u64, Counts>,
-    /// How much of each log was searched.
-    pub coverage: Vec<LogCoverage>,
-    /// The time of the oldest access that was counted, if the counting ended early.
-    pub ended_at_ms: Option<u64>,
-}
-
-impl Uses {
-    /// Counts the accesses of a request, newest first and page by page. It ends early after `patience`, or when there are too many
-    /// different uses.
-    ///
-    /// # Errors
-    /// As [`Client::query_accesses`].
-    pub async fn count(
-        client: &Client,
-        names: &Names,
-        mut asked: QueryAccessesRequest,
-        patience: Duration,
-    ) -> Result<Self, ClientError> {
-        asked.limit = PAGE;
-        let (end, mut uses, mut oldest_ms) = (Instant::now() + patience, Self::default(), 0);
-        loop {
-            let Ok(answer) = timeout_at(end, client.query_accesses(asked.clone())).await else { break };
-            let answer = answer?;
-            uses.coverage = answer.coverage;
-            for access in &answer.accesses {
-                uses.add(access, names);
-                oldest_ms = access.time_ms;
-            }
-            asked.page = answer.next_page;
-            if asked.page.is_empty() {
-                return Ok(uses);
-            }
-            if uses.is_full() {
-                break;
-            }
-        }
-        uses.ended_at_ms = Some(oldest_ms);
-        Ok(uses)
-    }
-
-    fn add(&mut self, access: &AccessRecord, names: &Names) {
-        let context = access.context.clone().unwrap_or_default();
-        let caller = names.caller(access, &context);
-        let of = Use { caller, procedure: context.procedure_code, method: access.method.clone() };
-        self.by_use.entry(of).or_default().add(access);
-        self.by_day.entry(time::day(access.time_ms)).or_default().add(access);
-    }
-
-    /// Whether the table has no room for further uses.
-    pub fn is_full(&self) -> bool {
-        self.by_use.len() > MOST
-    }
-
-    fn json(&self) -> Vec<Value> {
-        self.by_use.iter().map(|(of, counts)| joined(json!(of), json!(counts))).collect()
-    }
-
-    fn text(&self) -> String {
-        let row = |(of, counts): (&Use, &Counts)| {
-            let numbers = [counts.calls, counts.refused, counts.mismatches, counts.people].map(grouped);
-            [of.caller.clone(), of.procedure.clone(), of.method.clone()].into_iter().chain(numbers).collect()
-        };
-        let header = ["who", "procedure", "method", "calls", "refused", "mismatches", "people"];
-        table(&header, self.by_use.iter().map(row).collect())
-    }
 }
 
 /// Counts the accesses of a period.
@@ -169,43 +50,4 @@ pub async fn run(args: Usage, output: &Output) -> Result<ExitCode, Failure> {
         return Err(Failure::Input(format!("more than {MOST} different uses: {advice}")));
     }
     output.answer(|| json!({ "uses": uses.json() }), || uses.text(), || about(&uses.coverage, false))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::proto::registry::{AccessedPerson, RequestContext};
-
-    #[test]
-    fn uses_are_counted_by_agency_procedure_and_method() {
-        let access = |caller: &str, procedure: &str, code: u32| AccessRecord {
-            caller: caller.into(),
-            method: "Verification/Verify".into(),
-            context: Some(RequestContext { procedure_code: procedure.into(), ..RequestContext::default() }),
-            persons: vec![
-                AccessedPerson {
-                    verdicts: vec![Verdict::Match.into(), Verdict::NoMatch.into()],
-                    ..AccessedPerson::default()
-                };
-                usize::from(code == 0)
-            ],
-            code,
-            ..AccessRecord::default()
-        };
-        let (mut uses, names) = (Uses::default(), Names::default());
-        for access in [access("agency A", "1.1", 0), access("agency A", "1.1", 7), access("agency B", "", 0)]
-        {
-            uses.add(&access, &names);
-        }
-        let expected = json!({
-            "caller": "agency A", "procedure": "1.1", "method": "Verification/Verify", "calls": 2, "refused": 1,
-            "mismatches": 1, "people": 1,
-        });
-        assert_eq!((uses.json().len(), &uses.json()[0]), (2, &expected));
-        assert_eq!(uses.by_day.values().map(|counts| counts.calls).collect::<Vec<_>>(), [3]);
-        for number in 0..MOST {
-            uses.add(&access("agency C", &number.to_string(), 0), &names);
-            assert_eq!(uses.is_full(), number + 3 > MOST, "{number}");
-        }
-    }
 }

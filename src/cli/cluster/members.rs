@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
+use dancu_client::{Client, ClientError};
+use dancu_proto::cluster::StatusResponse;
+use dancu_ui::Failure;
+use dancu_ui::cluster::diagnosis::is_electing;
+use dancu_ui::connect::Connect;
 use tokio::time::{Instant, sleep};
-
-use super::diagnosis::is_electing;
-use crate::cli::Failure;
-use crate::cli::connect::Connect;
-use crate::client::{Client, ClientError};
-use crate::proto::cluster::StatusResponse;
 
 /// Time limit for one of several nodes.
 const ONE: Duration = Duration::from_secs(2);

@@ -23,14 +23,14 @@
 //! fields of a person, and bring people back, without a new revision. An event that is sent again after an interruption keeps
 //! its id, except in feeds by consent if the message has changed since.
 
+use dancu_proto::registry::{FeedCursor, FollowResponse};
+use dancu_sha256::{Sha256, hex};
+use dancu_ui::Failure;
 use prost::Message as _;
 use serde_json::{Value, json};
 
 use super::files::random;
 use super::follow::lines;
-use crate::cli::Failure;
-use crate::proto::registry::{FeedCursor, FollowResponse};
-use crate::sha256::{Sha256, hex};
 
 /// Random bytes in the id of a snapshot.
 pub const SNAPSHOT: usize = 8;
@@ -124,10 +124,12 @@ impl Page {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::proto::registry::feed_item::Change;
-    use crate::proto::registry::{FeedItem, FeedLeave, FeedMoment, Person, PersonName, SnapshotReason};
     use std::collections::BTreeMap;
+
+    use dancu_proto::registry::feed_item::Change;
+    use dancu_proto::registry::{FeedItem, FeedLeave, FeedMoment, Person, PersonName, SnapshotReason};
+
+    use super::*;
 
     fn item(person_uid: u64, change: Change) -> FeedItem {
         FeedItem { person_uid, revision: 9, change: Some(change), ..FeedItem::default() }

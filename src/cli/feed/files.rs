@@ -5,15 +5,14 @@ use std::io::ErrorKind;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
+use dancu_node::storage::error::StorageError;
+use dancu_node::storage::files;
+use dancu_sha256::hex;
+use dancu_ui::Failure;
+use dancu_ui::failure::{file_failure, read_text};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::cli::Failure;
-use crate::cli::failure::{file_failure, read_text};
-use crate::sha256::hex;
-use crate::storage::error::StorageError;
-use crate::storage::files;
 
 /// The file that a command locks in its folder.
 const LOCK: &str = "LOCK";

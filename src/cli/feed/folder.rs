@@ -27,18 +27,18 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::{fs, io};
 
+use dancu_proto::registry::{FeedCursor, FollowResponse};
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::tls::{Principal, Signature, Tls};
+use dancu_sha256::{Sha256, hex};
+use dancu_ui::failure::{create_private, file_failure};
+use dancu_ui::output::{Output, yes_or_no};
+use dancu_ui::{Failure, time};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::files::{create_folder, lock, pretty, read, write};
 use super::{cursor_of, cursor_text};
-use crate::cli::failure::{create_private, file_failure};
-use crate::cli::output::{Output, yes_or_no};
-use crate::cli::{Failure, time};
-use crate::machine::now_ms;
-use crate::proto::registry::{FeedCursor, FollowResponse};
-use crate::sha256::{Sha256, hex};
-use crate::tls::{Principal, Signature, Tls};
 
 /// Size at which a file is completed, in bytes.
 const FULL: u64 = 64 << 20;
@@ -354,12 +354,14 @@ fn is_unchanged(path: &Path, manifest: &Manifest) -> Result<bool, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::cli::feed::folder::Folder;
-    use crate::proto::registry::{FeedCursor, FollowResponse};
-    use crate::tls::authority::Authority;
-    use crate::tls::{Circle, Tls};
     use std::sync::Arc;
+
+    use dancu_proto::registry::{FeedCursor, FollowResponse};
+    use dancu_runtime::tls::authority::Authority;
+    use dancu_runtime::tls::{Circle, Tls};
+
+    use super::*;
+    use crate::feed::folder::Folder;
 
     fn message(revision: u64) -> FollowResponse {
         let cursor = FeedCursor { revision, ..FeedCursor::default() };

@@ -12,16 +12,16 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use dancu_client::FeedSession;
+use dancu_proto::registry::{FeedItem, FollowResponse, feed_item};
+use dancu_ui::connect::Connect;
+use dancu_ui::json::word;
+use dancu_ui::output::{Output, is_read};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::folder::Folder;
-use crate::cli::connect::Connect;
-use crate::cli::json::word;
-use crate::cli::output::{Output, is_read};
-use crate::cli::{Failure, time};
-use crate::client::FeedSession;
-use crate::proto::registry::{FeedItem, FollowResponse, feed_item};
 
 /// Options of the command.
 #[derive(clap::Args)]

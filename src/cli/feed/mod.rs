@@ -25,19 +25,20 @@ use std::process::ExitCode;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dancu_proto::registry::{
+    Feed, FeedCursor, FeedFollower, FeedStatus, LegalBasis, ListFeedsResponse, PersonField,
+};
+use dancu_ui::cluster::behind;
+use dancu_ui::connect::Connect;
+use dancu_ui::failure::read_toml;
+use dancu_ui::json::{renamed, whole, word};
+use dancu_ui::output::{Output, table};
+use dancu_ui::{Failure, time};
 use prost::Message as _;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::parked::Parked;
-use super::connect::Connect;
-use super::failure::read_toml;
-use super::json::{renamed, whole, word};
-use super::output::{Output, table};
-use super::{Failure, time};
-use crate::proto::registry::{
-    Feed, FeedCursor, FeedFollower, FeedStatus, LegalBasis, ListFeedsResponse, PersonField,
-};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -186,11 +187,6 @@ fn status_json(status: &FeedStatus) -> Value {
     }
     json["followers"] = status.followers.iter().map(follower).collect();
     json
-}
-
-/// The revisions that a consumer lacks when the register is at `revision`; `None` while it receives its first copy.
-pub fn behind(follower: &FeedFollower, revision: u64) -> Option<u64> {
-    (follower.complete_revision != 0).then(|| revision.saturating_sub(follower.complete_revision))
 }
 
 fn text(all: &ListFeedsResponse) -> String {

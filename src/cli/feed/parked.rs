@@ -10,15 +10,14 @@
 //! event of a person replaces the earlier ones.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
 use serde_json::Value;
 
 use super::files::{create_folder, lock_soon, write};
-use crate::cli::Failure;
-use crate::cli::failure::file_failure;
 
 const FOLDER: &str = "parked";
 const PARKED: &str = "json";

@@ -21,20 +21,18 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dancu_client::Client;
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::Output;
 use ring::signature::KeyPair as _;
 use tokio::time::Instant;
 
-use super::events::Page;
-use super::events::events;
+use super::events::{Page, events};
 use super::follow::next;
 use super::parked::Parked;
-use super::receiver::Trust;
-use super::receiver::{Receiver, address, authorization, place};
+use super::receiver::{Receiver, Trust, address, authorization, place};
 use super::state::State;
-use crate::cli::Failure;
-use crate::cli::connect::Connect;
-use crate::cli::output::Output;
-use crate::client::Client;
 
 /// Time limit for a response of the receiver.
 const TIMEOUT: Duration = Duration::from_secs(30);

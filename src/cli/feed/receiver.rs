@@ -21,6 +21,10 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dancu_runtime::machine::{self, DialError, now_ms};
+use dancu_runtime::tls::{PublicTls, Tls};
+use dancu_sha256::{Sha256, hex};
+use dancu_ui::{Failure, time};
 use hyper::header::{
     ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HOST, HeaderValue, LOCATION, RETRY_AFTER,
 };
@@ -32,10 +36,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::files::secret;
 use super::parked::{Parked, uid_of};
-use crate::cli::{Failure, time};
-use crate::machine::{self, DialError, now_ms};
-use crate::sha256::{Sha256, hex};
-use crate::tls::{PublicTls, Tls};
 
 /// The pause after failed attempts doubles up to this limit.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
@@ -233,6 +233,9 @@ impl Receiver {
     }
 
     /// Sends a request on a new connection, and returns the answer, or why there is none. Redirects are not followed.
+    ///
+    /// Uses hyper directly: reqwest cannot use `PublicTls::connect`, which explains certificate errors, and has no deadline that begins
+    /// once the connection stands.
     async fn send(&mut self, request: Request<String>) -> Result<Result<Response<()>, String>, DialError> {
         let dialled = timeout(self.patience, machine::dial(&self.url)).await;
         let stream =
@@ -502,10 +505,11 @@ pub fn place(url: &Uri) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::tls::authority::Authority;
-    use crate::tls::{Circle, Principal};
+    use dancu_runtime::tls::authority::Authority;
+    use dancu_runtime::tls::{Circle, Principal};
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn pause_is_read_in_both_forms() {

@@ -30,6 +30,14 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::{FeedCursor, FollowResponse};
+use dancu_runtime::http::serve_routes;
+use dancu_sha256::Sha256;
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::Output;
+use dancu_ui::signal::stop_signal;
 use prost::Message as _;
 use serde_json::Value;
 use tokio::net::TcpListener;
@@ -37,17 +45,8 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::Code;
 
-use super::events::Page;
-use super::events::{SNAPSHOT, events, snapshot_id};
+use super::events::{Page, SNAPSHOT, events, snapshot_id};
 use super::files;
-use crate::cli::Failure;
-use crate::cli::connect::Connect;
-use crate::cli::output::Output;
-use crate::cli::serving::stop_signal;
-use crate::client::{Client, ClientError};
-use crate::http::serve_routes;
-use crate::proto::registry::{FeedCursor, FollowResponse};
-use crate::sha256::Sha256;
 
 /// The longest wait for a change. Shorter than usual time limits of HTTP clients and proxies.
 const WAIT: Duration = Duration::from_secs(25);
@@ -261,9 +260,9 @@ impl Source {
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderName;
+    use dancu_client::ClientOptions;
 
     use super::*;
-    use crate::client::ClientOptions;
 
     const ID: &str = "5f0c2f9e81d3a6b4";
 

@@ -11,6 +11,9 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use dancu_proto::registry::FeedCursor;
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
 use ring::rand::SystemRandom;
 use ring::signature::Ed25519KeyPair;
 use serde::{Deserialize, Serialize};
@@ -18,9 +21,6 @@ use serde::{Deserialize, Serialize};
 use super::events::snapshot_id;
 use super::files::{create_folder, lock, pretty, read, write};
 use super::{cursor_of, cursor_text};
-use crate::cli::Failure;
-use crate::cli::failure::file_failure;
-use crate::proto::registry::FeedCursor;
 
 const STATE: &str = "state.json";
 const KEY: &str = "key.pkcs8";
@@ -158,7 +158,7 @@ fn key(path: &Path) -> Result<Ed25519KeyPair, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::feed::events::SNAPSHOT;
+    use crate::feed::events::SNAPSHOT;
 
     const HERE: &str = "https://tax.example/a";
 

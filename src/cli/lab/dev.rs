@@ -9,17 +9,18 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use dancu_runtime::config::{LogConfig, NodeConfig, Role};
+use dancu_runtime::telemetry;
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
+use dancu_ui::output::{Output, shell_word, table};
+use dancu_ui::signal::stop_signal;
 use futures::future::{join_all, select_all, try_join_all};
 use serde_json::json;
 
 use super::bootstrap;
 use super::fleet::{Issuer, master_key};
-use crate::cli::Failure;
-use crate::cli::failure::file_failure;
-use crate::cli::output::{Output, shell_word, table};
-use crate::cli::serving::{Serving, stop_signal};
-use crate::config::{LogConfig, NodeConfig, Role};
-use crate::telemetry;
+use crate::serving::Serving;
 
 /// The nodes: name and role.
 const NODES: [(&str, Role); 4] = [
@@ -256,7 +257,7 @@ mod tests {
             (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, BASE_PORT + i, node).unwrap()).collect();
         let printed = Dev { configs, issuer, data: &data }.welcome(2.1);
         let printed = printed.replace(&folder.path().display().to_string(), "/opt/dancu");
-        let root = std::env::var("CARGO_MANIFEST_DIR").unwrap();
+        let root = std::env::var("CARGO_MANIFEST_DIR").unwrap() + "/../..";
         let readme = std::fs::read_to_string(Path::new(&root).join("README.md")).unwrap();
         assert!(readme.contains(&printed), "README.md does not show this:\n{printed}");
     }

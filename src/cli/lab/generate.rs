@@ -7,13 +7,12 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use dancu_domain::population::Population;
+use dancu_ui::Failure;
+use dancu_ui::json::Texts as _;
+use dancu_ui::output::bar_style;
 use indicatif::ProgressBar;
 use unicode_normalization::UnicodeNormalization;
-
-use crate::cli::Failure;
-use crate::cli::json::Texts as _;
-use crate::cli::output::bar_style;
-use crate::domain::population::Population;
 
 /// Options of the generator.
 #[derive(clap::Args)]
@@ -49,7 +48,7 @@ pub fn run(args: &Args) -> Result<ExitCode, Failure> {
     match written {
         Err(e) if e.kind() != io::ErrorKind::BrokenPipe => {
             let path = args.output.clone().unwrap_or_else(|| "standard output".into());
-            Err(crate::cli::failure::file_failure("write", &path, &e))
+            Err(dancu_ui::failure::file_failure("write", &path, &e))
         }
         _ => Ok(ExitCode::SUCCESS),
     }

@@ -16,10 +16,9 @@ pub(super) mod generate;
 
 use std::path::{Path, PathBuf};
 
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
 use tempfile::TempDir;
-
-use super::Failure;
-use super::failure::file_failure;
 
 /// The folder for the files of node processes, made if it is missing; without a given one a temporary one, which is deleted when
 /// its owner is dropped.

@@ -3,13 +3,14 @@
 //! They are decided as an import decides them: in the order of their rows, each against the register at that point. An
 //! import asks a node for existing records; here they are read from the state under construction.
 
-use super::super::Failure;
-use super::super::import::{Held, Origin, Reject, Source, Tally, Unnumbered, compared, is_known};
+use dancu_domain::command::{Alias, aliases_of};
+use dancu_lists::import::{Held, Origin, Reject, Source, Tally, Unnumbered, compared, is_known};
+use dancu_node::storage::error::StorageError;
+use dancu_node::storage::state::load::{Building, Decided, Done, Loader};
+use dancu_proto::registry::{Person, Rejection};
+use dancu_ui::Failure;
+
 use super::{LoadedFile, failure};
-use crate::domain::command::{Alias, aliases_of};
-use crate::proto::registry::{Person, Rejection};
-use crate::storage::error::StorageError;
-use crate::storage::state::load::{Building, Decided, Done, Loader};
 
 /// The most namesakes (same name and birth date) that are compared.
 const NAMESAKES: usize = 200;

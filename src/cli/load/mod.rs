@@ -22,24 +22,24 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use dancu_lists::import::{Job, Reader, Reject, Source, Tally};
+use dancu_node::raft::recovery::{self, Recovered};
+use dancu_node::storage::data_dir::{DataDir, UNFINISHED};
+use dancu_node::storage::error::StorageError;
+use dancu_node::storage::sealing::{Keyring, Masters};
+use dancu_node::storage::state::StateOptions;
+use dancu_node::storage::state::load::Loader;
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::machine::{self, now_ms};
+use dancu_ui::Failure;
+use dancu_ui::connect::NAMELESS;
+use dancu_ui::json::joined;
+use dancu_ui::output::{Output, grouped, paragraphs, yes_or_no};
 use serde_json::json;
 
 use self::contest::Contest;
 use self::plan::Plan;
-use super::Failure;
-use super::connect::NAMELESS;
-use super::import::{Job, Reader, Reject, Source, Tally};
-use super::json::joined;
-use super::output::{Output, grouped, paragraphs, yes_or_no};
 use super::recover::next_steps;
-use crate::config::{NodeConfig, Role};
-use crate::machine::{self, now_ms};
-use crate::raft::recovery::{self, Recovered};
-use crate::storage::data_dir::{DataDir, UNFINISHED};
-use crate::storage::error::StorageError;
-use crate::storage::sealing::{Keyring, Masters};
-use crate::storage::state::StateOptions;
-use crate::storage::state::load::Loader;
 
 /// Options of the load.
 #[derive(clap::Args)]

@@ -4,18 +4,18 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use dancu_client::request_id;
+use dancu_domain::level::HIGHEST;
+use dancu_domain::validate;
+use dancu_node::storage::files::write_atomically;
+use dancu_node::storage::state::load::Author;
+use dancu_proto::registry::RequestContext;
+use dancu_runtime::machine::now_ms;
+use dancu_ui::Failure;
+use dancu_ui::failure::{file_failure, read_text};
 use serde::{Deserialize, Serialize};
 
-use super::super::Failure;
-use super::super::failure::{file_failure, read_text};
 use super::failure;
-use crate::client::request_id;
-use crate::domain::level::HIGHEST;
-use crate::domain::validate;
-use crate::machine::now_ms;
-use crate::proto::registry::RequestContext;
-use crate::storage::files::write_atomically;
-use crate::storage::state::load::Author;
 
 /// The versions of the format of parts and of the rules. Parts of other versions are built again.
 const MAKING: (u32, u32) = (1, HIGHEST);

@@ -1,19 +1,19 @@
 //! Reads the files on all processors: one thread reads the rows, the others convert them to parts of the register.
 
-use parking_lot::Mutex;
-use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::thread;
+use std::{fs, thread};
 
-use super::super::Failure;
-use super::super::failure::file_failure;
-use super::super::import::{Reader, Reject, Row, Source, Tally};
+use dancu_lists::import::{Reader, Reject, Row, Source, Tally};
+use dancu_node::storage::error::StorageError;
+use dancu_node::storage::state::load::{Done, Loader, Note};
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
+use parking_lot::Mutex;
+
 use super::{LoadedFile, failure};
-use crate::storage::error::StorageError;
-use crate::storage::state::load::{Done, Loader, Note};
 
 /// The most rows of a part.
 const ROWS: usize = if cfg!(test) { 7 } else { 50_000 };

@@ -4,15 +4,15 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
+use dancu_node::storage::data_dir::{DataDir, UNFINISHED};
+use dancu_node::storage::state::load::listing;
+use dancu_testkit::workbooks::workbook_of;
 use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
-use super::super::import::workbook_of;
 use super::plan::Plan;
 use super::tests::{load_and_import, load_mapped, open, rivals};
-use crate::storage::data_dir::{DataDir, UNFINISHED};
-use crate::storage::state::load::listing;
 
 /// The columns of the table, with the path of each field in the JSON form.
 const COLUMNS: [(&str, &str); 10] = [

@@ -3,23 +3,24 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use dancu_domain::level::HIGHEST;
+use dancu_lists::import::{Job, Reject, is_known};
+use dancu_node::storage::state::StateStore;
+use dancu_node::storage::state::load::{Listing, listing};
+use dancu_node::testing::failpoint::{Failpoint, ends_before};
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{Atomicity, CreatePerson, Rejection, RequestContext, Write, WriteOutcome};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::entry::Payload;
+use dancu_proto::store::reply::Reply as Answer;
+use dancu_proto::store::{Batch, Command, Entry, LogId, WriteSet};
 use prost::Message as _;
 use rand::{RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::super::import::{Job, Reject, is_known};
 use super::*;
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{Atomicity, CreatePerson, Rejection, RequestContext, Write, WriteOutcome};
-use crate::proto::store::{
-    Batch, Command, Entry, LogId, WriteSet, command::Op, entry::Payload, reply::Reply as Answer,
-};
-use crate::storage::state::StateStore;
-use crate::storage::state::load::{Listing, listing};
-use crate::testing::failpoint::{Failpoint, ends_before};
 
 /// People who conflict: they share a few names, numbers and households, and some rows contain no person.
 pub(super) fn rivals(random: &mut ChaCha8Rng, count: usize) -> Vec<Value> {
@@ -237,7 +238,7 @@ async fn load_killed_at_any_point_completes_when_run_again() {
             std::fs::create_dir(&folder).unwrap();
             let file = folder.join("people.ndjson");
             std::fs::write(&file, &text).unwrap();
-            let ended = ends_before("cli::load::tests::loads_a_file", (FOLDER, &folder), point, pass);
+            let ended = ends_before("load::tests::loads_a_file", (FOLDER, &folder), point, pass);
             kills += u32::from(!ended);
             match load(vec![file], &folder).await {
                 Ok(_) => assert!(!ended, "{point:?}:{pass}"),

@@ -8,26 +8,20 @@
 //! ```
 
 mod file;
-mod show;
-pub(in crate::cli) mod words;
 
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-pub use self::file::everything;
-#[cfg(test)]
-pub use self::file::sample;
-use self::file::{fields, operations, permissions};
-pub use self::show::policies_of;
-use self::show::{all_json, all_text, one_json, one_text};
-use super::Failure;
-use super::connect::{Connect, Whom};
-use super::json::whole;
-use super::output::{Output, table, yes_or_no};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     ExplainRequest, ExplainResponse, LiftGuessesRequest, RequestContext, SuspendAgencyRequest,
 };
+use dancu_ui::Failure;
+use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::json::whole;
+use dancu_ui::output::{Output, table, yes_or_no};
+use dancu_ui::policy::file::{fields, operations, permissions};
+use dancu_ui::policy::show::{all_json, all_text, one_json, one_text};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -164,7 +158,7 @@ async fn explain(asked: Explain, output: &Output) -> Result<ExitCode, Failure> {
 }
 
 fn reason(told: &ExplainResponse) -> &'static str {
-    crate::domain::error::reason_name(told.reason())
+    dancu_proto::error::reason_name(told.reason())
 }
 
 fn told_json(told: &ExplainResponse) -> Value {

@@ -3,15 +3,15 @@
 
 use std::path::{Path, PathBuf};
 
+use dancu_node::raft::recovery::{Found, Place};
+use dancu_node::storage::data_dir::Identity;
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_ui::Failure;
+use dancu_ui::failure::read_text;
+use dancu_ui::output::{grouped, table};
 use serde::Deserialize;
 
 use super::read_state;
-use crate::cli::Failure;
-use crate::cli::failure::read_text;
-use crate::cli::output::{grouped, table};
-use crate::config::{NodeConfig, Role};
-use crate::raft::recovery::{Found, Place};
-use crate::storage::data_dir::Identity;
 
 /// Options that name the nodes.
 #[derive(clap::Args)]

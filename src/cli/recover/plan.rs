@@ -1,10 +1,10 @@
 //! Prints the plan of a recovery: the first node, the nodes that join, and the commands in order.
 
+use dancu_node::raft::recovery::{Fate, Found, Plan};
+use dancu_ui::output::grouped;
 use serde_json::{Value, json};
 
 use super::nodes::several;
-use crate::cli::output::grouped;
-use crate::raft::recovery::{Fate, Found, Plan};
 
 /// The path of a node's configuration in the packages.
 const CONFIG: &str = "/etc/dancu/node.toml";

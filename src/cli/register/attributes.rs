@@ -3,13 +3,14 @@
 
 use std::process::ExitCode;
 
+use dancu_proto::registry::{AttributeSet, PersonField};
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::json::{whole, word};
+use dancu_ui::output::{Output, table};
+
 use super::person::shown;
 use super::{Ask, field};
-use crate::cli::Failure;
-use crate::cli::connect::Connect;
-use crate::cli::json::{whole, word};
-use crate::cli::output::{Output, table};
-use crate::proto::registry::{AttributeSet, PersonField};
 
 /// Selects the person and the fields.
 #[derive(clap::Args)]

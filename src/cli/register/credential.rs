@@ -2,21 +2,21 @@
 
 use std::process::ExitCode;
 
-use serde_json::{Value, json};
-
-use super::{Ask, Edit, Submit, claim, message};
-use crate::cli::connect::{Connect, Freshness};
-use crate::cli::json::word;
-use crate::cli::language::{fill, tr};
-use crate::cli::output::{Output, table};
-use crate::cli::words::in_words;
-use crate::cli::{Failure, answer, time};
-use crate::client::{Client, ClientError};
-use crate::proto::registry::claim::Value as ClaimValue;
-use crate::proto::registry::{
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::claim::Value as ClaimValue;
+use dancu_proto::registry::{
     Attribute, AttributeVerdict, Credential, CredentialKey, CredentialVerdict, PartialDate, RequestContext,
     VerifyCredentialRequest, VerifyCredentialResponse, WriteResponse,
 };
+use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::json::word;
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::{Output, table};
+use dancu_ui::words::in_words;
+use dancu_ui::{Failure, answer, time};
+use serde_json::{Value, json};
+
+use super::{Ask, Edit, Submit, claim, message};
 
 /// A credential, and the day on which its status changes.
 #[derive(clap::Args)]

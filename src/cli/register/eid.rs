@@ -2,14 +2,14 @@
 
 use std::process::ExitCode;
 
+use dancu_client::Client;
+use dancu_proto::registry::{EidLevel, EidState, ErrorReason, PartialDate, ReadEidResponse};
+use dancu_ui::language::{fill, told, tr};
+use dancu_ui::output::Output;
+use dancu_ui::{Failure, answer, time};
 use serde_json::json;
 
 use super::{Ask, Edit};
-use crate::cli::language::{fill, told, tr};
-use crate::cli::output::Output;
-use crate::cli::{Failure, answer, time};
-use crate::client::Client;
-use crate::proto::registry::{EidLevel, EidState, ErrorReason, PartialDate, ReadEidResponse};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

@@ -3,17 +3,14 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
+use dancu_proto::registry::{Address, FindPersonsRequest, FindPersonsResponse, FoundPerson, PartialDate};
+use dancu_sha256::{hex, unhex};
+use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::json::word;
+use dancu_ui::language::{self, fill, tr};
+use dancu_ui::output::{Output, table, yes_or_no};
+use dancu_ui::{Failure, answer, words};
 use serde_json::{Value, json};
-
-use crate::cli::Failure;
-use crate::cli::answer;
-use crate::cli::connect::{Connect, Freshness};
-use crate::cli::json::word;
-use crate::cli::language::{self, fill, tr};
-use crate::cli::output::{Output, table, yes_or_no};
-use crate::cli::words;
-use crate::proto::registry::{Address, FindPersonsRequest, FindPersonsResponse, FoundPerson, PartialDate};
-use crate::sha256::{hex, unhex};
 
 /// Options of the search.
 #[derive(clap::Args)]

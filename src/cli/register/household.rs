@@ -2,19 +2,18 @@
 
 use std::process::ExitCode;
 
+use dancu_domain::matching::full_name;
+use dancu_proto::registry::{
+    HouseholdMember, HouseholdRole, PersonKey, Verdict, VerifyHouseholdRequest, VerifyHouseholdResponse,
+};
+use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::json::{whole, word};
+use dancu_ui::language::{self, fill, tr};
+use dancu_ui::output::{Output, table};
+use dancu_ui::{Failure, answer};
 use serde_json::{Value, json};
 
 use super::Ask;
-use crate::cli::Failure;
-use crate::cli::answer;
-use crate::cli::connect::{Connect, Freshness};
-use crate::cli::json::{whole, word};
-use crate::cli::language::{self, fill, tr};
-use crate::cli::output::{Output, table};
-use crate::domain::matching::full_name;
-use crate::proto::registry::{
-    HouseholdMember, HouseholdRole, PersonKey, Verdict, VerifyHouseholdRequest, VerifyHouseholdResponse,
-};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

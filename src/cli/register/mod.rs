@@ -12,7 +12,7 @@
 //! ```
 //!
 //! [`Ask`] has the options of reads, [`Submit`] those of writes. JSON input is an argument, `@FILE` or `-`, in the form
-//! of `src/cli/json`. Yes/no questions end with exit code 0 or 1, and with 2 or more if there is no answer.
+//! of `src/ui/json`. Yes/no questions end with exit code 0 or 1, and with 2 or more if there is no answer.
 
 mod attributes;
 mod credential;
@@ -28,21 +28,20 @@ use std::io::Read;
 use std::path::Path;
 use std::process::ExitCode;
 
-use serde::de::DeserializeOwned;
-
-use super::answer::written;
-use super::connect::{Connect, Freshness, Whom};
-use super::failure::read_text;
-use super::help::SHARED;
-use super::json::Texts;
-use super::language::fill;
-use super::output::Output;
-use super::{Failure, json};
-use crate::client::{Client, ClientError};
-use crate::proto::registry::claim::Value as ClaimValue;
-use crate::proto::registry::{
-    Attribute, Claim, Doubt, PersonField, PersonKey, ReadOptions, Rejection, RequestContext, WriteResponse,
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::claim::Value as ClaimValue;
+use dancu_proto::registry::{
+    Attribute, Claim, Doubt, PersonField, PersonKey, ReadOptions, RequestContext, WriteResponse,
 };
+use dancu_ui::Failure;
+use dancu_ui::answer::written;
+use dancu_ui::connect::{Connect, Freshness, Whom};
+use dancu_ui::failure::{malformed, read_text};
+use dancu_ui::json::{self, Texts};
+use dancu_ui::language::fill;
+use dancu_ui::options::SHARED;
+use dancu_ui::output::Output;
+use serde::de::DeserializeOwned;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -198,12 +197,4 @@ fn message<M: DeserializeOwned + Texts>(from: &str) -> Result<M, Failure> {
     let mut message = json::read(argument(from)?.as_bytes()).map_err(|why| malformed(&why))?;
     json::normalise(&mut message);
     Ok(message)
-}
-
-/// The failure for invalid JSON.
-fn malformed(rejection: &Rejection) -> Failure {
-    match rejection.field.as_str() {
-        "" => Failure::Input(rejection.detail.clone()),
-        field => Failure::Input(format!("{field}: {}", rejection.detail)),
-    }
 }

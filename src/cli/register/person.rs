@@ -2,16 +2,16 @@
 
 use std::process::ExitCode;
 
-use serde_json::{Value, json};
-
-use super::{Ask, Edit, Submit, argument, find, history, malformed};
-use crate::cli::Failure;
-use crate::cli::answer::{self, resolution_text};
-use crate::cli::json;
-use crate::cli::output::Output;
-use crate::proto::registry::{
+use dancu_proto::registry::{
     CreatePerson, KeyResolution, PatchPerson, Person, PersonKey, PersonStatus, ResponseMeta,
 };
+use dancu_ui::answer::{self, resolution_text};
+use dancu_ui::failure::malformed;
+use dancu_ui::output::Output;
+use dancu_ui::{Failure, json};
+use serde_json::{Value, json};
+
+use super::{Ask, Edit, Submit, argument, find, history};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

@@ -3,19 +3,19 @@
 
 use std::process::ExitCode;
 
-use serde_json::json;
-
-use super::{Edit, Submit};
-use crate::cli::Failure;
-use crate::cli::answer::{self, resolution_text};
-use crate::cli::connect::{Connect, Freshness};
-use crate::cli::json::{whole, word};
-use crate::cli::language::{fill, told, tr};
-use crate::cli::output::{Output, yes_or_no};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     CheckUinStructureRequest, CheckUinStructureResponse, Gender, IdentifierLink, PartialDate,
     ResolveIdentifierResponse,
 };
+use dancu_ui::Failure;
+use dancu_ui::answer::{self, resolution_text};
+use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::json::{whole, word};
+use dancu_ui::language::{fill, told, tr};
+use dancu_ui::output::{Output, yes_or_no};
+use serde_json::json;
+
+use super::{Edit, Submit};
 
 /// Options for generating a number.
 #[derive(clap::Args)]

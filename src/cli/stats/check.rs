@@ -6,19 +6,19 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
+use dancu_client::Client;
+use dancu_domain::command::SKIPPED_UIDS;
+use dancu_domain::consistency::{Finding, Records, Rule};
+use dancu_lists::import::progress_bar;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::{Consistency, PersonKey, ReadOptions};
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::{Output, grouped, table, yes_or_no};
+use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use super::show;
-use crate::cli::import::progress_bar;
-use crate::cli::language::{fill, tr};
-use crate::cli::output::{Output, grouped, table, yes_or_no};
-use crate::cli::{Failure, time};
-use crate::client::Client;
-use crate::domain::command::SKIPPED_UIDS;
-use crate::domain::consistency::{Finding, Records, Rule};
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::person_result::Result as Found;
-use crate::proto::registry::{Consistency, PersonKey, ReadOptions};
 
 /// People in one request.
 const PAGE: u64 = 500;

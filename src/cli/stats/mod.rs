@@ -5,26 +5,24 @@
 //! * `figures.rs`: the figures in all three forms, and ages as bars.
 
 mod check;
-mod figures;
 use std::process::ExitCode;
 
 use indicatif::ProgressBar;
 
-pub use self::figures::{Ages, age_group};
-use self::figures::{Column, Figures};
-use super::connect::Connect;
-use super::import::progress_bar;
-use super::language::{fill, tr};
-use super::output::{Output, grouped};
-use super::{Failure, time};
-use crate::client::ClientError;
-use crate::domain::date;
-use crate::domain::statistics::Month;
-use crate::machine::now_ms;
-use crate::proto::registry::{
+use dancu_client::ClientError;
+use dancu_domain::date;
+use dancu_domain::statistics::Month;
+use dancu_lists::import::progress_bar;
+use dancu_proto::registry::{
     Consistency, CountEventsRequest, CountPopulationRequest, PartialDate, ReadOptions, StatisticsGroup,
     UnitEdition,
 };
+use dancu_runtime::machine::now_ms;
+use dancu_ui::connect::Connect;
+use dancu_ui::figures::{Column, Figures};
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::{Output, grouped};
+use dancu_ui::{Failure, time};
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -246,10 +244,11 @@ fn months(args: &Args, now_ms: u64) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::cli::language::{Language, within};
-    use crate::cli::time;
     use clap::Parser;
+    use dancu_ui::language::{Language, within};
+    use dancu_ui::time;
+
+    use super::*;
 
     #[test]
     fn month_stands_for_its_first_day() {

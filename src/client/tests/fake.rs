@@ -1,22 +1,21 @@
 //! A scripted server: one [`Act`] per call, and success after the end of the script.
 
-use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_proto::LEADER_ADDRESS;
+use dancu_proto::registry::population_registry_server::{PopulationRegistry, PopulationRegistryServer};
+use dancu_proto::registry::verification_server::{Verification, VerificationServer};
+use dancu_proto::registry::verify_stream_response::Result as Answer;
+use dancu_proto::registry::*;
 use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status, Streaming};
-
-use crate::proto::LEADER_ADDRESS;
-use crate::proto::registry::population_registry_server::{PopulationRegistry, PopulationRegistryServer};
-use crate::proto::registry::verification_server::{Verification, VerificationServer};
-use crate::proto::registry::verify_stream_response::Result as Answer;
-use crate::proto::registry::*;
 
 /// The response of the server to a call.
 #[derive(Clone)]

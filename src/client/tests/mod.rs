@@ -8,6 +8,10 @@ mod fake;
 
 use std::time::Duration;
 
+use dancu_proto::registry::verify_stream_response::Result as Answer;
+use dancu_proto::registry::{
+    CreatePerson, ErrorReason, Person, PersonKey, ReadOptions, StreamError, Subject, VerifyStreamResponse,
+};
 use tokio::net::TcpSocket;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
@@ -15,10 +19,6 @@ use tonic_types::{ErrorDetails, StatusExt};
 use self::fake::{Act, Fake};
 use super::retry::Kind;
 use super::*;
-use crate::proto::registry::verify_stream_response::Result as Answer;
-use crate::proto::registry::{
-    CreatePerson, ErrorReason, Person, PersonKey, ReadOptions, StreamError, Subject, VerifyStreamResponse,
-};
 
 /// A status in the format of dancu's server.
 fn refusal(code: Code, reason: &str, metadata: &[(&str, &str)], retry_after: Option<Duration>) -> Status {

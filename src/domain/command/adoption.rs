@@ -1,14 +1,15 @@
 //! Adoption: each adopter replaces the parent for whom they are named.
 
+use dancu_proto::registry::{Adoption, Doubt, RelationKind};
+
 use super::birth::become_parent;
 use super::drafts::Drafts;
 use super::links::{linked, remove, unlink};
 use super::marriage::younger;
 use super::{Step, View, checks};
-use crate::domain::date::{day_of, surely_before, years_after};
-use crate::domain::law::{ADOPTED_BY_KIN_UNDER, ADOPTED_UNDER, ADOPTER_OLDER_BY};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{Adoption, Doubt, RelationKind};
+use crate::date::{day_of, surely_before, years_after};
+use crate::law::{ADOPTED_BY_KIN_UNDER, ADOPTED_UNDER, ADOPTER_OLDER_BY};
+use crate::level::CHANGES;
 
 /// Records an adoption. An adopter who is already a parent stays one.
 pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) -> Step<V> {

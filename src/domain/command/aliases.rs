@@ -15,12 +15,14 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Person, PersonField, Rejection};
+use dancu_proto::store::PersonalIdRow;
+
 use super::drafts::{Draft, Drafts};
 use super::{Effect, Step, View};
-use crate::domain::error::rejection;
-use crate::domain::text;
-use crate::proto::registry::{ErrorReason, Person, PersonField, Rejection};
-use crate::proto::store::PersonalIdRow;
+use crate::command::Stop;
+use crate::text;
 
 const ACTIVE: &str = "person.personal_id";
 const CANCELLED: &str = "person.cancelled_personal_ids";
@@ -183,7 +185,7 @@ fn personal_id<V: View>(
     cancelled: bool,
     field: impl FnOnce() -> String,
 ) -> Step<V, Option<Effect>> {
-    let mut row = match people.view.personal_id(number)? {
+    let mut row = match people.view.personal_id(number).map_err(Stop::View)? {
         Some(row) if row.person_uid == uid && row.cancelled == cancelled => return Ok(None),
         Some(row) if row.person_uid == uid || merges(people, row.person_uid, uid) => row,
         Some(_) => {
@@ -201,7 +203,7 @@ fn personal_id<V: View>(
 
 /// Rejects a credential that another person holds.
 fn credential<V: View>(people: &Drafts<'_, V>, uid: u64, alias: &Alias, path: &str) -> Step<V> {
-    let holders = people.view.holders(alias, 2)?;
+    let holders = people.view.holders(alias, 2).map_err(Stop::View)?;
     if holders.iter().any(|&holder| holder != uid && !merges(people, holder, uid)) {
         let detail = "a credential of this type and number belongs to another person";
         let field = format!("{path}.credentials");

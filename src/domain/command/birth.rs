@@ -1,15 +1,16 @@
 //! Birth: adds a person and links them to their registered parents.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Birth, Doubt, ErrorReason, PartialDate, Person, PersonKey, Rejection, RelationKind,
+};
+
 use super::drafts::Drafts;
 use super::links::{link, linked, relation};
 use super::{Step, Stop, View, checks, numbers, protected_fields, spouse};
-use crate::domain::consistency::exists_today;
-use crate::domain::date;
-use crate::domain::error::rejection;
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{
-    Birth, Doubt, ErrorReason, PartialDate, Person, PersonKey, Rejection, RelationKind,
-};
+use crate::consistency::exists_today;
+use crate::date;
+use crate::level::CHANGES;
 
 /// Records a birth.
 pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<V> {

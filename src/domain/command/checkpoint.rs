@@ -4,9 +4,11 @@
 //! key. Replicas do not check signatures: verifiers do, with the key stored here. Whoever holds the log itself checks
 //! that a later log extends the earlier one.
 
+use dancu_proto::registry::{Checkpoint, ErrorReason};
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{AuditLogRow, Blank};
+
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
-use crate::proto::registry::{Checkpoint, ErrorReason};
-use crate::proto::store::{AuditLogRow, Blank, reply::Reply};
 
 /// Records a checkpoint; one that is already there changes nothing.
 pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) -> Step<V, Decision> {
@@ -26,10 +28,10 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
         return Stop::rejected(ErrorReason::FieldInvalid, "size", "an empty log has no checkpoint");
     }
     let id = given.node_id;
-    if view.node(id)?.is_none_or(|node| node.retired) {
+    if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
         return Stop::rejected(ErrorReason::ClusterState, "node_id", "no member has this id");
     }
-    let last = view.audit_log(id)?.and_then(|row| row.checkpoint);
+    let last = view.audit_log(id).map_err(Stop::View)?.and_then(|row| row.checkpoint);
     let refused = last.as_ref().and_then(|last| contradiction(last, given));
     if let Some((field, detail)) = refused {
         return Stop::rejected(ErrorReason::ClusterState, field, &detail);
@@ -63,10 +65,12 @@ fn contradiction(last: &Checkpoint, given: &Checkpoint) -> Option<(&'static str,
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::AllocateNode;
+    use dancu_proto::store::command::Op;
+
     use super::super::model::Register;
     use super::*;
-    use crate::domain::level::HIGHEST;
-    use crate::proto::store::{AllocateNode, command::Op};
+    use crate::level::HIGHEST;
 
     fn checkpoint(size: u64, root: u8, key: u8) -> Op {
         Op::AuditCheckpoint(Checkpoint {

@@ -12,17 +12,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::drafts::{Draft, Drafts};
-use super::links::{has_link, is_link, linked};
-use super::{Alias, Step, Stop, View};
-use crate::domain::credential::issued_after;
-use crate::domain::date;
-use crate::domain::error::rejection;
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     Credential, EidState, ErrorReason, Gender, HouseholdRole, Person, PhysicalStatusKind, Rejection,
     RelationKind,
 };
+
+use super::drafts::{Draft, Drafts};
+use super::links::{has_link, is_link, linked};
+use super::{Alias, Step, Stop, View};
+use crate::credential::issued_after;
+use crate::date;
+use crate::level::CHANGES;
 
 /// The most members of a household under these rules. The tenants of a boarding house share one file.
 pub(super) fn household_limit(level: u32) -> usize {
@@ -174,7 +175,7 @@ fn households<V: View>(people: &Drafts<'_, V>) -> Step<V> {
 /// Checks a household that people enter, or in which they take another role.
 fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -> Step<V> {
     // Reads all members: their number is limited by the rules.
-    let held = people.view.holders(&Alias::Household(file.to_owned()), usize::MAX)?;
+    let held = people.view.holders(&Alias::Household(file.to_owned()), usize::MAX).map_err(Stop::View)?;
     let mut members: BTreeSet<u64> = held.into_iter().collect();
     for (&uid, draft) in people.drafts() {
         if draft.after.residence_file_no == file {
@@ -198,7 +199,7 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
         heads += usize::from(match people.drafts().get(&uid) {
             Some(draft) => is_head(&draft.after),
             None => {
-                let row = people.view.person(uid)?;
+                let row = people.view.person(uid).map_err(Stop::View)?;
                 row.is_some_and(|row| row.person.as_ref().is_some_and(is_head))
             }
         });

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Rejection, RequestContext, Written};
+
 use super::{Counters, Effect};
-use crate::domain::error::rejection;
-use crate::domain::policy::Licence;
-use crate::proto::registry::{ErrorReason, Rejection, RequestContext, Written};
+use crate::policy::Licence;
 
 /// The result of one write.
 pub(super) struct Applied {

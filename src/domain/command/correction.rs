@@ -1,10 +1,11 @@
 //! Correction of name, gender or birth date, with a new personal id if one is needed.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{Correction, ErrorReason, Gender, Person};
+
 use super::drafts::Drafts;
 use super::{Step, Stop, View, aliases, numbers};
-use crate::domain::error::rejection;
-use crate::domain::identifier;
-use crate::proto::registry::{Correction, ErrorReason, Gender, Person};
+use crate::identifier;
 
 /// Records a correction. The active id is cancelled when it contradicts the corrected record (decree 70/2024/ND-CP
 /// article 11). It stays if it still agrees, for example because the gender was unknown or is now.

@@ -6,13 +6,14 @@
 
 use std::sync::Arc;
 
+use dancu_proto::registry::{CreatePerson, ErrorReason, Person};
+use dancu_proto::store::{PersonRow, PersonalIdRow};
+
 use super::aliases::name_of;
 use super::drafts::Drafts;
 use super::identity::may_be_one;
 use super::{Step, Stop, View, protected_fields, revision_of};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{CreatePerson, ErrorReason, Person};
-use crate::proto::store::{PersonRow, PersonalIdRow};
+use crate::level::CHANGES;
 
 /// The most namesakes (same name and birth date) that are compared with a new person who has no personal id.
 const NAMESAKES: usize = 100;
@@ -37,7 +38,7 @@ pub(super) fn add<V: View>(people: &mut Drafts<'_, V>, mut person: Person, accep
     }
     protected_fields::state_status(None, &mut person)?;
     if accept_existing {
-        let existing = match people.view.personal_id(&person.personal_id)? {
+        let existing = match people.view.personal_id(&person.personal_id).map_err(Stop::View)? {
             Some(alias) => {
                 let same = same_person(people, &person, &alias)?;
                 if same.is_none() && !without_names {
@@ -70,7 +71,7 @@ fn same_person<V: View>(
     if alias.cancelled {
         return Ok(None);
     }
-    let Some(row) = people.view.person(alias.person_uid)? else { return Ok(None) };
+    let Some(row) = people.view.person(alias.person_uid).map_err(Stop::View)? else { return Ok(None) };
     let reworded = people.reworded(&row);
     let existing = reworded.as_ref().or(row.person.as_ref());
     let same =
@@ -94,7 +95,7 @@ fn may_compare<V: View>(people: &Drafts<'_, V>, row: &Arc<PersonRow>, existing: 
         if !is_own || people.stamp.counters.level < CHANGES {
             return Ok(is_own);
         }
-        let before = people.view.version_before(existing.uid, revision_of(&version))?;
+        let before = people.view.version_before(existing.uid, revision_of(&version)).map_err(Stop::View)?;
         let Some(before) = before else { return Ok(true) };
         version = before;
     }
@@ -109,12 +110,12 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
     let Some(alias) = name_of(person) else { return Ok(None) };
     let has_number = !person.personal_id.is_empty();
     let most = if has_number { NUMBERED_NAMESAKES } else { NAMESAKES };
-    let holders = people.view.holders(&alias, most)?;
+    let holders = people.view.holders(&alias, most).map_err(Stop::View)?;
     // Among this many namesakes, a person without a personal id is almost certainly registered already. A personal id
     // tells people apart.
     let mut doubtful = !has_number && holders.len() == most;
     for uid in holders {
-        let Some(row) = people.view.person(uid)? else { continue };
+        let Some(row) = people.view.person(uid).map_err(Stop::View)? else { continue };
         let licence = &people.stamp.origin.licence;
         let near = |existing: &&Person| licence.may_touch(existing, "").is_ok();
         let reworded = people.reworded(&row);

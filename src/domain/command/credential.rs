@@ -4,15 +4,16 @@
 //! VALID <--> SUSPENDED      both --> REVOKED, for good
 //! ```
 
-use super::drafts::{Drafts, in_use};
-use super::{Alias, Step, Stop, View};
-use crate::domain::date;
-use crate::domain::error::rejection;
-use crate::domain::validate::CREDENTIALS;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::{
     ChangeCredential, Credential, CredentialStatus, CredentialStatusChange, ErrorReason, PartialDate,
 };
+
+use super::drafts::{Drafts, in_use};
+use super::{Alias, Step, Stop, View};
+use crate::date;
+use crate::validate::CREDENTIALS;
 
 pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential) -> Step<V> {
     match &change.change {
@@ -94,19 +95,20 @@ fn held<'p, V: View>(
 
 fn holder<V: View>(people: &Drafts<'_, V>, kind: i32, number: &str) -> Step<V, Option<u64>> {
     let alias = Alias::Credential { kind, number: number.to_owned() };
-    Ok(people.view.holders(&alias, 1)?.first().copied())
+    Ok(people.view.holders(&alias, 1).map_err(Stop::View)?.first().copied())
 }
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::registry::person_key::Key;
+    use dancu_proto::registry::write::Write as Kind;
+    use dancu_proto::registry::{CredentialType, Person};
+    use dancu_testkit::fixtures::plain_person;
+
     use super::super::event_tests::{key, register, run};
     use super::super::tests::{applied, create, patch, refused};
     use super::*;
-    use crate::domain::fixtures::plain_person;
-    use crate::domain::level::CHANGES;
-    use crate::proto::registry::person_key::Key;
-    use crate::proto::registry::write::Write as Kind;
-    use crate::proto::registry::{CredentialType, Person};
+    use crate::level::CHANGES;
 
     #[test]
     fn papers_are_issued_between_birth_and_today() {

@@ -1,15 +1,15 @@
 //! A death, or the declaration that a person is missing.
 
-use super::drafts::Drafts;
-use super::links::{has_link, is_link, relation};
-use super::marriage;
-use super::{Step, Stop, View};
-use crate::domain::date::{surely_before, years_after};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Death, Doubt, EidState, ErrorReason, HouseholdRole, PartialDate, PhysicalStatus, PhysicalStatusKind,
     RelationKind,
 };
+
+use super::drafts::Drafts;
+use super::links::{has_link, is_link, relation};
+use super::{Step, Stop, View, marriage};
+use crate::date::{surely_before, years_after};
+use crate::level::CHANGES;
 
 /// Why the account of a dead person is locked.
 pub(super) const LOCKED_BECAUSE: &str = "deceased";

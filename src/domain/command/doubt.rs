@@ -15,22 +15,23 @@
 //!
 //! Doubts are checked after all other rules, and each must be confirmed by itself: a confirmation switches off the
 //! doubt that it names and nothing else. They exist since level 1, those after `LATER_CHANGES` since level 2. Names are compared by the profile of
-//! [`crate::domain::matching`], so a change of that profile is a change of the rules.
+//! [`crate::matching`], so a change of that profile is a change of the rules.
 
 use std::collections::BTreeSet;
+
+use dancu_proto::error::{doubt_name, doubt_text, rejection};
+use dancu_proto::registry::{
+    Doubt, ErrorReason, MatchStrength, PartialDate, Person, Rejection, RelationKind,
+};
 
 use super::drafts::{Draft, Drafts};
 use super::identity::likeness;
 use super::links::{has_link, is_link, linked};
 use super::marriage::younger;
 use super::{Step, View, recorded};
-use crate::domain::consistency::are_close_births;
-use crate::domain::date;
-use crate::domain::error::{doubt_name, rejection};
-use crate::domain::level::{CHANGES, MARRIAGE_DAYS};
-use crate::proto::registry::{
-    Doubt, ErrorReason, MatchStrength, PartialDate, Person, Rejection, RelationKind,
-};
+use crate::consistency::are_close_births;
+use crate::date;
+use crate::level::{CHANGES, MARRIAGE_DAYS};
 
 /// The least age of a parent at a birth, in years.
 const YOUNGEST: u32 = 12;
@@ -92,48 +93,6 @@ impl Raised {
 fn is_unusual(doubt: Doubt) -> bool {
     use Doubt::{AdopterAge, FormerUnit, HeadLeaves, HouseholdAddress, OtherFather, TemporaryTerm};
     matches!(doubt, AdopterAge | FormerUnit | HeadLeaves | HouseholdAddress | OtherFather | TemporaryTerm)
-}
-
-/// The description of a doubt, without any content of the records. `RECORDED_ALREADY` comes last, because the person's
-/// uid follows it.
-pub fn doubt_text(doubt: Doubt) -> &'static str {
-    match doubt {
-        Doubt::BirthDate => "the birth dates differ",
-        Doubt::Gender => "the genders differ",
-        Doubt::Name => "the names differ",
-        Doubt::ParentAge => {
-            "the age of a parent is unlikely: at a birth a mother is 12 to 55 years old, a father 12 to 80"
-        }
-        Doubt::RecordedAlready => "it seems that this person is recorded already",
-        Doubt::LaterMarriage => {
-            "the spouse has married again, and that marriage would stand (law 52/2014/QH13 article 67): annul it first if it does not"
-        }
-        Doubt::LaterChanges => {
-            "the record that stayed has changed since the merge, and all of that would stay with it: look at its history"
-        }
-        Doubt::BirthInterval => {
-            "the mother has another child, born less than nine months before or after this one"
-        }
-        Doubt::OtherFather => "the mother is married to another man",
-        Doubt::EventDate => {
-            "the records tell of something later than this day: the marriage, the birth of a child, or a paper that was issued"
-        }
-        Doubt::AdopterAge => {
-            "an adopted child is under 16, and an adopter at least 20 years older, except step-parents, uncles and aunts (law \
-             52/2010/QH12 articles 8 and 14)"
-        }
-        Doubt::EndedMarriage => {
-            "the person was divorced or widowed since: this may be the marriage that ended. Name the spouse if registered, also one \
-             who has died"
-        }
-        Doubt::HouseholdAddress => "other members of this household live at another address",
-        Doubt::HeadLeaves => "the head leaves a household in which others stay: it needs a new head",
-        Doubt::TemporaryTerm => {
-            "a temporary residence has a last day, at most two years ahead (law 68/2020/QH14 article 27)"
-        }
-        Doubt::FormerUnit => "this administrative unit does not exist today",
-        Doubt::Unspecified => "",
-    }
 }
 
 /// Rejects a write that raises doubts which its context does not confirm. Returns those that do not stop it.

@@ -1,20 +1,21 @@
 //! Which writes are rejected as doubtful, and which unusual ones are accepted.
 
+use Doubt::{BirthDate, Name, ParentAge, RecordedAlready};
+use ErrorReason::{Doubtful, EventConflict};
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    Adoption, Birth, Correction, CreatePerson, Doubt, Gender, Marriage, NewPersonalId, PartialDate, Person,
+    PersonName,
+};
+use dancu_testkit::fixtures::context;
+
 use super::event_tests::{event, key, merge, run, run_as};
 use super::model::Register;
 use super::tests::{applied, record, refused};
 use super::*;
-use crate::domain::fixtures::context;
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    Adoption, Birth, Correction, CreatePerson, Doubt, Gender, Marriage, NewPersonalId, PartialDate, Person,
-    PersonName,
-};
-use Doubt::{BirthDate, Name, ParentAge, RecordedAlready};
-use ErrorReason::{Doubtful, EventConflict};
+use crate::level::HIGHEST;
 
 pub(super) const NONE: &[Doubt] = &[];
 
@@ -75,7 +76,7 @@ pub(super) fn doubts(register: &mut Register, context: RequestContext, write: Ki
             assert_eq!(rejection.reason(), Doubtful, "{rejection:?}");
             assert!(!rejection.field.is_empty());
             for doubt in rejection.doubts() {
-                let name = crate::domain::error::doubt_name(doubt);
+                let name = dancu_proto::error::doubt_name(doubt);
                 assert!(rejection.detail.contains(name), "{}", rejection.detail);
                 assert!(rejection.detail.contains(&name.to_lowercase()), "{}", rejection.detail);
             }
@@ -332,7 +333,7 @@ fn ages_at_an_adoption() {
 
 #[test]
 fn child_has_what_its_parents_have_in_common() {
-    let origin = |code: &str| Some(crate::domain::fixtures::address(code, ""));
+    let origin = |code: &str| Some(dancu_testkit::fixtures::address(code, ""));
     let of = |name: &str, gender, ethnicity: &str, code: &str| Person {
         ethnicity: ethnicity.into(),
         place_of_origin: origin(code),

@@ -13,15 +13,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::context::WriteContext;
-use super::{Alias, Step, Stop, View, next};
-use crate::domain::error::rejection;
-use crate::domain::{editions, validate};
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
     Annulment, Doubt, ErrorReason, PartialDate, Person, PersonKey, PersonStatus, Provenance, Rejection,
 };
-use crate::proto::store::PersonRow;
+use dancu_proto::store::PersonRow;
+
+use super::context::WriteContext;
+use super::{Alias, Step, Stop, View, next};
+use crate::{editions, validate};
 
 /// The records that a write examines or changes, by uid.
 pub(super) struct Drafts<'a, V: View> {
@@ -171,9 +172,11 @@ impl<'a, V: View> Drafts<'a, V> {
         let uid = match key.and_then(|key| key.key.as_ref()) {
             None => None,
             Some(Key::PersonUid(uid)) => Some(*uid),
-            Some(Key::PersonalId(number)) => view.personal_id(number)?.map(|row| row.person_uid),
+            Some(Key::PersonalId(number)) => {
+                view.personal_id(number).map_err(Stop::View)?.map(|row| row.person_uid)
+            }
             Some(Key::OldIdNumber(number)) => {
-                let holders = view.holders(&Alias::OldId(number.clone()), usize::MAX)?;
+                let holders = view.holders(&Alias::OldId(number.clone()), usize::MAX).map_err(Stop::View)?;
                 let mut near = Vec::new();
                 for uid in holders {
                     let row = self.person_row(uid, field)?;
@@ -192,7 +195,7 @@ impl<'a, V: View> Drafts<'a, V> {
             }
             Some(Key::Credential(key)) => {
                 let alias = Alias::Credential { kind: key.r#type, number: key.number.clone() };
-                view.holders(&alias, 1)?.first().copied()
+                view.holders(&alias, 1).map_err(Stop::View)?.first().copied()
             }
             Some(Key::Token(token)) => {
                 Some(view.policies().uid_of(token, self.stamp.origin.licence, field)?)
@@ -202,7 +205,7 @@ impl<'a, V: View> Drafts<'a, V> {
     }
 
     fn person_row(&self, uid: u64, field: &str) -> Step<V, Arc<PersonRow>> {
-        let row = self.view.person(uid)?.filter(|row| row.person.is_some());
+        let row = self.view.person(uid).map_err(Stop::View)?.filter(|row| row.person.is_some());
         row.map_or_else(|| Stop::rejected(ErrorReason::PersonNotFound, field, "no such person"), Ok)
     }
 
@@ -236,7 +239,7 @@ impl<'a, V: View> Drafts<'a, V> {
         match self.drafts.get(&uid) {
             Some(draft) => Ok(Some(draft.after.clone())),
             None => {
-                let row = self.view.person(uid)?;
+                let row = self.view.person(uid).map_err(Stop::View)?;
                 Ok(row.and_then(|row| self.reworded(&row).or_else(|| row.person.clone())))
             }
         }

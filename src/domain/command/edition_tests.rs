@@ -1,14 +1,15 @@
 //! Editions of the rules: commands of an earlier edition keep their result, and records from then work under the
 //! current rules.
 
+use ErrorReason::{EventConflict, FieldInvalid, IdentifierTaken, NameCharset};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{PartialDate, Person, PersonName};
+use dancu_testkit::fixtures::plain_person;
+
 use super::model::Register;
 use super::tests::{applied, create, import, patch, refused};
 use super::*;
-use crate::domain::fixtures::plain_person;
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{PartialDate, Person, PersonName};
-use ErrorReason::{EventConflict, FieldInvalid, IdentifierTaken, NameCharset};
+use crate::level::HIGHEST;
 
 #[test]
 fn each_edition_of_the_rules_keeps_its_decisions() {

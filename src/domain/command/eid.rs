@@ -4,15 +4,16 @@
 //! permanent or temporary residence card: level 1 at any age, level 2 from six years on. A card counts unless it is
 //! certainly not in force on the day.
 
-use super::drafts::Drafts;
-use super::marriage::younger;
-use super::{Step, View, checks};
-use crate::domain::credential::verdict;
-use crate::domain::error::rejection;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     ChangeEid, CredentialType, CredentialVerdict, EidAccountState, EidLevel, EidState, ErrorReason,
     PartialDate, Person, Rejection,
 };
+
+use super::drafts::Drafts;
+use super::marriage::younger;
+use super::{Step, View, checks};
+use crate::credential::verdict;
 
 /// The least age for level 2.
 const LEVEL_2: u32 = 6;

@@ -1,23 +1,24 @@
 //! Corner cases of events and merges that `random_events.rs` does not reach by chance, each as a short story.
 
-use super::model::Register;
-use super::tests::{applied, create, patch, record, refused, update};
-use super::*;
-use crate::domain::fixtures::{context, plain_person};
-use crate::domain::level::HIGHEST;
-use crate::domain::validate::{BATCH_ROW_BYTES, CREDENTIALS, PROVENANCES};
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
+use ErrorReason::{EventConflict, FieldInvalid, TooLarge};
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
     Adoption, Atomicity, Birth, BloodType, ChangeCredential, ChangeEid, Correction, Credential,
     CredentialType, Divorce, Doubt, EidAccountState, EidLevel, EidState, Event, Gender, Marriage,
     MergePersons, PartialDate, Person, PersonKey, PersonName, PersonStatus, PhysicalStatus,
     PhysicalStatusKind, Provenance, RelatedPerson, RelationKind, SetPersonStatus, Write, WriteOutcome,
 };
-use ErrorReason::{EventConflict, FieldInvalid, TooLarge};
+use dancu_testkit::fixtures::{context, plain_person};
+
+use super::model::Register;
+use super::tests::{applied, create, patch, record, refused, update};
+use super::*;
+use crate::level::HIGHEST;
+use crate::validate::{BATCH_ROW_BYTES, CREDENTIALS, PROVENANCES};
 
 pub(super) const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 

@@ -10,13 +10,14 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::registry::{RequestContext, Written};
+use dancu_proto::store::PersonRow;
+
 use super::context::Applied;
 use super::drafts::{Draft, Drafts};
 use super::{Effect, Step, View, aliases, checks, doubt, seen};
-use crate::domain::level::CHANGES;
-use crate::domain::validate;
-use crate::proto::registry::{RequestContext, Written};
-use crate::proto::store::PersonRow;
+use crate::level::CHANGES;
+use crate::validate;
 
 /// Checks the changed drafts and turns them into effects.
 pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {

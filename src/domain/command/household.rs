@@ -2,18 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::registry::{HouseholdRole, Person};
+
 use super::drafts::Drafts;
 use super::{Alias, Step, View};
-use crate::domain::consistency::{Facts, kin};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{HouseholdRole, Person};
+use crate::command::Stop;
+use crate::consistency::{Facts, kin};
+use crate::level::CHANGES;
 
 /// The members of a household before the write.
 pub(super) fn members<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, Vec<u64>> {
     if file.is_empty() {
         return Ok(Vec::new());
     }
-    Ok(people.view.holders(&Alias::Household(file.to_owned()), usize::MAX)?)
+    people.view.holders(&Alias::Household(file.to_owned()), usize::MAX).map_err(Stop::View)
 }
 
 /// Clears the role of a spouse who has parted from the head and still belongs to the household. Both are drafted.

@@ -1,18 +1,19 @@
 //! Moves and new heads, and what they mean for the rest of the household.
 
+use HouseholdRole::{Child, Head, OtherRelative, Parent, Sibling, Spouse, Unrelated, Unspecified};
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    Address, Birth, Death, Divorce, Doubt, Gender, HouseholdRole, Marriage, Move, Mover, PartialDate,
+    ResidenceKind, UnitEdition,
+};
+use dancu_testkit::fixtures::context;
+
 use super::doubt_tests::{NONE, confirming, doubts, person, register};
 use super::event_tests::{event, key, run};
 use super::model::Register;
 use super::tests::{applied, record, refused};
 use super::*;
-use crate::domain::fixtures::context;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{
-    Address, Birth, Death, Divorce, Doubt, Gender, HouseholdRole, Marriage, Move, Mover, PartialDate,
-    ResidenceKind, UnitEdition,
-};
-use HouseholdRole::{Child, Head, OtherRelative, Parent, Sibling, Spouse, Unrelated, Unspecified};
 
 const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 

@@ -1,7 +1,8 @@
 //! Whether two records may belong to one person.
 
-use crate::domain::{matching, text};
-use crate::proto::registry::{MatchStrength, Person, RelationKind};
+use dancu_proto::registry::{MatchStrength, Person, RelationKind};
+
+use crate::{matching, text};
 
 /// Whether two people with equal birth dates may be the same: no difference in name, gender, parents or personal id.
 pub fn may_be_one(existing: &Person, person: &Person) -> bool {

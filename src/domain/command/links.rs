@@ -1,6 +1,6 @@
 //! Links: relations that the registry maintains, each stored in the records of both people.
 
-use crate::proto::registry::{PartialDate, Person, RelatedPerson, RelationKind};
+use dancu_proto::registry::{PartialDate, Person, RelatedPerson, RelationKind};
 
 /// Whether a relation is a link, rather than a statement from a paper.
 pub(super) fn is_link(relation: &RelatedPerson) -> bool {

@@ -2,19 +2,20 @@
 
 use std::cmp::Ordering;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Divorce, Doubt, ErrorReason, Gender, MaritalStatus, Marriage, PartialDate, Person, Rejection,
+    RelatedPerson, RelationKind,
+};
+
 use super::annul::wedding;
 use super::drafts::Drafts;
 use super::links::{date_marriage, is_link, link, linked, relation, remove};
 use super::{Step, Stop, View, checks, household, spouse};
-use crate::domain::date::{self, surely_before};
-use crate::domain::error::rejection;
-use crate::domain::law::{MAN_MARRIES, WOMAN_MARRIES};
-use crate::domain::level::{CHANGES, MARRIAGE_DAYS};
-use crate::proto::registry::{
-    Divorce, Doubt, ErrorReason, Gender, MaritalStatus, Marriage, PartialDate, Person, Rejection,
-    RelatedPerson, RelationKind,
-};
-use crate::testing::other_rules;
+use crate::date::{self, surely_before};
+use crate::law::{MAN_MARRIES, WOMAN_MARRIES};
+use crate::level::{CHANGES, MARRIAGE_DAYS};
+use crate::other_rules;
 
 /// Records a marriage. The second person need not be registered. Recorded again with another day, its day is corrected.
 pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V> {

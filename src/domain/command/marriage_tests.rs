@@ -1,23 +1,24 @@
 //! Marriages that are recorded late, spouses whom papers alone name, and days that cannot be.
 
+use ErrorReason::{EventConflict, PersonInactive};
+use MaritalStatus::{DivorcedOrWidowed, Married};
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    AnnulDeath, AnnulMarriage, Birth, Credential, CredentialType, Death, Divorce, Doubt, Gender, Grounds,
+    HouseholdRole, MaritalStatus, Marriage, Person, PhysicalStatus, PhysicalStatusKind, RelatedPerson,
+    RelationKind,
+};
+use dancu_testkit::fixtures::context;
+
 use super::doubt_tests::{NONE, add, confirming, date, doubts, person, register};
 use super::event_tests::{event, key, run};
 use super::model::Register;
 use super::tests::{applied, patch, record, refused, update};
 use super::*;
-use crate::domain::fixtures::context;
-use crate::domain::level::CHANGES;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    AnnulDeath, AnnulMarriage, Birth, Credential, CredentialType, Death, Divorce, Doubt, Gender, Grounds,
-    HouseholdRole, MaritalStatus, Marriage, Person, PhysicalStatus, PhysicalStatusKind, RelatedPerson,
-    RelationKind,
-};
-use ErrorReason::{EventConflict, PersonInactive};
-use MaritalStatus::{DivorcedOrWidowed, Married};
+use crate::level::CHANGES;
 
 fn marries(one: u64, other: u64, on: &str) -> Kind {
     event(Life::Marriage(Marriage {

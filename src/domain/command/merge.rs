@@ -3,14 +3,15 @@
 //! The survivor keeps its content, and takes over the duplicate's personal ids, CMND numbers, credentials and links.
 //! The duplicate keeps only its name and dates, and can be read by its uid.
 
-use super::drafts::{Drafts, in_use};
-use super::links::{date_marriage, has_link, is_link, is_single, link, relation, remove, unlink};
-use super::{Step, Stop, View};
-use crate::domain::error::rejection;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     ErrorReason, HouseholdRole, MaritalStatus, MergePersons, Person, PersonStatus, Rejection, RelatedPerson,
     RelationKind,
 };
+
+use super::drafts::{Drafts, in_use};
+use super::links::{date_marriage, has_link, is_link, is_single, link, relation, remove, unlink};
+use super::{Step, Stop, View};
 
 const BOTH_PARENTS: &str = "a child of both has one as the mother and one as the father: they are two people";
 const TWO_PARENTS: &str =

@@ -100,7 +100,7 @@ mod nobody;
 mod node;
 mod numbers;
 mod overlay;
-pub(in crate::domain) mod patch;
+pub(crate) mod patch;
 mod policy;
 #[cfg(test)]
 mod policy_tests;
@@ -134,7 +134,7 @@ use std::sync::Arc;
 pub use aliases::{Alias, aliases_of, leads_to};
 pub use annul::is_annulment;
 use context::{CommandContext, Origin};
-pub use doubt::doubt_text;
+pub use dancu_proto::error::doubt_text;
 pub use identity::may_be_one;
 pub use nobody::Nobody;
 pub use numbers::entropy_bytes;
@@ -142,13 +142,14 @@ pub use overlay::{Layer, Overlay};
 pub use recovery::SKIPPED_UIDS;
 pub use shared_key::SharedKey;
 
-use super::error::rejection;
-use super::policy::{Licence, Policies, PolicyKey};
-use crate::proto::registry::{ErrorReason, Person, Rejection, RequestContext};
-use crate::proto::store::{
-    AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, command::Op,
-    reply,
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Person, Rejection, RequestContext};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{
+    AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, reply,
 };
+
+use super::policy::{Licence, Policies, PolicyKey};
 
 /// Read access to the register for `decide`. Every method reads from one consistent state. An error is a fault of this
 /// machine, and ends the decision.
@@ -355,12 +356,6 @@ type Step<V, T = ()> = Result<T, Stop<<V as View>::Error>>;
 impl<E> From<Rejection> for Stop<E> {
     fn from(rejection: Rejection) -> Self {
         Self::Rejected(rejection)
-    }
-}
-
-impl<E: std::error::Error> From<E> for Stop<E> {
-    fn from(fault: E) -> Self {
-        Self::View(fault)
     }
 }
 

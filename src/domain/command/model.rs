@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use dancu_proto::registry::{Atomicity, Person, Write, WriteOutcome};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::reply::Reply as Answer;
+use dancu_proto::store::{
+    AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, WriteSet,
+};
+use dancu_testkit::fixtures::context;
+
 use super::recovery::SKIPPED_UIDS;
 use super::{Alias, Counters, Decision, Effect, View, aliases_of, decide, revision_of, uid_of};
-use crate::domain::fixtures::context;
-use crate::domain::policy::{Policies, PolicyKey};
-use crate::proto::registry::{Atomicity, Person, Write, WriteOutcome};
-use crate::proto::store::{
-    AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, WriteSet,
-    command::Op, reply::Reply as Answer,
-};
+use crate::policy::{Policies, PolicyKey};
 
 /// The tables and counters of a register.
 #[derive(Clone, Debug, Default, PartialEq)]

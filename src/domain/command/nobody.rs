@@ -3,9 +3,10 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+
 use super::{Alias, View};
-use crate::domain::policy::{Policies, PolicyKey};
-use crate::proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+use crate::policy::{Policies, PolicyKey};
 
 /// A [`View`] of empty tables.
 pub struct Nobody;

@@ -3,15 +3,17 @@
 //! A node's row stays when the node leaves: its id is never reused, its name is free again. These commands come from
 //! the cluster itself, so their context may lack an agency and is not checked.
 
+use dancu_proto::registry::ErrorReason;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{AllocateNode, Blank, NodeRow, RetireNode};
+
 use super::{Counters, Decision, Effect, Step, Stop, View, decision, next};
-use crate::domain::validate;
-use crate::proto::registry::ErrorReason;
-use crate::proto::store::{AllocateNode, Blank, NodeRow, RetireNode, reply::Reply};
+use crate::validate;
 
 /// Assigns the next id to a node of this name.
 pub(super) fn allocate<V: View>(view: &V, counters: Counters, allocate: &AllocateNode) -> Step<V, Decision> {
     validate::node_name(&allocate.name)?;
-    if let Some(id) = view.live_node_named(&allocate.name)? {
+    if let Some(id) = view.live_node_named(&allocate.name).map_err(Stop::View)? {
         let detail = format!("node {id} has this name: remove it first, or choose another name");
         return Stop::rejected(ErrorReason::ClusterState, "name", &detail);
     }
@@ -24,7 +26,7 @@ pub(super) fn allocate<V: View>(view: &V, counters: Counters, allocate: &Allocat
 /// Retires a node id. Retiring it again changes nothing.
 pub(super) fn retire<V: View>(view: &V, counters: Counters, retire: &RetireNode) -> Step<V, Decision> {
     let id = retire.node_id;
-    let effects = match view.node(id)? {
+    let effects = match view.node(id).map_err(Stop::View)? {
         None => return Stop::rejected(ErrorReason::ClusterState, "node_id", "no node was given this id"),
         Some(row) if row.retired => Vec::new(),
         Some(row) => vec![Effect::PutNode { id, row: NodeRow { retired: true, ..row } }],

@@ -8,18 +8,21 @@
 //! assigned. If nearly all numbers of a place, gender and year are used, a linear search from the last try finds a free
 //! one nearby.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    AssignPersonalId, CancelPersonalId, ErrorReason, Gender, NewPersonalId, Rejection, Write,
+};
+use dancu_proto::store::Command;
+use dancu_proto::store::command::Op;
+use dancu_sha256::Sha256;
+
 use super::drafts::Drafts;
 use super::{Step, Stop, View, aliases};
-use crate::domain::error::rejection;
-use crate::domain::identifier;
-use crate::domain::policy::KEY_BYTES;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{
-    AssignPersonalId, CancelPersonalId, ErrorReason, Gender, NewPersonalId, Rejection, Write, person_key::Key,
-};
-use crate::proto::store::{Command, command::Op};
-use crate::sha256::Sha256;
+use crate::identifier;
+use crate::policy::KEY_BYTES;
 
 /// Bytes of entropy in a command that generates numbers.
 const ENTROPY_BYTES: usize = 16;
@@ -62,7 +65,7 @@ pub(super) fn assign<V: View>(people: &mut Drafts<'_, V>, assign: &AssignPersona
 /// Cancels an active personal id.
 pub(super) fn cancel<V: View>(people: &mut Drafts<'_, V>, cancel: &CancelPersonalId) -> Step<V> {
     let number = &cancel.personal_id;
-    let row = people.view.personal_id(number)?;
+    let row = people.view.personal_id(number).map_err(Stop::View)?;
     let key = Key::PersonalId(number.clone()).into();
     let uid = people.name(Some(&key), "personal_id", "person")?;
     if row.is_some_and(|row| row.cancelled) {
@@ -133,7 +136,7 @@ fn free<V: View>(view: &V, start: &str, random: Randomness<'_>, field: &str) -> 
     let search = (0..SEARCH).map(|step| (last - 1 + step) % NUMBERS + 1);
     for digits in tries.chain(search) {
         let number = format!("{start}{digits:06}");
-        if view.personal_id(&number)?.is_none() {
+        if view.personal_id(&number).map_err(Stop::View)?.is_none() {
             return Ok(number);
         }
     }
@@ -148,18 +151,18 @@ fn no_entropy() -> Rejection {
 #[cfg(test)]
 mod tests {
     use std::convert::Infallible;
+    use std::sync::Arc;
+
+    use dancu_proto::registry::Gender;
+    use dancu_proto::store::reply::Reply;
+    use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+    use dancu_testkit::fixtures::{context, plain_person};
 
     use super::super::model::Register;
     use super::super::tests::{create, refused};
     use super::super::{Alias, Counters, decide};
     use super::*;
-    use crate::domain::fixtures::{context, plain_person};
-    use crate::proto::registry::Gender;
-    use crate::proto::store::reply::Reply;
-    use std::sync::Arc;
-
-    use crate::domain::policy::{Policies, PolicyKey};
-    use crate::proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+    use crate::policy::{Policies, PolicyKey};
 
     /// A register in which every number is taken.
     struct Full(Register);

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+
 use super::{Alias, Effect, View, revision_of, uid_of};
-use crate::domain::policy::{Policies, PolicyKey};
-use crate::proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
+use crate::policy::{Policies, PolicyKey};
 
 /// Rows by key, unordered. The hasher is not randomised, because the domain must be deterministic.
 type ByKey<K, V> = HashMap<K, V, BuildHasherDefault<DefaultHasher>>;

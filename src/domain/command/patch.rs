@@ -3,8 +3,8 @@
 //! A path replaces its whole field: lists are replaced, not extended, and a message that is missing from the patch is
 //! removed from the record. A name may also be patched by its parts.
 
-use crate::proto::json::{Field, Fields as _};
-use crate::proto::registry::{Person, PersonName};
+use dancu_proto::json::{Field, Fields as _};
+use dancu_proto::registry::{Person, PersonName};
 
 /// The parts of a name.
 const PARTS: [&str; 3] = ["birth_name.family", "birth_name.middle", "birth_name.given"];
@@ -21,7 +21,7 @@ pub(super) fn paths() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether callers may write this path.
-pub(in crate::domain) fn is_path(path: &str) -> bool {
+pub(crate) fn is_path(path: &str) -> bool {
     paths().any(|known| known == path)
 }
 
@@ -54,10 +54,11 @@ fn read_part(person: &Person) -> PersonName {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto as proto;
+    use dancu_proto::registry::PersonField;
     use prost::Message as _;
 
     use super::*;
-    use crate::proto::{self, registry::PersonField};
 
     /// Fields of `Person` that the registry or other operations write.
     const KEPT: [&str; 6] =
@@ -96,7 +97,7 @@ mod tests {
 
     #[test]
     fn path_copies_its_field_alone() {
-        let (plain, full) = (Person::default(), crate::domain::fixtures::missing_person());
+        let (plain, full) = (Person::default(), dancu_testkit::fixtures::missing_person());
         for path in paths() {
             let mut there = plain.clone();
             apply(&mut there, &full, &[path.to_owned()]);

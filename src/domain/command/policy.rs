@@ -3,19 +3,22 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::context::CommandContext;
-use super::drafts::Drafts;
-use super::{Counters, Decision, Effect, Step, Stop, View, decision};
-use crate::domain::level::CHANGES;
-use crate::domain::policy::{Licence, PolicyKey, budget, change, check};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Agency, ApplyPoliciesRequest, ConsentRecord, ErrorReason, LegalBasis, LiftGuessesRequest, Operation,
     RequestContext, SuspendAgencyRequest,
 };
-use crate::proto::store::{
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{
     ChargeGuesses, Charged, GrantConsent, GuessRow, LiftedGuesses, PolicyRow, PutPolicyItem, ReservedCalls,
-    policy_row::Row, put_policy_item::Item, reply::Reply,
 };
+
+use super::context::CommandContext;
+use super::drafts::Drafts;
+use super::{Counters, Decision, Effect, Step, Stop, View, decision};
+use crate::level::CHANGES;
+use crate::policy::{Licence, PolicyKey, budget, change, check};
 
 /// Puts an agency, a procedure or a policy.
 pub(super) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> Step<V, Decision> {
@@ -79,7 +82,7 @@ fn replace<V: View>(
     let mut effects = Vec::new();
     for (key, row) in rows {
         let row = PolicyRow { row: Some(row) };
-        if at.view.policy_row(&key)?.as_ref() != Some(&row) {
+        if at.view.policy_row(&key).map_err(Stop::View)?.as_ref() != Some(&row) {
             effects.push(Effect::PutPolicy { key, row });
         }
     }
@@ -108,7 +111,7 @@ pub(super) fn licence<V: View>(
 }
 
 fn consent<V: View>(view: &V, id: &str) -> Step<V, Option<ConsentRecord>> {
-    let row = view.policy_row(&PolicyKey::Consent(id.to_owned()))?;
+    let row = view.policy_row(&PolicyKey::Consent(id.to_owned())).map_err(Stop::View)?;
     Ok(row.and_then(|row| match row.row {
         Some(Row::Consent(consent)) => Some(consent),
         _ => None,
@@ -147,7 +150,7 @@ pub(super) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V,
     };
     let Some(there) = consent(at.view, id)? else { return unknown() };
     if there.agency_id != at.origin.context.agency_id {
-        let row = at.view.person(there.person_uid)?;
+        let row = at.view.person(there.person_uid).map_err(Stop::View)?;
         let is_near = row.and_then(|row| row.person.as_ref().map(|person| at.origin.licence.covers(person)));
         if is_near != Some(true) || at.origin.licence.may(Operation::GrantConsent, "").is_err() {
             return unknown();
@@ -194,7 +197,7 @@ pub(super) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses
 }
 
 fn guesses<V: View>(at: &CommandContext<'_, V>, key: &PolicyKey) -> Step<V, Option<GuessRow>> {
-    let row = at.view.policy_row(key)?;
+    let row = at.view.policy_row(key).map_err(Stop::View)?;
     Ok(row.and_then(|row| match row.row {
         Some(Row::Guesses(row)) => Some(row),
         _ => None,
@@ -222,7 +225,7 @@ pub(super) fn lift<V: View>(at: &CommandContext<'_, V>, asked: &LiftGuessesReque
 pub(super) fn reserve<V: View>(at: &CommandContext<'_, V>, calls: u64) -> Step<V, Decision> {
     let agency = agency(at, &at.origin.context.agency_id, CHARGED)?;
     let key = PolicyKey::Calls(agency.agency_id.clone());
-    let row = match at.view.policy_row(&key)?.and_then(|row| row.row) {
+    let row = match at.view.policy_row(&key).map_err(Stop::View)?.and_then(|row| row.row) {
         Some(Row::Calls(row)) => Some(row),
         _ => None,
     };

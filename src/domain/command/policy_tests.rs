@@ -1,27 +1,30 @@
 //! Policies, consents and budgets as commands, and the writes that a licence permits.
 
-use super::event_tests::run_as;
-use super::model::Register;
-use super::tests::{create, import, patch};
-use super::*;
-use crate::domain::fixtures::{context, plain_person};
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
     AccessPolicy, Address, Agency, AnnulDeath, ApplyPoliciesRequest, Atomicity, Birth, ChangeCredential,
     ConsentRecord, Credential, CredentialKey, CredentialStatus, CredentialStatusChange, CredentialType,
     Death, EidAccountState, Event, Gender, Grounds, LegalBasis, LiftGuessesRequest, Marriage, Operation,
     PartialDate, Person, PersonField, PersonKey, RequestContext, SuspendAgencyRequest, UnitEdition, Write,
     WriteOutcome,
 };
-use crate::proto::store::{
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::reply::Reply as Answer;
+use dancu_proto::store::{
     ChargeGuesses, Charged, GrantConsent, Guesses, LiftedGuesses, PutPolicyItem, ReservedCalls, WriteSet,
-    policy_row::Row, put_policy_item::Item, reply::Reply as Answer,
 };
+use dancu_testkit::fixtures::{context, plain_person};
+
+use super::event_tests::run_as;
+use super::model::Register;
+use super::tests::{create, import, patch};
+use super::*;
+use crate::level::HIGHEST;
 
 const A: &str = "001090000001";
 const B: &str = "001090000002";
@@ -70,7 +73,7 @@ fn licensed(register: &mut Register, op: Op) -> String {
         Some(Answer::Write(WriteOutcome { outcome: Some(Outcome::Rejected(rejection)) })) => rejection,
         _ => return String::new(),
     };
-    format!("{} {}", crate::domain::error::reason_name(rejection.reason()), rejection.field)
+    format!("{} {}", dancu_proto::error::reason_name(rejection.reason()), rejection.field)
 }
 
 fn phone(uid: u64) -> Write {
@@ -293,7 +296,7 @@ fn province_changes_its_residents_and_people_who_move_in() {
 }
 
 fn moved(uid: u64, to: &str) -> Write {
-    use crate::proto::registry::{Move, Mover, ResidenceKind};
+    use dancu_proto::registry::{Move, Mover, ResidenceKind};
     let person = Some(PersonKey { key: Some(Key::PersonUid(uid)) });
     let to = Address { unit_code: to.into(), unit_edition: UnitEdition::V34.into(), ..Address::default() };
     let event = Move {
@@ -325,7 +328,7 @@ fn consent_is_recorded_once_and_withdrawn_for_good() {
     assert_eq!(licensed(&mut register, consent("c-1")), "");
     assert_eq!(licensed(&mut register, consent("c-1")), "", "again: nothing changes");
     let kept = |register: &Register| match &register.policy_rows[&PolicyKey::Consent("c-1".into())].row {
-        Some(crate::proto::store::policy_row::Row::Consent(consent)) => consent.clone(),
+        Some(dancu_proto::store::policy_row::Row::Consent(consent)) => consent.clone(),
         other => panic!("{other:?}"),
     };
     assert_eq!((kept(&register).person_uid, kept(&register).granted_by), (1, context().agency_id));

@@ -1,20 +1,20 @@
 //! Random commands against the in-memory register, whose invariants `model.rs` checks after each, and against a second,
 //! independent statement of the rules.
 //!
-//! A failed property prints the command that repeats it, with its seed: `PROPTEST_RNG_SEED=<seed> cargo test --release
-//! --lib domain::command::properties`. Drafts print only their uid, in tests too.
+//! A failed property prints the command that repeats it, with its seed: `PROPTEST_RNG_SEED=<seed> cargo test
+//! --lib command::properties`. Drafts print only their uid, in tests too.
 
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{Atomicity, Person, PersonKey, PhysicalStatus, Write, WriteOutcome};
+use dancu_testkit::fixtures::{context, plain_person};
 use proptest::prelude::*;
 
 use super::model::Register;
 use super::tests::{applied, create, import, patch, record, refused, update};
 use super::*;
-use crate::domain::fixtures::{context, plain_person};
-use crate::domain::validate;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{Atomicity, Person, PersonKey, PhysicalStatus, Write, WriteOutcome};
+use crate::validate;
 
 fn any_id() -> impl Strategy<Value = String> {
     prop_oneof![1 => Just(String::new()), 8 => (0u32..12).prop_map(|n| format!("0010900000{n:02}"))]
@@ -66,7 +66,7 @@ fn any_writes(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Write>
 }
 
 proptest! {
-    #![proptest_config(crate::domain::fixtures::random_cases("domain::command::properties"))]
+    #![proptest_config(dancu_testkit::fixtures::random_cases("command::properties"))]
 
     #[test]
     fn set_with_each_equals_single_writes(before in any_writes(0..12), writes in any_writes(1..8)) {

@@ -3,11 +3,12 @@
 //! Each has an operation of its own, so an update or a patch leaves it unchanged: a request may omit the field, or must
 //! state its current value.
 
-use super::links::is_link;
-use crate::domain::error::rejection;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     ErrorReason, Person, PersonStatus, PhysicalStatusKind, Rejection, RelatedPerson,
 };
+
+use super::links::is_link;
 
 /// Copies the protected fields from `before` into `after`, the record that the caller wants.
 pub(super) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection> {

@@ -1,18 +1,19 @@
-//! Runs random events, 10,000 unless `DANCU_EVENTS` says more, against the model in [`crate::events`], which implements the rules
+//! Runs random events, 10,000 unless `DANCU_EVENTS` says more, against the model in [`dancu_testkit::events`], which implements the rules
 //! without any code of this folder. Each event must have the outcome that the model expects and leave the records consistent
-//! with each other ([`crate::domain::consistency`]), and at the end the register must equal the model.
+//! with each other ([`crate::consistency`]), and at the end the register must equal the model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind};
+use dancu_testkit::events::{Events, Foreseen};
+use dancu_testkit::fixtures::{context, seed};
+
 use super::model::Register;
 use super::*;
-use crate::domain::consistency::{Records, Rule};
-use crate::domain::date::day_of;
-use crate::domain::fixtures::{context, seed};
-use crate::domain::level::HIGHEST;
-use crate::events::{Events, Foreseen};
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind};
+use crate::consistency::{Records, Rule};
+use crate::date::day_of;
+use crate::level::HIGHEST;
 
 const EVENTS: usize = 10_000;
 /// Events between two checks of the invariants over all people.

@@ -3,9 +3,11 @@
 //! A new key starts when the previous one ends, by the node's own clock, which also dates its receipts: so only one key
 //! can have signed a receipt. Keys are never removed, because receipts are kept longer than keys are used.
 
+use dancu_proto::registry::ErrorReason;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{Blank, NewReceiptKey, ReceiptKey, ReceiptKeysRow};
+
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
-use crate::proto::registry::ErrorReason;
-use crate::proto::store::{Blank, NewReceiptKey, ReceiptKey, ReceiptKeysRow, reply::Reply};
 
 /// The most keys that a node may ever have: every node stores them all and returns them to callers.
 const MAX_KEYS: usize = 1_000;
@@ -16,10 +18,10 @@ pub(super) fn take<V: View>(view: &V, counters: Counters, given: &NewReceiptKey)
         return Stop::rejected(ErrorReason::FieldInvalid, "public_key", "must be 32 bytes");
     }
     let id = given.node_id;
-    if view.node(id)?.is_none_or(|node| node.retired) {
+    if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
         return Stop::rejected(ErrorReason::ClusterState, "node_id", "no member has this id");
     }
-    let mut row = view.receipt_keys(id)?.unwrap_or_default();
+    let mut row = view.receipt_keys(id).map_err(Stop::View)?.unwrap_or_default();
     let done = |effects| Ok(decision(effects, Reply::ReceiptKeyTaken(Blank {}), counters));
     match row.keys.last_mut() {
         Some(last) if last.public_key == given.public_key => return done(Vec::new()),
@@ -45,9 +47,11 @@ pub(super) fn take<V: View>(view: &V, counters: Counters, given: &NewReceiptKey)
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::command::Op;
+    use dancu_proto::store::{AllocateNode, RetireNode};
+
     use super::super::model::Register;
     use super::*;
-    use crate::proto::store::{AllocateNode, RetireNode, command::Op};
 
     fn key(number: u16, since_ms: u64) -> Op {
         let mut public_key = vec![0; 30];

@@ -9,14 +9,16 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::registry::{MatchStrength, PartialDate, Person, PersonStatus, RelationKind};
+use dancu_proto::store::PersonRow;
+
 use super::aliases::name_of;
 use super::drafts::Drafts;
 use super::identity::{likeness, may_be_one};
 use super::links::{is_link, linked};
 use super::{Step, View};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{MatchStrength, PartialDate, Person, PersonStatus, RelationKind};
-use crate::proto::store::PersonRow;
+use crate::command::Stop;
+use crate::level::CHANGES;
 
 /// Two births of one mother that are closer than this, in months, count as one.
 const PREGNANCY: u32 = 7;
@@ -46,7 +48,7 @@ pub(super) fn already<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, 
         return Ok(None);
     }
     let Some(name) = name_of(new) else { return Ok(None) };
-    let namesakes = people.view.holders(&name, NAMESAKES)?;
+    let namesakes = people.view.holders(&name, NAMESAKES).map_err(Stop::View)?;
     // The generated personal id says nothing about identity.
     let new = Person { personal_id: String::new(), ..new.clone() };
     // People outside the writer's provinces are ignored.
@@ -61,7 +63,7 @@ fn first<V: View>(
     is_one: impl Fn(&Person, bool) -> bool,
 ) -> Step<V, Option<u64>> {
     for uid in uids {
-        let Some(row) = people.view.person(uid)? else { continue };
+        let Some(row) = people.view.person(uid).map_err(Stop::View)? else { continue };
         let Some(person) = row.person.as_ref().filter(|it| it.person_status() != PersonStatus::Inactive)
         else {
             continue;

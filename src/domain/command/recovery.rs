@@ -8,10 +8,13 @@
 //! Agencies are not served until an operator has confirmed the recovery: what was withdrawn or suspended after the last revision
 //! holds again.
 
+use dancu_proto::registry::ErrorReason;
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{BeginCluster, PolicyRow, Recovery};
+
 use super::{Counters, Decision, Effect, Step, Stop, View, decision, next};
-use crate::domain::policy::PolicyKey;
-use crate::proto::registry::ErrorReason;
-use crate::proto::store::{BeginCluster, PolicyRow, Recovery, policy_row::Row, reply::Reply};
+use crate::policy::PolicyKey;
 
 /// So many revisions are skipped: more than the cluster that ended can have given out since, at 6,000 a second for five years.
 /// Numbers stay below 2^53, which JSON holds exactly, for some 9,000 recoveries.
@@ -59,11 +62,13 @@ fn put(recovery: Recovery) -> Effect {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::command::Op;
+    use dancu_proto::store::{ConfirmRecovery, Fork, Lineage};
+    use dancu_testkit::fixtures::plain_person;
+
     use super::super::model::Register;
     use super::*;
-    use crate::domain::command::tests::create;
-    use crate::domain::fixtures::plain_person;
-    use crate::proto::store::{ConfirmRecovery, Fork, Lineage, command::Op};
+    use crate::command::tests::create;
 
     fn begun(forks: Vec<Fork>) -> Op {
         Op::BeginCluster(BeginCluster { lineage: Some(Lineage { forks }), ..BeginCluster::default() })

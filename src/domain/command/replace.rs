@@ -1,10 +1,11 @@
 //! Replaces a record, or the fields in an update mask.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, PatchPerson, Person, Rejection, UpdatePerson};
+use dancu_proto::store::PersonRow;
+
 use super::drafts::Drafts;
 use super::{Step, View, aliases, patch, protected_fields};
-use crate::domain::error::rejection;
-use crate::proto::registry::{ErrorReason, PatchPerson, Person, Rejection, UpdatePerson};
-use crate::proto::store::PersonRow;
 
 /// Replaces a whole record.
 pub(super) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson) -> Step<V> {

@@ -9,16 +9,17 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Address, Doubt, ErrorReason, HouseholdRole, Move, PartialDate, Person, ResidenceKind, TemporaryResidence,
+};
+
 use super::drafts::Drafts;
 use super::household::{Former, follow, members};
 use super::{Step, Stop, View};
-use crate::domain::consistency::{exists_today, is_one_home, is_within_term, overlap};
-use crate::domain::date::{day_of, surely_before};
-use crate::domain::error::rejection;
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{
-    Address, Doubt, ErrorReason, HouseholdRole, Move, PartialDate, Person, ResidenceKind, TemporaryResidence,
-};
+use crate::consistency::{exists_today, is_one_home, is_within_term, overlap};
+use crate::date::{day_of, surely_before};
+use crate::level::CHANGES;
 
 const FILE: &str = "move.residence_file_no";
 

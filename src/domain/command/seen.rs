@@ -10,13 +10,14 @@
 //! people whom a write changes, and leaves changes of other fields alone. Links to children are added by each birth, and never
 //! replace others.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
+use dancu_proto::store::PersonRow;
+
 use super::drafts::{Draft, Drafts};
 use super::patch::{copy, paths};
 use super::{Step, Stop, View, revision_of};
-use crate::domain::error::rejection;
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{ErrorReason, Person, Rejection, RelationKind};
-use crate::proto::store::PersonRow;
+use crate::level::CHANGES;
 
 /// Fields to which each event adds.
 const GROWING: [&str; 1] = ["provenance"];
@@ -48,11 +49,11 @@ fn replaced<V: View>(people: &Drafts<'_, V>, draft: &Draft, seen: u64) -> Step<V
     while let Some(own) = row.clone().filter(|row| {
         revision_of(row) > seen && row.written_by.as_ref().is_some_and(|by| by.request_id == *request_id)
     }) {
-        row = people.view.version_before(draft.after.uid, revision_of(&own))?;
+        row = people.view.version_before(draft.after.uid, revision_of(&own)).map_err(Stop::View)?;
     }
     let Some(latest) = row.filter(|row| revision_of(row) > seen) else { return Ok(None) };
     // Somebody who was added since, or whose history was compacted, was not seen in another state.
-    let then = people.view.version_before(draft.after.uid, seen + 1)?;
+    let then = people.view.version_before(draft.after.uid, seen + 1).map_err(Stop::View)?;
     let read = |row: &PersonRow| people.reworded(row).or_else(|| row.person.clone()).map(without_children);
     let (Some(then), Some(latest)) = (then.and_then(|row| read(&row)), read(&latest)) else {
         return Ok(None);
@@ -75,20 +76,23 @@ fn without_children(mut person: Person) -> Person {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::registry::event::Event as Life;
+    use dancu_proto::registry::person_key::Key;
+    use dancu_proto::registry::write::Write as Kind;
+    use dancu_proto::registry::write_outcome::Outcome;
+    use dancu_proto::registry::{
+        Atomicity, Birth, Correction, Gender, PersonName, Provenance, RequestContext, Write, WriteOutcome,
+    };
+    use dancu_proto::store::command::Op;
+    use dancu_proto::store::reply::Reply;
+    use dancu_proto::store::{Command, WriteSet};
+    use dancu_testkit::fixtures::{context, plain_person};
+
     use super::super::event_tests::{event, key, run_as};
     use super::super::model::Register;
     use super::super::tests::{applied, create, patch, record, refused};
     use super::*;
-    use crate::domain::fixtures::{context, plain_person};
-    use crate::domain::level::HIGHEST;
-    use crate::proto::registry::event::Event as Life;
-    use crate::proto::registry::person_key::Key;
-    use crate::proto::registry::write::Write as Kind;
-    use crate::proto::registry::{
-        Atomicity, Birth, Correction, Gender, PersonName, Provenance, RequestContext, Write, WriteOutcome,
-        write_outcome::Outcome,
-    };
-    use crate::proto::store::{Command, WriteSet, command::Op, reply::Reply};
+    use crate::level::HIGHEST;
 
     fn name(given: &str) -> Option<PersonName> {
         Some(PersonName { family: "Trần".into(), middle: String::new(), given: given.into() })
@@ -142,7 +146,7 @@ mod tests {
         assert_eq!(refused(&outcome), (ErrorReason::RevisionConflict, "person.phone_numbers"));
         // Children and sources are added, and never replace others.
         for (n, given) in ["Ba", "Tư"].into_iter().enumerate() {
-            let birth_date = Some(crate::domain::date::tests::date(2012 + 2 * n as u32, 0, 0));
+            let birth_date = Some(crate::date::tests::date(2012 + 2 * n as u32, 0, 0));
             let child = Some(Person { birth_date, gender: Gender::Male.into(), ..plain_person(given, "") });
             let birth = Life::Birth(Birth { child, mother: key(1), ..Birth::default() });
             let source = Some(Provenance { document: format!("GKS {n}"), ..Provenance::default() });

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{Atomicity, ErrorReason, Rejection, Write, WriteOutcome};
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{WriteSet, WriteSetReply};
 use prost::Message;
 
 use super::context::{Applied, CommandContext, WriteContext};
 use super::{Counters, Decision, Effect, Overlay, Step, Stop, View, decision, next, write};
-use crate::domain::error::rejection;
-use crate::domain::validate;
-use crate::proto::registry::{Atomicity, ErrorReason, Rejection, Write, WriteOutcome};
-use crate::proto::store::{WriteSet, WriteSetReply, reply::Reply};
+use crate::validate;
 
 /// Decides a single write. A rejected write is its outcome; a rejected context is the reply to the command.
 pub(super) fn one<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Decision> {

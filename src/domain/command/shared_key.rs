@@ -4,9 +4,10 @@
 //! numbers, the members of the household, and namesakes if one side has no personal id. People who share no such key
 //! can be added in any order, each as if into an empty register.
 
+use dancu_proto::registry::{HouseholdRole, Person};
+
 use super::Alias;
 use super::checks::household_limit;
-use crate::proto::registry::{HouseholdRole, Person};
 
 /// A kind of key that leads to people.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,12 +3,14 @@
 //! A paper names a spouse by personal id, by CMND number, or by name; one who is only named must live in the same household. Two
 //! people are a couple if what each record says fits the other: a record that says MARRIED and names nobody fits too.
 
+use dancu_proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
+
 use super::drafts::Drafts;
 use super::links::{is_link, relation};
 use super::{Alias, Step, View};
-use crate::domain::level::CHANGES;
-use crate::domain::matching;
-use crate::proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
+use crate::command::Stop;
+use crate::level::CHANGES;
+use crate::matching;
 
 /// The most holders of a CMND number that are compared.
 const HOLDERS: usize = 10;
@@ -57,7 +59,7 @@ pub(super) fn is_late<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -
     if is_link(stated) || stated.personal_id.is_empty() {
         return Ok(false);
     }
-    let holder = people.view.personal_id(&stated.personal_id)?;
+    let holder = people.view.personal_id(&stated.personal_id).map_err(Stop::View)?;
     let Some(holder) = holder else { return Ok(false) };
     Ok(people.record(holder.person_uid)?.is_some_and(|spouse| spouse.is_dead()))
 }
@@ -71,14 +73,14 @@ fn candidates<V: View>(
     let holders = |alias: Alias, most| people.view.holders(&alias, most);
     Ok(match stated {
         Some(stated) if !stated.personal_id.is_empty() => {
-            let row = people.view.personal_id(&stated.personal_id)?;
+            let row = people.view.personal_id(&stated.personal_id).map_err(Stop::View)?;
             row.into_iter().map(|row| row.person_uid).collect()
         }
         Some(stated) if !stated.old_id_number.is_empty() => {
-            holders(Alias::OldId(stated.old_id_number.clone()), HOLDERS)?
+            holders(Alias::OldId(stated.old_id_number.clone()), HOLDERS).map_err(Stop::View)?
         }
         _ if person.residence_file_no.is_empty() => Vec::new(),
-        _ => holders(Alias::Household(person.residence_file_no.clone()), usize::MAX)?,
+        _ => holders(Alias::Household(person.residence_file_no.clone()), usize::MAX).map_err(Stop::View)?,
     })
 }
 

@@ -1,8 +1,9 @@
 //! Takes a record out of use, or back into use.
 
+use dancu_proto::registry::{PersonStatus, SetPersonStatus};
+
 use super::drafts::Drafts;
 use super::{Step, View};
-use crate::proto::registry::{PersonStatus, SetPersonStatus};
 
 /// Sets the status. A missing status means ACTIVE.
 pub(super) fn set<V: View>(people: &mut Drafts<'_, V>, set: &SetPersonStatus) -> Step<V> {

@@ -1,19 +1,21 @@
 //! The semantics of each command as a short story, against the in-memory register.
 
-use super::event_tests::run_as;
-use super::model::Register;
-use super::*;
-use crate::domain::fixtures::{context, full_person, plain_person};
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
+use ErrorReason::*;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
     Atomicity, CreatePerson, Doubt, Gender, HouseholdRole, PartialDate, PatchPerson, Person, PersonKey,
     PhysicalStatus, PhysicalStatusKind, RelatedPerson, RelationKind, UpdatePerson, Write, WriteOutcome,
 };
-use crate::proto::store::{AllocateNode, RetireNode, WriteSet, reply::Reply as Answer};
-use ErrorReason::*;
+use dancu_proto::store::reply::Reply as Answer;
+use dancu_proto::store::{AllocateNode, RetireNode, WriteSet};
+use dancu_testkit::fixtures::{context, full_person, plain_person};
+
+use super::event_tests::run_as;
+use super::model::Register;
+use super::*;
+use crate::level::HIGHEST;
 
 /// Personal ids that a person born in 1990 may have.
 const A: &str = "001090000001";
@@ -221,8 +223,7 @@ fn fields_are_patched() {
     assert_eq!(applied(&r.write(patch(uid(1), &["birth_name.given"], named, 1))), (1, 4, true));
     assert_eq!(record(&r, 1), Person { uid: 1, record_revision: 4, ..plain_person("Loan", A) });
     // The resulting record is validated as a whole.
-    let younger =
-        Person { birth_date: Some(crate::domain::date::tests::date(1991, 0, 0)), ..Person::default() };
+    let younger = Person { birth_date: Some(crate::date::tests::date(1991, 0, 0)), ..Person::default() };
     assert_eq!(
         refused(&r.write(patch(uid(1), &["birth_date"], younger.clone(), 0))),
         (IdStructureInvalid, "person.personal_id")

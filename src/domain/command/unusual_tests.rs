@@ -1,22 +1,23 @@
 //! Events as clients of the first releases send them. They know none of the later doubts, so that only records which contradict
 //! each other may stop them.
 
+use Gender::{Female, Male};
+use HouseholdRole::{Head, Spouse, Unrelated, Unspecified};
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    Address, Adoption, Death, Doubt, Gender, HouseholdRole, Marriage, Move, Mover, RelatedPerson,
+    ResidenceKind, UnitEdition,
+};
+use dancu_testkit::fixtures::context;
+
 use super::doubt_tests::{NONE, add, born, date, doubts, person, register};
 use super::event_tests::{event, key, run_as};
 use super::household_tests::{at, moves};
 use super::model::Register;
 use super::tests::applied;
-use crate::domain::fixtures::context;
-use crate::domain::level::{HIGHEST, MARRIAGE_DAYS};
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    Address, Adoption, Death, Doubt, Gender, HouseholdRole, Marriage, Move, Mover, RelatedPerson,
-    ResidenceKind, UnitEdition,
-};
-use Gender::{Female, Male};
-use HouseholdRole::{Head, Spouse, Unrelated, Unspecified};
+use crate::level::{HIGHEST, MARRIAGE_DAYS};
 
 /// A wife (1) and her husband (2) in HK1 at Số 9, a neighbour (3), and a girl of 17 (4).
 fn village(level: u32) -> Register {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::registry::Atomicity;
+use dancu_proto::store::{AllocateNode, AuditLogRow, PolicyRow, ReceiptKeysRow, WriteSet};
+use dancu_testkit::fixtures::{context, plain_person};
+
 use super::model::Register;
 use super::tests::create;
 use super::*;
-use crate::domain::fixtures::{context, plain_person};
-use crate::domain::policy::{Policies, PolicyKey};
-use crate::proto::registry::Atomicity;
-use crate::proto::store::{AllocateNode, AuditLogRow, PolicyRow, ReceiptKeysRow, WriteSet};
+use crate::policy::{Policies, PolicyKey};
 
 #[test]
 fn a_fault_of_the_view_is_passed_on() {

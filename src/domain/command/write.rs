@@ -1,15 +1,16 @@
 //! Decides one write: dispatches on its kind.
 
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{ErrorReason, Event, Person, Write};
+
 use super::context::{Applied, WriteContext};
 use super::drafts::Drafts;
 use super::{
     Step, Stop, View, adoption, annul, birth, correction, create, credential, death, eid, finish, marriage,
     merge, numbers, replace, residence, status,
 };
-use crate::domain::validate;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{ErrorReason, Event, Person, Write};
+use crate::validate;
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
 pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {

@@ -1,9 +1,10 @@
 //! The part of a record that the rules between records need, and who is what to whom.
 
-use crate::domain::date::surely_before;
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Address, HouseholdRole, MaritalStatus, PartialDate, Person, RelatedPerson, RelationKind,
 };
+
+use crate::date::surely_before;
 
 /// A few hundred bytes of a record, so that those of a whole register fit in memory.
 #[derive(Clone)]

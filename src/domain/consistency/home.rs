@@ -1,10 +1,11 @@
 //! Whether two addresses may be one home, and whether a unit exists today.
 
-use crate::domain::date::surely_before;
-use crate::domain::law::MERGER;
-use crate::domain::text;
-use crate::domain::units::{Coverage, covers, find};
-use crate::proto::registry::{Address, PartialDate, UnitEdition};
+use dancu_proto::registry::{Address, PartialDate, UnitEdition};
+
+use crate::date::surely_before;
+use crate::law::MERGER;
+use crate::text;
+use crate::units::{Coverage, covers, find};
 
 /// Whether two addresses may be one home: the units overlap, and one detail begins with the words of the other, as "Số 12, Hàng
 /// Bài, tổ 3" does with "12 Hàng Bài". An address without a detail may be any in its unit.
@@ -46,8 +47,9 @@ pub fn exists_today(address: &Address, today: &PartialDate) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use dancu_testkit::fixtures::address;
+
     use super::*;
-    use crate::domain::fixtures::address;
 
     #[test]
     fn home_is_recognised_in_other_words() {

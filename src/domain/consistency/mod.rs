@@ -32,11 +32,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use facts::{Facts, kin};
 pub use home::{exists_today, is_one_home};
 
-use super::date::{days_between, surely_before, years_after};
-use super::law::TEMPORARY_YEARS;
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Credential, HouseholdRole, MaritalStatus, PartialDate, Person, RelationKind, TemporaryResidence,
 };
+
+use super::date::{days_between, surely_before, years_after};
+use super::law::TEMPORARY_YEARS;
 
 /// Two children of one mother that are born at most this many days apart come from one birth.
 pub const TWINS: u32 = 3;

@@ -1,13 +1,14 @@
 //! Each rule has a register that breaks it and nothing else, and made-up people break none that is certain.
 
-use super::*;
-use crate::domain::date::tests::date;
-use crate::domain::fixtures::{address, plain_person};
-use crate::domain::population::Population;
-use crate::proto::registry::{
+use RelationKind::{Child, Father, Mother, Spouse};
+use dancu_proto::registry::{
     Address, CredentialType, Gender, PhysicalStatus, PhysicalStatusKind, RelatedPerson, UnitEdition,
 };
-use RelationKind::{Child, Father, Mother, Spouse};
+use dancu_testkit::fixtures::{address, plain_person};
+
+use super::*;
+use crate::date::tests::date;
+use crate::population::Population;
 
 const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 

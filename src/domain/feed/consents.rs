@@ -1,7 +1,8 @@
 //! Consents of a feed: which hold for it, and which began or ended between two moments.
 
-use crate::domain::policy::in_force;
-use crate::proto::registry::{ConsentRecord, Feed, FeedMoment};
+use dancu_proto::registry::{ConsentRecord, Feed, FeedMoment};
+
+use crate::policy::in_force;
 
 /// Whether a consent is for the agency and the purpose of a feed, whether or not it is in force.
 pub fn holds_for(consent: &ConsentRecord, feed: &Feed) -> bool {

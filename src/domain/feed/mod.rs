@@ -34,8 +34,8 @@ mod tests;
 pub use consents::{holds_for, may_have_changed};
 pub use scope::Scope;
 
-use crate::proto::registry::{ConsentRecord, Feed, RequestContext};
-use crate::proto::store::PersonRow;
+use dancu_proto::registry::{ConsentRecord, Feed, RequestContext};
+use dancu_proto::store::PersonRow;
 
 /// One person's new version.
 #[derive(Clone, Debug, PartialEq)]

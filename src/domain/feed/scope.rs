@@ -2,17 +2,19 @@
 
 use std::borrow::Cow;
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::feed_item::Change;
+use dancu_proto::registry::{
+    ErrorReason, Feed, FeedItem, FeedLeave, LegalBasis, Person, PersonField, Rejection,
+};
+use dancu_proto::store::PersonRow;
+use dancu_sha256::Sha256;
+
 use super::consents::consented;
 use super::{PersonChange, Sight};
-use crate::domain::access;
-use crate::domain::error::rejection;
-use crate::domain::fields::Fields;
-use crate::domain::policy::Licence;
-use crate::proto::registry::{
-    ErrorReason, Feed, FeedItem, FeedLeave, LegalBasis, Person, PersonField, Rejection, feed_item::Change,
-};
-use crate::proto::store::PersonRow;
-use crate::sha256::Sha256;
+use crate::access;
+use crate::fields::Fields;
+use crate::policy::Licence;
 
 /// See the folder's documentation.
 #[derive(Clone, Debug)]

@@ -4,14 +4,16 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
-use super::*;
-use crate::domain::error::reason_name;
-use crate::domain::policy::{Licence, Policies};
-use crate::proto::registry::{
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::{
     AccessPolicy, Address, Agency, Credential, CredentialType, FeedItem, FeedMoment, LegalBasis, PartialDate,
     Person, PersonField, PersonName, TemporaryResidence, UnitEdition, feed_item,
 };
-use crate::proto::store::{PolicyRow, policy_row::Row};
+use dancu_proto::store::PolicyRow;
+use dancu_proto::store::policy_row::Row;
+
+use super::*;
+use crate::policy::{Licence, Policies};
 
 const HA_NOI: &str = "01";
 const HUE: &str = "46";

@@ -1,15 +1,15 @@
 //! Compares numbers and codes, which are equal or not, and ethnicities, which have a code and names.
 
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{MatchStrength, Person};
 use unicode_normalization::char::is_combining_mark;
 
 use super::finding::{self, Finding, Judged};
 use super::profile::strength;
 use super::{ethnicity, spellings};
-use crate::domain::level::HIGHEST;
-use crate::domain::validate::{self, RESIDENCE_FILE_CHARS};
-use crate::domain::{identifier, text};
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{MatchStrength, Person};
+use crate::level::HIGHEST;
+use crate::validate::{self, RESIDENCE_FILE_CHARS};
+use crate::{identifier, text};
 
 /// The active personal id only: a cancelled one still leads to the person, but is no longer valid.
 pub(super) fn personal_id(held: &str, value: Option<&Value>) -> Judged {

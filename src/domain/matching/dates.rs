@@ -2,10 +2,11 @@
 
 use std::cmp::Ordering;
 
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{AgeClaim, DatePrecision, PartialDate, Verdict};
+
 use super::finding::{Finding, Judged};
-use crate::domain::date;
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{AgeClaim, DatePrecision, PartialDate, Verdict};
+use crate::date;
 
 /// The ages that a claim may name, in years.
 const AGES: std::ops::RangeInclusive<u32> = 1..=150;

@@ -4,10 +4,10 @@
 //! QCVN 109:2017/BTTTT uses for MaDanToc:
 //! <http://qcvn109.gov.vn/noi-dung/phu-luc-e-tham-khao-danh-muc-dan-toc-viet-nam.html>. The first edition of the rules
 //! used the list of 1979 (decision 121-TCTK/PPCD), where 37 ethnicities have a different code;
-//! [`crate::domain::editions`] translates records from then.
+//! [`crate::editions`] translates records from then.
 
-use crate::domain::identifier::is_digits;
-use crate::domain::level::HIGHEST;
+use crate::identifier::is_digits;
+use crate::level::HIGHEST;
 
 /// Sorted by code, from 01, each with its code of 1979.
 const LIST: [(&str, usize); 55] = [
@@ -68,7 +68,7 @@ const LIST: [(&str, usize); 55] = [
     ("Người nước ngoài", 55),
 ];
 
-/// The name for a code under these [level](crate::domain::level), if the code exists. The last one means
+/// The name for a code under these [level](crate::level), if the code exists. The last one means
 /// foreigners.
 pub(super) fn name(code: &str, level: u32) -> Option<&'static str> {
     let number = number(code)?;
@@ -98,7 +98,8 @@ fn number(code: &str) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{text, validate::ETHNICITIES};
+    use crate::text;
+    use crate::validate::ETHNICITIES;
 
     /// The list of 1979.
     const BEFORE: &str = "Kinh, Tày, Thái, Hoa, Khmer, Mường, Nùng, Mông, Dao, Gia-rai, Ngái, Ê-đê, Ba-na, Xơ-đăng, \

@@ -2,12 +2,13 @@
 //!
 //! If the register has UNKNOWN, it matches the claim UNKNOWN, and any other claim is NOT_AVAILABLE.
 
-use super::finding::{Finding, Judged};
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{
     BloodType, EidAccountState, EidLevel, EidState, Gender, HouseholdRole, MaritalStatus, Person,
     PhysicalStatusKind,
 };
+
+use super::finding::{Finding, Judged};
 
 pub(super) fn gender(held: Gender, value: Option<&Value>) -> Judged {
     let Some(Value::Gender(claimed)) = value else { return Err("takes a gender".into()) };

@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{AttributeVerdict, Claim, DatePrecision, MatchStrength, Verdict};
+
 use super::Weakest;
-use crate::domain::text;
-use crate::domain::validate::CLAIM_CHARS;
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{AttributeVerdict, Claim, DatePrecision, MatchStrength, Verdict};
+use crate::text;
+use crate::validate::CLAIM_CHARS;
 
 /// A verdict and its details, not yet tied to an attribute.
 pub(super) struct Finding {

@@ -46,16 +46,17 @@ mod spellings;
 #[cfg(test)]
 mod tests;
 
-use crate::domain::fields::Fields;
-use crate::domain::level::HIGHEST;
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Attribute, AttributeVerdict, Claim, MatchStrength, Person, PersonField, Verdict,
 };
 
+use crate::fields::Fields;
+use crate::level::HIGHEST;
+
 pub use self::ethnicity::{ethnicity_name, ethnicity_of_1979};
-pub use self::names::full_name;
 pub use self::profile::{PROFILE, strength};
 pub use self::spellings::ethnicity_named;
+pub use dancu_proto::person::full_name;
 
 use self::finding::{Finding, Judged};
 
@@ -89,7 +90,8 @@ pub fn fields_of<'a>(claims: impl IntoIterator<Item = &'a Claim>) -> Fields {
 
 /// The fields of a record in which an attribute is stored.
 pub fn held_in(attribute: Attribute) -> &'static [PersonField] {
-    use {Attribute as A, PersonField as F};
+    use Attribute as A;
+    use PersonField as F;
     match attribute {
         A::Unspecified => &[],
         A::FullName | A::FamilyName | A::MiddleName | A::GivenName => &[F::BirthName],

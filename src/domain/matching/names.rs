@@ -7,26 +7,18 @@
 
 use std::borrow::Cow;
 
+use dancu_proto::person::{full_name, joined};
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{Attribute, Claim, MatchStrength, Person, PersonName, Verdict};
+
 use super::Weakest;
 use super::finding::{self, Finding, Judged, Note};
 use super::profile::strength;
-use crate::domain::text;
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{Attribute, Claim, MatchStrength, Person, PersonName, Verdict};
+use crate::text;
 
 /// The note for a part that was compared together with its neighbours.
 const DIVIDED: &str =
     "compared together with the neighbouring parts, because the register divides the name elsewhere";
-
-/// The whole birth name in the form of ATTRIBUTE_FULL_NAME: family, middle and given name, separated by one space.
-pub fn full_name(name: &PersonName) -> String {
-    joined([&name.family, &name.middle, &name.given])
-}
-
-fn joined<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
-    let parts = parts.into_iter().map(|part| part.trim()).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join(" ")
-}
 
 /// The whole name.
 pub(super) fn full(held: Option<&PersonName>, value: Option<&Value>, least: MatchStrength) -> Judged {

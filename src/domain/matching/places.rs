@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{Address, MatchStrength, Verdict};
+
 use super::finding::{self, Finding, Judged, Note};
 use super::profile::strength;
-use crate::domain::units::{Coverage, covers_former};
-use crate::domain::{text, validate};
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{Address, MatchStrength, Verdict};
+use crate::units::{Coverage, covers_former};
+use crate::{text, validate};
 
 /// The note if the unit neither certainly matches nor certainly differs.
 const OPEN_UNIT: &str = "undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list";

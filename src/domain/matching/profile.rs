@@ -30,11 +30,11 @@
 //! No word of these languages is a single consonant, so a consonant that stands alone belongs to the next word: H Hen
 //! is H'Hen, and K' Brêu is K'Brêu. Y Blim keeps its space.
 
+use dancu_proto::registry::MatchStrength;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-use crate::domain::text::{self, APOSTROPHES};
-use crate::proto::registry::MatchStrength;
+use crate::text::{self, APOSTROPHES};
 
 /// The name of these rules in `ResponseMeta.normalization_profile`. A change of the rules needs a new name and a new
 /// edition of the rules for commands, which use them to detect duplicates.
@@ -145,10 +145,10 @@ fn is_lone_consonant(word: &[char]) -> bool {
 mod tests {
     //! Properties of all texts. The scripts in `spec/` show the meaning of the classes.
 
+    use dancu_testkit::fixtures::random_cases;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::domain::fixtures::random_cases;
 
     /// Names that cover all differences between the classes.
     const NAMES: [&str; 12] = [
@@ -210,7 +210,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { cases: 4_096, ..random_cases("domain::matching::profile") })]
+        #![proptest_config(ProptestConfig { cases: 4_096, ..random_cases("matching::profile") })]
 
         #[test]
         fn text_matches_itself_exactly_in_every_normal_form(text in any_name()) {

@@ -1,9 +1,9 @@
 //! Finds ethnicities by the usual spellings of their names.
 
 use super::ethnicity;
-use crate::domain::level::HIGHEST;
-use crate::domain::text;
-use crate::domain::validate::ETHNICITIES;
+use crate::level::HIGHEST;
+use crate::text;
+use crate::validate::ETHNICITIES;
 
 /// Spellings of one name; the first is that of the official list. Diacritics, spaces, hyphens and apostrophes are
 /// ignored, so spellings that differ only in these are listed once.
@@ -60,10 +60,11 @@ pub fn ethnicity_named(name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::registry::claim::Value;
+    use dancu_proto::registry::{Attribute, Claim, Person, Verdict};
+
     use super::super::verify;
     use super::*;
-    use crate::proto::registry::claim::Value;
-    use crate::proto::registry::{Attribute, Claim, Person, Verdict};
 
     #[test]
     fn every_listed_name_and_its_spellings_mean_one_code() {

@@ -5,11 +5,10 @@
 //! window ends or an operator resets the budget. If only wrong claims failed, an answer would reveal that the claim is
 //! right. Correct claims do not count, and agencies do not affect each other.
 
+use dancu_proto::registry::{Agency, Claim, GuessBudget, HouseholdRole};
+use dancu_proto::store::{CallsRow, GuessRow};
+use dancu_sha256::Sha256;
 use prost::Message;
-
-use crate::proto::registry::{Agency, Claim, GuessBudget, HouseholdRole};
-use crate::proto::store::{CallsRow, GuessRow};
-use crate::sha256::Sha256;
 
 /// Default number of wrong claims about one person, for licences that do not set one.
 const GUESSES: u32 = 10;

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use dancu_proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Procedure, Rejection};
+use dancu_proto::store::TokenKeyRow;
+use dancu_proto::store::policy_row::Row;
+
 use super::{Policies, PolicyKey, check, token};
-use crate::domain::feed;
-use crate::proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Procedure, Rejection};
-use crate::proto::store::{TokenKeyRow, policy_row::Row};
+use crate::feed;
 
 /// The most items of a kind in one change.
 const MOST: usize = 1000;

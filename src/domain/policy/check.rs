@@ -1,15 +1,16 @@
 //! Validates agencies, procedures, policies and consents.
 
-use super::papers::SENSITIVE_PAPERS;
-use super::{ANY, Policies, is_sensitive, is_sensitive_attribute};
-use crate::domain::error::rejection;
-use crate::domain::validate::{self, AGENCY_CHARS};
-use crate::domain::{text, units};
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, CredentialType, ErrorReason, Feed, LegalBasis,
     LiftGuessesRequest, MatchStrength, Operation, PersonField, Procedure, Rejection, SuspendAgencyRequest,
     UnitEdition,
 };
+
+use super::papers::SENSITIVE_PAPERS;
+use super::{ANY, Policies, is_sensitive, is_sensitive_attribute};
+use crate::validate::{self, AGENCY_CHARS};
+use crate::{text, units};
 
 type Checked = Result<(), Rejection>;
 

@@ -1,11 +1,12 @@
 //! Explains an access decision: runs the checks of a call in order, with the same code, and lists their results.
 
-use super::licence::name;
-use super::{Licence, Policies, Uncovered};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     ConsentRecord, ErrorReason, ExplainRequest, ExplainResponse, ExplainStep, MatchStrength, Rejection,
     RequestContext,
 };
+
+use super::licence::name;
+use super::{Licence, Policies, Uncovered};
 
 /// Whether a call of an agency would pass, and why. `consent` finds a consent by its id.
 pub fn explain(

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use super::{Compiled, Permissions, Uncovered};
-use crate::domain::error::rejection;
-use crate::domain::fields::{Fields, Set};
-use crate::domain::units::{self, Coverage};
-use crate::domain::{date, matching};
-use crate::proto::json::{Fields as _, Words, word};
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::json::{Fields as _, Words, word};
+use dancu_proto::registry::{
     Address, Agency, Attribute, Claim, ConsentRecord, ErrorReason, MatchStrength, Operation, PartialDate,
     Person, PersonField, Rejection, UnitEdition,
 };
+
+use super::{Compiled, Permissions, Uncovered};
+use crate::fields::{Fields, Set};
+use crate::units::{self, Coverage};
+use crate::{date, matching};
 
 /// Whether a policy must permit a field explicitly as sensitive.
 pub fn is_sensitive(field: PersonField) -> bool {

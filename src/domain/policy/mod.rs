@@ -53,14 +53,16 @@ pub use token::KEY_BYTES;
 use token::TokenKey;
 pub use writes::needs_of;
 
-use super::access;
-use super::error::rejection;
-use super::fields::{Fields, Set};
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
     Procedure, Rejection, RequestContext,
 };
-use crate::proto::store::{PolicyRow, Recovery, policy_row::Row};
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::{PolicyRow, Recovery};
+
+use super::access;
+use super::fields::{Fields, Set};
 
 /// The key of a row in the policy table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

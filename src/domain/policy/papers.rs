@@ -3,15 +3,16 @@
 //! Each policy is about some kinds, for everything that it permits. Several policies add up by use: one that reads driving licences and
 //! one that checks passports do not permit to read a passport.
 
-use super::Licence;
-use super::licence::name;
-use crate::domain::error::rejection;
-use crate::domain::fields::Set;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
     AccessPolicy, Credential, CredentialType, ErrorReason, Operation, Person, PersonField, PersonKey,
     Rejection,
 };
+
+use super::Licence;
+use super::licence::name;
+use crate::fields::Set;
 
 /// Papers with health data (law 91/2025/QH15, decree 356/2025).
 pub const SENSITIVE_PAPERS: [CredentialType; 2] =

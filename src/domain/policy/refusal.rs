@@ -21,22 +21,22 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::error::rejection;
+use dancu_proto::json;
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    CredentialKey, Doubt, ErrorReason, Event, HouseholdRole, PartialDate, Person, PersonField as F,
+    PersonKey, Rejection, Write, WriteOutcome,
+};
 use prost::Message;
 
 use super::Licence;
 use super::writes::added;
-use crate::domain::error::rejection;
-use crate::domain::validate;
-use crate::proto::json;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    CredentialKey, Doubt, ErrorReason, Event, HouseholdRole, PartialDate, Person, PersonField as F,
-    PersonKey, Rejection, Write, WriteOutcome,
-};
+use crate::validate;
 
 /// What everybody who may send a write may know of people.
 pub trait Directory {
@@ -319,7 +319,7 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
                 vec![("divorce.one", it.one.clone()), ("divorce.other", it.other.clone())]
             }
             Some(Life::Move(it)) => {
-                let mover = |(i, mover): (usize, &crate::proto::registry::Mover)| {
+                let mover = |(i, mover): (usize, &dancu_proto::registry::Mover)| {
                     Some((format!("move.movers[{i}].person"), mover.person.clone()?))
                 };
                 return it.movers.iter().enumerate().filter_map(mover).collect();

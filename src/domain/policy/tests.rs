@@ -1,14 +1,15 @@
 //! Cases of licences, and the rule that everything is denied by default.
 
-use super::budget::{GUESS_WINDOW_MS, charge, left, live, reserve};
-use super::*;
-use crate::domain::error::reason_name;
-use crate::domain::fixtures::full_person;
-use crate::proto::registry::{
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::{
     Address, Attribute as A, Credential, ExplainRequest, GuessBudget, LegalBasis as B, MatchStrength as S,
     Operation as O, PartialDate, Person, PersonField as F, TemporaryResidence, UnitEdition, VerifyPermission,
 };
-use crate::proto::store::policy_row::Row as R;
+use dancu_proto::store::policy_row::Row as R;
+use dancu_testkit::fixtures::full_person;
+
+use super::budget::{GUESS_WINDOW_MS, charge, left, live, reserve};
+use super::*;
 
 fn bank() -> AccessPolicy {
     let verify =
@@ -162,7 +163,7 @@ fn licence_is_the_union_of_its_policies() {
 
 #[test]
 fn papers_are_licensed_by_kind_and_use() {
-    use crate::proto::registry::CredentialType as C;
+    use dancu_proto::registry::CredentialType as C;
     type Rights<'a> = (&'a [O], &'a [F], &'a [C], bool);
     let licence = |all: &[Rights<'_>]| {
         let mut policies = Policies::default();
@@ -185,7 +186,7 @@ fn papers_are_licensed_by_kind_and_use() {
     let kinds = [C::DrivingLicence, C::Passport, C::HealthCertificate, C::Vaccination];
     let person = Person {
         credentials: kinds
-            .map(|kind| crate::proto::registry::Credential { r#type: kind.into(), ..Default::default() })
+            .map(|kind| dancu_proto::registry::Credential { r#type: kind.into(), ..Default::default() })
             .into(),
         ..Person::default()
     };
@@ -213,9 +214,9 @@ fn papers_are_licensed_by_kind_and_use() {
             && both.may_check(C::DrivingLicence.into(), "").is_err()
     );
     let named = |kind: C| {
-        let paper = crate::proto::registry::CredentialKey { r#type: kind.into(), number: "1".into() };
-        let key = crate::proto::registry::PersonKey {
-            key: Some(crate::proto::registry::person_key::Key::Credential(paper)),
+        let paper = dancu_proto::registry::CredentialKey { r#type: kind.into(), number: "1".into() };
+        let key = dancu_proto::registry::PersonKey {
+            key: Some(dancu_proto::registry::person_key::Key::Credential(paper)),
         };
         refused(both.may_name(&key, ""))
     };
@@ -270,7 +271,7 @@ fn province_sees_its_residents_in_either_edition() {
     let person = full_person();
     assert!(licence("79").covers(&person) && !licence("01").covers(&person));
     assert_eq!(refused(licence("01").may_touch(&person, "key")), "PERSON_NOT_FOUND");
-    let homeless = crate::proto::registry::Person::default();
+    let homeless = dancu_proto::registry::Person::default();
     assert!(!licence("79").covers(&homeless), "who lives nowhere known is nobody's");
     let abroad = Address { country: "FR".into(), ..Address::default() };
     assert!(!licence("79").covers_address(&abroad));

@@ -30,13 +30,14 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use dancu_proto::error::rejection;
+use dancu_proto::json::TOKEN_PREFIX;
+use dancu_proto::registry::{Agency, ErrorReason, Operation, PersonField, Rejection};
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::{PolicyRow, TokenKeyRow};
 use ring::hmac::{self, HMAC_SHA256};
 
 use super::{Compiled, Licence, Policies, PolicyKey};
-use crate::domain::error::rejection;
-use crate::proto::json::TOKEN_PREFIX;
-use crate::proto::registry::{Agency, ErrorReason, Operation, PersonField, Rejection};
-use crate::proto::store::{PolicyRow, TokenKeyRow, policy_row::Row};
 
 /// Bytes of a key, and of the entropy from which a command makes keys.
 pub const KEY_BYTES: usize = 32;
@@ -195,17 +196,17 @@ impl Policies {
 
 #[cfg(test)]
 mod tests {
+    use dancu_testkit::fixtures::random_cases;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::domain::fixtures::random_cases;
 
     fn key(seed: &str) -> TokenKey {
         TokenKey::of(&draw(&[7; KEY_BYTES], seed).unwrap()).unwrap()
     }
 
     proptest! {
-        #![proptest_config(random_cases("domain::policy::token"))]
+        #![proptest_config(random_cases("policy::token"))]
 
         #[test]
         fn token_leads_to_its_person_for_its_agency_alone(uid: u64, other: u64) {

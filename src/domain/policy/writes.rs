@@ -1,13 +1,14 @@
 //! The permissions that a write needs.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{ErrorReason, Operation, Person, PersonField, Rejection, Write};
+
 use super::Licence;
 use super::refusal::named;
-use crate::domain::command::patch::is_path;
-use crate::domain::error::rejection;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{ErrorReason, Operation, Person, PersonField, Rejection, Write};
+use crate::command::patch::is_path;
 
 /// The operation of a write; `None` for an empty one.
 pub fn needs_of(write: &Write) -> Option<Operation> {

@@ -1,7 +1,8 @@
 //! Deaths, missing people, and migration.
 
+use dancu_proto::registry::{Address, PartialDate, PhysicalStatus, PhysicalStatusKind};
+
 use super::{BIRTH_YEARS, Part, Population, day_in};
-use crate::proto::registry::{Address, PartialDate, PhysicalStatus, PhysicalStatusKind};
 
 /// Countries of immigrants and emigrants.
 const COUNTRIES: [&str; 8] = ["AU", "CZ", "DE", "FR", "JP", "KR", "TW", "US"];

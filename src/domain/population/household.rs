@@ -15,11 +15,12 @@
 //!
 //! These people state each other in their papers (`kin.rs`). Who fits none of these places is another relative.
 
-use super::{PEOPLE, Part, Place, Population, day_in, home, home_anywhere};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     AbsenceDeclaration, Address, Gender, HouseholdRole, MaritalStatus, PartialDate, Person,
     TemporaryResidence,
 };
+
+use super::{PEOPLE, Part, Place, Population, day_in, home, home_anywhere};
 
 /// This many consecutive people form one household of each size.
 const BLOCK: u64 = 21;

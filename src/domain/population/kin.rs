@@ -1,11 +1,12 @@
 //! Relatives as papers state them: parents, spouse, children and representatives, by name and number. Links are made
 //! only by events.
 
+use dancu_proto::registry::{Gender, Person, RelatedPerson, RelationKind};
+
 use super::household::Household;
 use super::numbers::SplitMix64;
 use super::{Part, Place, Population, names};
-use crate::domain::matching;
-use crate::proto::registry::{Gender, Person, RelatedPerson, RelationKind};
+use crate::matching;
 
 impl Population {
     /// Nine in ten know their mother and four in five their father. People who live with their parents or their spouse name

@@ -1,9 +1,10 @@
 //! Ethnicity, religion, blood type, marital status and contacts.
 
+use dancu_proto::registry::{BloodType, Extension, MaritalStatus, Person, extension};
+
 use super::numbers::SplitMix64;
 use super::{Part, Place, Population, day_in};
-use crate::domain::{matching, text};
-use crate::proto::registry::{BloodType, Extension, MaritalStatus, Person, extension};
+use crate::{matching, text};
 
 /// The ethnicities of 100,000 people, in the order of the list of 1979; roughly as in the census of 2019.
 const ETHNICITIES: [u32; 54] = [

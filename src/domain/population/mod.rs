@@ -55,11 +55,11 @@ mod tables;
 #[cfg(test)]
 mod tests;
 
+use dancu_proto::registry::{Address, Gender, PartialDate, Person, PersonName, UnitEdition};
+use household::Household;
 use unicode_normalization::UnicodeNormalization;
 
 use super::{date, matching};
-use crate::proto::registry::{Address, Gender, PartialDate, Person, PersonName, UnitEdition};
-use household::Household;
 pub use names::choose as random_name;
 pub use numbers::SplitMix64;
 use numbers::{mix, spread};

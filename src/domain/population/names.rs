@@ -1,8 +1,9 @@
 //! Draws names, and moves tone marks to the other vowel.
 
+use dancu_proto::registry::{Gender, PersonName};
+
 use super::numbers::SplitMix64;
 use super::tables::TABLES;
-use crate::proto::registry::{Gender, PersonName};
 
 /// The vowels of an open syllable whose tone mark may stand on either: oa, oe, uy. Each row has one vowel without a
 /// tone and with each of the five, in the same order.
@@ -61,9 +62,10 @@ fn other_word(word: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::registry::MatchStrength;
+
     use super::*;
-    use crate::domain::{data, matching, text};
-    use crate::proto::registry::MatchStrength;
+    use crate::{data, matching, text};
 
     #[test]
     fn tone_mark_moves_to_the_other_vowel() {

@@ -3,12 +3,13 @@
 //! Each kind of credential numbers the people by its own permutation, so numbers are unique within a kind. Cards that
 //! carry the personal id use it as their number, like real ones.
 
-use super::numbers::{SplitMix64, mix, permute};
-use super::{Part, Place, Population, day_in};
-use crate::proto::registry::{
+use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, MaritalStatus,
     PartialDate, Person, PersonField, Provenance,
 };
+
+use super::numbers::{SplitMix64, mix, permute};
+use super::{Part, Place, Population, day_in};
 
 /// The current year of the population.
 const NOW: u32 = 2025;

@@ -3,9 +3,10 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use dancu_proto::registry::Gender;
+
 use super::{BIRTH_YEARS, PEOPLE};
-use crate::domain::data::{self, rows};
-use crate::proto::registry::Gender;
+use crate::data::{self, rows};
 
 /// No group has more people than this; a test checks it.
 pub(super) const LONGEST_GROUP: u64 = 500_000;

@@ -2,21 +2,24 @@
 
 use std::collections::{HashMap, HashSet};
 
+use dancu_proto::registry::extension::Value;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    Atomicity, BloodType, CreatePerson, Credential, CredentialStatus, CredentialType, EidLevel, EidState,
+    HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind, Write,
+};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::reply::Reply as Answer;
+use dancu_proto::store::{Command, WriteSet};
+use dancu_sha256::Sha256;
+use dancu_testkit::fixtures;
 use prost::Message as _;
 use unicode_normalization::is_nfc;
 
 use super::*;
-use crate::domain::command::{Counters, Nobody, Overlay, decide};
-use crate::domain::{fixtures, validate};
-use crate::proto::registry::extension::Value;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    Atomicity, BloodType, CreatePerson, Credential, CredentialStatus, CredentialType, EidLevel, EidState,
-    HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind, Write,
-};
-use crate::proto::store::{Command, WriteSet, command::Op, reply::Reply as Answer};
-use crate::sha256::Sha256;
+use crate::command::{Counters, Nobody, Overlay, decide};
+use crate::validate;
 
 const PEOPLE_TESTED: u64 = 200_000;
 

@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dancu_proto::registry::{Gender, Person, PersonField, PopulationEvent, RelationKind, StatisticsCount};
+
 use super::Month;
 use super::population::{is_in_use, known};
 use super::table::{Cell, Figures, Grouping, Table};
-use crate::domain::feed::PersonChange;
-use crate::domain::units::Territory;
-use crate::proto::registry::{Gender, Person, PersonField, PopulationEvent, RelationKind, StatisticsCount};
+use crate::feed::PersonChange;
+use crate::units::Territory;
 
 /// The fields of a record whose changes are counted.
 pub const EVENT_FIELDS: [PersonField; 5] = [

@@ -1,7 +1,8 @@
 //! Months, and their first moments in Viet Nam.
 
-use crate::domain::date;
-use crate::proto::registry::PartialDate;
+use dancu_proto::registry::PartialDate;
+
+use crate::date;
 
 /// A month of the calendar.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -61,7 +62,7 @@ impl Month {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::date::tests::date;
+    use crate::date::tests::date;
 
     #[test]
     fn month_begins_in_viet_nam() {

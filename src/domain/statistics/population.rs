@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use dancu_proto::registry::{Gender, Person, PersonField, PersonStatus, PhysicalStatusKind, StatisticsCount};
+
 use super::Month;
 use super::table::{Cell, Figures, Grouping, LAST_AGE, Table};
-use crate::domain::feed::PersonChange;
-use crate::domain::units::Territory;
-use crate::proto::registry::{
-    Gender, Person, PersonField, PersonStatus, PhysicalStatusKind, StatisticsCount,
-};
+use crate::feed::PersonChange;
+use crate::units::Territory;
 
 /// The fields of a record that determine where it is counted, besides its status.
 pub const FIELDS: [PersonField; 4] = [

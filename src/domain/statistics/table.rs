@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::Month;
-use crate::domain::error::rejection;
-use crate::domain::units::Territory;
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     ErrorReason, Gender, PopulationEvent, Rejection, StatisticsCount, StatisticsGroup, StatisticsProvince,
     UnitEdition,
 };
+
+use super::Month;
+use crate::units::Territory;
 
 /// Ages of the last group: this one and all higher ones.
 pub(super) const LAST_AGE: u32 = 100;

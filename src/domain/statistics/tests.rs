@@ -1,19 +1,19 @@
 //! Tables equal plain counts, add up in both editions, and reveal no single person.
 
+use UnitEdition::{V34, V63};
+use dancu_proto::registry::{
+    Address, Gender, PartialDate, Person, PersonStatus, PhysicalStatus, PhysicalStatusKind, PopulationEvent,
+    RelatedPerson, RelationKind, StatisticsCount, StatisticsGroup as G, UnitEdition,
+};
+use dancu_proto::store::PersonRow;
+use dancu_testkit::fixtures::random_cases;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
 use super::*;
-use crate::domain::date::tests::date;
-use crate::domain::feed::PersonChange;
-use crate::domain::fixtures::random_cases;
-use crate::domain::units::{self, Coverage};
-use crate::proto::registry::{
-    Address, Gender, PartialDate, Person, PersonStatus, PhysicalStatus, PhysicalStatusKind, PopulationEvent,
-    RelatedPerson, RelationKind, StatisticsCount, StatisticsGroup as G, UnitEdition,
-};
-use crate::proto::store::PersonRow;
-use UnitEdition::{V34, V63};
+use crate::date::tests::date;
+use crate::feed::PersonChange;
+use crate::units::{self, Coverage};
 
 /// Homes in few provinces, so that they have groups of every size.
 const HOMES: [(UnitEdition, &str); 7] =
@@ -92,7 +92,7 @@ fn age(person: &Person, (year, month): (u32, u32)) -> u32 {
 
 #[test]
 fn person_in_a_small_group_changes_no_published_figure() {
-    let mut runner = TestRunner::new(Config { cases: 12, ..random_cases("domain::statistics") });
+    let mut runner = TestRunner::new(Config { cases: 12, ..random_cases("statistics") });
     let (hidden, covering) = (std::cell::Cell::new(0), covering());
     let provinces = |person: &Person| {
         let found = covering.iter().find(|(home, _)| *home == person.permanent_residence);
@@ -163,7 +163,7 @@ fn published_tables_add_up_and_follow_from_the_finest_one() {
 
 #[test]
 fn exact_figures_equal_a_plain_count() {
-    let mut runner = TestRunner::new(Config { cases: 20, ..random_cases("domain::statistics") });
+    let mut runner = TestRunner::new(Config { cases: 20, ..random_cases("statistics") });
     let exact = Figures::Exact(Vec::new());
     runner
         .run(&prop::collection::vec(any_person(), 0..300), |people| {
@@ -187,7 +187,7 @@ fn exact_figures_equal_a_plain_count() {
 /// Every figure, and every difference between a figure and one that it includes, is about nobody or at least ten people.
 #[test]
 fn large_figures_are_about_ten_people_or_more() {
-    let mut runner = TestRunner::new(Config { cases: 50, ..random_cases("domain::statistics") });
+    let mut runner = TestRunner::new(Config { cases: 50, ..random_cases("statistics") });
     let large = Figures::Large(Vec::new());
     let is_large = |people: u64| people == 0 || people >= 10;
     runner

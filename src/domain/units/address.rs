@@ -1,7 +1,8 @@
 //! Addresses of either edition: containment, and conversion to the other edition.
 
+use dancu_proto::registry::{Address, Person, UnitEdition};
+
 use super::{Unit, convert, listed, padded};
-use crate::proto::registry::{Address, Person, UnitEdition};
 
 /// Whether the unit of one address contains another address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,9 +5,10 @@
 //! 1,132 communes that were abolished from 2019 to 2025, this rule finds the province of 1,117, leaves 13 undetermined,
 //! and is wrong for the two in [`ELSEWHERE`]; measured against the lists of those years.
 
+use dancu_proto::registry::{Address, UnitEdition};
+
 use super::address::{Coverage, covers, readings};
 use super::{Unit, listed, table};
-use crate::proto::registry::{Address, UnitEdition};
 
 /// Former communes whose codes lie between those of another province, with their own province: a border moved, and the
 /// communes kept their codes.

@@ -78,7 +78,7 @@ pub use names::{bearing, is_called};
 use table::TABLE;
 pub use territory::Territory;
 
-use crate::proto::registry::UnitEdition;
+use dancu_proto::registry::UnitEdition;
 
 /// A province, district or commune of one edition.
 #[derive(PartialEq, Eq)]
@@ -115,7 +115,7 @@ impl std::fmt::Debug for Unit {
     }
 }
 
-impl From<&Unit> for crate::proto::registry::Unit {
+impl From<&Unit> for dancu_proto::registry::Unit {
     fn from(unit: &Unit) -> Self {
         Self {
             code: unit.code.to_owned(),

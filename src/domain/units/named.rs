@@ -8,10 +8,11 @@
 //! * Where a name is unique in its province, either kind is understood: communes become wards, and lists keep the old kind.
 //! * A name that fits several units gives the larger one around them, and stays in the rest of the text.
 
+use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
+
 use super::Unit;
 use super::names::{KINDS, bearing, begins, called, contains, is_called, kind_of, only, province};
-use crate::domain::text;
-use crate::proto::registry::UnitEdition::{self, Unspecified, V34, V63};
+use crate::text;
 
 /// The most words of a province's name.
 const PROVINCE_WORDS: usize = 5;
@@ -326,7 +327,7 @@ fn is_in(unit: &Unit, province: &Unit) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::units::all;
+    use crate::units::all;
 
     fn code(unit: Option<&Unit>) -> String {
         unit.map_or_else(String::new, |unit| {

@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
+use dancu_proto::registry::MatchStrength;
+use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
+
 use super::{Coverage, Unit, all};
-use crate::domain::matching::strength;
-use crate::domain::text;
-use crate::proto::registry::MatchStrength;
-use crate::proto::registry::UnitEdition::{self, Unspecified, V34, V63};
+use crate::matching::strength;
+use crate::text;
 
 /// Units by their names, past ones included, without kind, case and diacritics; with the whole name.
 static BY_NAME: LazyLock<HashMap<String, Vec<(&Unit, &str)>>> = LazyLock::new(|| {

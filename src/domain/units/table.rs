@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use dancu_proto::registry::UnitEdition::{self, V34, V63};
+
 use super::{FormerName, Unit};
-use crate::domain::data::{COMMUNES34, COMMUNES63, DISTRICTS63, MERGER, RENAMED34, rows};
-use crate::proto::registry::UnitEdition::{self, V34, V63};
+use crate::data::{COMMUNES34, COMMUNES63, DISTRICTS63, MERGER, RENAMED34, rows};
 
 /// The parsed data files.
 pub(super) static TABLE: LazyLock<Table> = LazyLock::new(Table::parse);

@@ -12,10 +12,11 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
+use dancu_proto::registry::Address;
+use dancu_proto::registry::UnitEdition::{self, V34, V63};
+
 use super::address::{is_abroad, readings};
 use super::{Unit, all, convert, former};
-use crate::proto::registry::Address;
-use crate::proto::registry::UnitEdition::{self, V34, V63};
 
 /// A province of V63; or one of V34, where only that is known; or none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

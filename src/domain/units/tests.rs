@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use Coverage::{Apart, Covers, Undetermined};
+use dancu_proto::registry::UnitEdition::{V34, V63};
+use dancu_proto::registry::{Address, PartialDate, Person};
+use dancu_testkit::fixtures::{full_person, random_cases};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
 use super::*;
-use crate::domain::data::{COMMUNES34, COMMUNES63, DISTRICTS63, MERGER, RENAMED34, rows};
-use crate::domain::fixtures::{full_person, random_cases};
-use crate::proto::registry::UnitEdition::{V34, V63};
-use crate::proto::registry::{Address, PartialDate, Person};
-use Coverage::{Apart, Covers, Undetermined};
+use crate::data::{COMMUNES34, COMMUNES63, DISTRICTS63, MERGER, RENAMED34, rows};
 
 fn unit(edition: UnitEdition, code: &str) -> &'static Unit {
     find(edition, code).unwrap_or_else(|| panic!("{code} of {}", edition.as_str_name()))
@@ -67,7 +67,7 @@ fn renamed_communes_keep_their_former_names() {
         let [year, month, day] = since.split('-').collect::<Vec<_>>()[..] else { panic!("{since}") };
         let part = |text: &str| text.parse().unwrap();
         let day = PartialDate { year: part(year), month: part(month), day: part(day) };
-        assert!(crate::domain::date::check(&day).is_ok() && since > "2025-07-01", "{since}");
+        assert!(crate::date::check(&day).is_ok() && since > "2025-07-01", "{since}");
     }
     let long_thanh = unit(V34, "26368");
     assert_eq!(long_thanh.name, "Phường Long Thành");
@@ -317,7 +317,7 @@ fn any_unit() -> impl Strategy<Value = &'static Unit> {
 #[test]
 fn coverage_equals_the_comparison_of_parts() {
     let parts = parts();
-    let config = Config { cases: 20_000, ..random_cases("domain::units") };
+    let config = Config { cases: 20_000, ..random_cases("units") };
     let mut runner = TestRunner::new(config);
     let pair = (any_unit(), any_unit());
     let check = |(claimed, held): (&'static Unit, &'static Unit)| {

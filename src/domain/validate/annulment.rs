@@ -1,15 +1,16 @@
 //! Validates annulments: the event and person, and the grounds.
 
+use dancu_proto::registry::{
+    AnnulDeath, AnnulMarriage, AnnulMerge, ErrorReason, Grounds, HouseholdReturn, HouseholdRole,
+    RevivePersonalId,
+};
+
 use super::parts::optional_key;
 use super::{
     CREDENTIALS, Checked, PLACE_CHARS, as_reason, at, at_most_chars, at_most_items, credential_key, key,
     personal_id, refuse,
 };
-use crate::domain::text;
-use crate::proto::registry::{
-    AnnulDeath, AnnulMarriage, AnnulMerge, ErrorReason, Grounds, HouseholdReturn, HouseholdRole,
-    RevivePersonalId,
-};
+use crate::text;
 
 pub(super) fn death(annul: &AnnulDeath) -> Checked {
     key(annul.person.as_ref(), "annul_death.person")?;

@@ -1,16 +1,17 @@
 //! Validates one life event: the fields around the records, and the rules between fields. Paths begin at the event's
 //! own kind, as in `birth.mother` or `move.movers[1].person`.
 
+use dancu_proto::registry::event::Event as Kind;
+use dancu_proto::registry::{
+    Adoption, Birth, Correction, Death, Divorce, ErrorReason, Event, Gender, HouseholdRole, Marriage, Move,
+    RelatedPerson, RelationKind, ResidenceKind,
+};
+
 use super::parts::{new_personal_id, new_record, optional_key, required_date};
 use super::{
     Checked, address, annulment, as_reason, key, one_to, period, provenance, refuse, related_person,
 };
-use crate::domain::date;
-use crate::proto::registry::event::Event as Kind;
-use crate::proto::registry::{
-    Adoption, Birth, Correction, Death, Divorce, ErrorReason, Event, Gender, HouseholdRole, Marriage, Move,
-    RelatedPerson, RelationKind, ResidenceKind,
-};
+use crate::date;
 
 /// The most people in one move.
 pub const MOVERS: usize = 32;

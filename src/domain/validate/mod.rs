@@ -25,25 +25,26 @@ mod request;
 mod tests;
 mod write;
 
-pub(in crate::domain) use parts::new_record;
+pub(crate) use parts::new_record;
 pub use person::{
     address, born_by, credential, credential_key, is_residence_file, period, person, provenance,
     related_person,
 };
-pub(in crate::domain) use person::{is_alpha2, person_after};
+pub(crate) use person::{is_alpha2, person_after};
 pub use query::{day, find, find_limit, holder_claims, household_role, old_id, personal_id};
 pub use request::{
     context_for_import, context_for_read, context_for_write, history_limit, key, keys, node_name,
     read_options, subject, subjects,
 };
-pub(in crate::domain) use write::frame;
+pub(crate) use write::frame;
 pub use write::{import_chunk, mask, write, writes};
 
 use std::ops::RangeInclusive;
 
-use super::error::rejection;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Rejection};
+
 use super::text;
-use crate::proto::registry::{ErrorReason, Rejection};
 
 /// Characters of each part of a birth name.
 pub const NAME_PART_CHARS: usize = 100;

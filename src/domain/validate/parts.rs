@@ -1,14 +1,12 @@
 //! Checks that single writes and life events share.
 
+use dancu_proto::registry::{ErrorReason, NewPersonalId, PartialDate, Person, PersonKey, Rejection};
+
 use super::{Checked, as_reason, at, key, refuse, rejection};
-use crate::domain::{date, identifier};
-use crate::proto::registry::{ErrorReason, NewPersonalId, PartialDate, Person, PersonKey, Rejection};
+use crate::{date, identifier};
 
 /// A record to be added: it must not have fields that only the registry writes.
-pub(in crate::domain) fn new_record<'a>(
-    person: Option<&'a Person>,
-    field: &str,
-) -> Result<&'a Person, Rejection> {
+pub(crate) fn new_record<'a>(person: Option<&'a Person>, field: &str) -> Result<&'a Person, Rejection> {
     let refuse = |name: &str, detail| Err(rejection(ErrorReason::FieldInvalid, at(field, name), detail));
     let Some(person) = person else {
         return Err(rejection(ErrorReason::FieldInvalid, field, "required"));

@@ -1,11 +1,12 @@
 //! Validates read requests: search terms, numbers and dates.
 
-use super::{CLAIM_CHARS, CLAIMS, Checked, as_reason, at_most_chars, at_most_items, refuse};
-use crate::domain::error::rejection;
-use crate::domain::{date, identifier, text};
-use crate::proto::registry::{
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
     Address, Claim, DatePrecision, ErrorReason, FindPersonsRequest, HouseholdRole, PartialDate, Rejection,
 };
+
+use super::{CLAIM_CHARS, CLAIMS, Checked, as_reason, at_most_chars, at_most_items, refuse};
+use crate::{date, identifier, text};
 
 /// Hits in one page.
 pub const FIND_LIMIT: usize = 200;
@@ -82,9 +83,10 @@ pub fn household_role(role: i32, field: &str) -> Result<HouseholdRole, Rejection
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::domain::fixtures::address;
     use ErrorReason::{DateInvalid, FieldInvalid, IdStructureInvalid, NameCharset, TooLarge};
+    use dancu_testkit::fixtures::address;
+
+    use super::*;
 
     /// The field and reason of a rejection.
     fn told<T>(checked: Result<T, Rejection>) -> Option<(String, ErrorReason)> {

@@ -1,18 +1,19 @@
 //! Validates the common parts of requests: contexts, keys, read options, counts.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    Consistency, ErrorReason, LegalBasis, PersonKey, ReadOptions, Rejection, RequestContext, Subject,
+    UnitEdition,
+};
+
 use super::query::{old_id, personal_id};
 use super::{
     AGENCY_CHARS, BATCH_ITEMS, CLAIMS, CONFIRMED, Checked, HISTORY_DEFAULT, HISTORY_LIMIT, IMPORT_ID_CHARS,
     MAX_STALENESS_MS, NODE_NAME_CHARS, REQUEST_ID_CHARS, TOKEN_CHARS, as_reason, at, at_most_chars,
     at_most_items, credential_key, one_to, refuse,
 };
-use crate::domain::error::rejection;
-use crate::domain::text;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
-    Consistency, ErrorReason, LegalBasis, PersonKey, ReadOptions, Rejection, RequestContext, Subject,
-    UnitEdition,
-};
+use crate::text;
 
 /// The context of a write: request_id and agency_id are required, and all fields keep their limits. A missing context
 /// counts as an empty one.
@@ -92,7 +93,7 @@ pub fn keys(keys: &[PersonKey]) -> Checked {
 }
 
 /// The number of subjects of a batch, and of claims of each. [`key`] checks the keys one by one; for a malformed claim,
-/// [`crate::domain::matching::verify`] returns a verdict.
+/// [`crate::matching::verify`] returns a verdict.
 pub fn subjects(subjects: &[Subject]) -> Checked {
     one_to(subjects.len(), BATCH_ITEMS, "subjects")?;
     for (i, subject) in subjects.iter().enumerate() {

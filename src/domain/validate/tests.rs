@@ -1,14 +1,16 @@
 //! Requests and writes: each limit at its edge, and each rule between fields, with the field path and reason that the
 //! caller sees.
 
-use super::*;
-use crate::domain::fixtures::{context, full_person};
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
-    Claim, Consistency, CreatePerson, CredentialKey, LegalBasis, PatchPerson, Person, PersonKey, ReadOptions,
-    RequestContext, Subject, Write, write::Write as Kind,
-};
 use ErrorReason::{FieldInvalid, FieldMaskInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    Claim, Consistency, CreatePerson, CredentialKey, LegalBasis, PatchPerson, Person, PersonKey, ReadOptions,
+    RequestContext, Subject, Write,
+};
+use dancu_testkit::fixtures::{context, full_person};
+
+use super::*;
 
 /// A change of a valid message, then the field and reason of its rejection; `("", Unspecified)` if it stays valid.
 pub(super) type Case<T> = (fn(&mut T), &'static str, ErrorReason);

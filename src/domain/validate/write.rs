@@ -3,22 +3,23 @@
 //! The frame of a write is everything except its records. [`super::super::command::decide`] checks only the frame here,
 //! because it validates each record before storing it.
 
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    AssignPersonalId, ChangeCredential, ChangeEid, CreatePerson, CredentialStatus, EidLevel, EidState,
+    ErrorReason, PatchPerson, Person, PersonStatus, Rejection, SetPersonStatus, UpdatePerson, Write,
+};
 use prost::Message;
 
+use super::event::event;
 use super::parts::{new_personal_id, new_record, required_date};
 use super::{
     BATCH_BYTES, BATCH_ITEMS, Checked, PLACE_CHARS, as_reason, at_most_chars, credential, credential_key,
-    event::event, key, one_to, person, personal_id, refuse,
+    key, one_to, person, personal_id, refuse,
 };
-use crate::domain::command::patch::is_path;
-use crate::domain::text;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::{
-    AssignPersonalId, ChangeCredential, ChangeEid, CreatePerson, CredentialStatus, EidLevel, EidState,
-    ErrorReason, PatchPerson, Person, PersonStatus, Rejection, SetPersonStatus, UpdatePerson, Write,
-    write::Write as Kind,
-};
+use crate::command::patch::is_path;
+use crate::text;
 
 /// A complete write of any kind.
 pub fn write(write: &Write) -> Checked {
@@ -33,7 +34,7 @@ pub fn write(write: &Write) -> Checked {
     }
 }
 
-pub(in crate::domain) fn frame(write: &Write) -> Result<&Kind, Rejection> {
+pub(crate) fn frame(write: &Write) -> Result<&Kind, Rejection> {
     let Some(kind) = &write.write else {
         return Err(super::rejection(ErrorReason::FieldInvalid, "write", "name what to write"));
     };

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::proto::registry::PartialDate;
+use crate::registry::PartialDate;
 
 /// The error for text that is not a date.
 pub const DATE_EXPECTED: &str = "expected a date as YYYY-MM-DD, YYYY-MM or YYYY";

@@ -16,8 +16,8 @@ use serde::{Deserialize, Deserializer};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::{Words, named};
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{CredentialKey, CredentialType, PersonKey};
+use crate::registry::person_key::Key;
+use crate::registry::{CredentialKey, CredentialType, PersonKey};
 
 /// The first letters of a token: see `domain::policy`.
 pub const TOKEN_PREFIX: &str = "person_";
@@ -120,8 +120,8 @@ impl<'de> Deserialize<'de> for PersonKey {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::json::read;
-    use crate::proto::registry::{Event, event};
+    use crate::json::read;
+    use crate::registry::{Event, event};
 
     fn by(key: Key) -> PersonKey {
         key.into()

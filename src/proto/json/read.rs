@@ -5,7 +5,7 @@ use serde_json::Value;
 use serde_path_to_error::{Error, deserialize};
 
 use super::DATE_EXPECTED;
-use crate::proto::registry::{ErrorReason, Rejection};
+use crate::registry::{ErrorReason, Rejection};
 
 /// Parses one JSON value.
 ///

@@ -1,10 +1,10 @@
-//! Kinds of fields that no person or event has. `cli::json` tests those.
+//! Kinds of fields that no person or event has. `dancu_ui::json` tests those.
 
 use prost_types::FieldMask;
 use serde::de::DeserializeOwned;
 
 use super::*;
-use crate::proto::registry::{
+use crate::registry::{
     Attribute, Claim, ErrorReason, FeedCursor, FindPersonsRequest, Gender, PatchPerson, Rejection, Write,
     WriteOutcome, claim, write, write_outcome,
 };
@@ -45,7 +45,7 @@ fn each_kind_of_field_has_a_form() {
     has_form(&page, r#"{"page":"01ff"}"#);
     let cursor = FeedCursor { scope: u64::MAX, revision: 9, ..FeedCursor::default() };
     has_form(&cursor, r#"{"revision":9,"scope":"18446744073709551615"}"#);
-    has_form(&crate::proto::registry::ListAttributeSetsRequest {}, "{}");
+    has_form(&crate::registry::ListAttributeSetsRequest {}, "{}");
 }
 
 #[test]

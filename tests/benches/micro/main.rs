@@ -16,6 +16,10 @@ use std::time::Duration;
 
 use criterion::{Criterion, criterion_group, criterion_main};
 
+/// The same allocator as in the `dancu` binary.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 /// Short runs, because differences of a few percent are within the noise of the machine.
 fn config() -> Criterion {
     Criterion::default()

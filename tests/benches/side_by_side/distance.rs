@@ -1,7 +1,7 @@
 //! Nodes with network latency between them: the time without a leader after a failure, and the latency of calls in
 //! excess of the unavoidable round trips.
 //!
-//! All nodes are processes on this machine, behind proxies that delay the data (`tests/it/harness/distance.rs`).
+//! All nodes are processes on this machine, behind proxies that delay the data (`tests/harness/distance.rs`).
 //! Clients are near the node that they call. The output is a Markdown table for tests/README.md.
 
 use std::path::Path;
@@ -13,15 +13,13 @@ use dancu::cli::lab::fleet::load::Load;
 use dancu::cli::lab::fleet::{Advertise, Fleet};
 use dancu::client::{Client, ClientOptions};
 use dancu::config::Role;
+use dancu_harness::distance::{Distance, apart};
 
 use super::contest::{Pace, VALUE, step};
 use super::dancu::Dancu;
 use super::etcd::Etcd;
 use super::gaps;
 use super::sample::Work;
-#[path = "../../it/harness/distance.rs"]
-mod line;
-use line::{Distance, apart};
 
 /// Round trips at which leaders are killed, in milliseconds.
 const KILLED_AT: [u64; 3] = [0, 50, 200];

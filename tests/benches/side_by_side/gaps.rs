@@ -1,6 +1,6 @@
 //! Verifications at a province while the leader is killed: the longest time without an answer.
 //!
-//! Without a leader a province can confirm its state unless a write was under way (`src/raft/quorum_read.rs`). So this is
+//! Without a leader a province can confirm its state unless a write was under way (`src/node/raft/quorum_read.rs`). So this is
 //! measured without writes, and beside writers that never pause.
 
 use parking_lot::Mutex;

@@ -1,10 +1,9 @@
 //! Processes on this machine: starts and kills them, and reads their processor time.
 
-use std::fs;
-use std::io;
 use std::net::TcpListener;
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use tokio::time::sleep;
 

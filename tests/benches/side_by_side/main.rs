@@ -40,9 +40,11 @@ mod machine;
 mod plot;
 mod postgres;
 mod register;
+/// The same allocator as in the `dancu` binary.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 #[allow(dead_code, reason = "only the unit tests look at uploads")]
-#[path = "../../s3/mod.rs"]
-mod s3;
 mod sample;
 mod statistics;
 mod week;

@@ -18,6 +18,7 @@ use dancu::proto::store::entry::Payload;
 use dancu::proto::store::{Batch, Command, Entry, Lineage, LogId, Membership, NumberedMember, VoterSet};
 use dancu::storage::log::{LogEntry, LogOptions, LogStore};
 use dancu::storage::state::{StateOptions, StateStore};
+use dancu_testkit::s3::Store;
 use futures::TryStreamExt as _;
 use object_store::ObjectStore as _;
 use object_store::memory::InMemory;
@@ -28,7 +29,6 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::goals::{Bound, Found, Row, Unit};
 use super::register::{answer, text, tool};
-use super::s3::Store;
 
 /// The default interval of the log, in milliseconds, and so many of them.
 const EVERY_MS: u64 = 10_000;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::events::Events;
 use dancu::client::Client;
 use dancu::proto::registry::person_result::Result as Found;
 use dancu::proto::registry::write::Write as Kind;
@@ -10,13 +9,14 @@ use dancu::proto::registry::write_outcome::Outcome;
 use dancu::proto::registry::{
     Address, Atomicity, Consistency, PatchPerson, Person, ReadOptions, RequestContext, Write,
 };
+use dancu_harness::api;
+use dancu_harness::people::residence;
+use dancu_testkit::events::Events;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::copy::{Fields, Kept, fields};
-use crate::harness::api;
-use crate::harness::people::residence;
 
 /// The province of the random events, which the feed covers, and another one.
 pub const PROVINCES: [&str; 2] = ["79", "46"];

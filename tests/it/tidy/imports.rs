@@ -1,51 +1,23 @@
-//! The direction of imports between folders, see src/lib.rs.
+//! The rules about imports that the compiler cannot enforce, because they hold inside a crate.
 
 use super::source::Source;
 
-/// Modules that all may use.
-const LEAVES: [&str; 11] = [
-    "background",
-    "config",
-    "cork",
-    "load_shed",
-    "machine",
-    "metrics",
-    "proto",
-    "sha256",
-    "telemetry",
-    "testing",
-    "tls",
-];
-
-/// The folders that each folder may use, besides itself and the modules above. A missing folder is an error.
-const MAY_USE: [(&str, &[&str]); 23] = [
+/// The modules of `dancu-node` that each of them may use, besides itself and `testing`. A missing module is an error.
+const MAY_USE: [(&str, &[&str]); 10] = [
+    ("build", &[]),
     ("lib", &[]),
-    ("main", &["cli"]),
-    ("cli", &["service", "http", "client", "raft", "backup", "receipt", "audit", "storage", "domain"]),
-    ("service", &["raft", "receipt", "audit", "domain"]),
-    ("http", &["raft"]),
-    ("client", &["domain"]),
-    ("raft", &["backup", "receipt", "audit", "storage", "domain"]),
-    ("backup", &["storage", "domain"]),
-    ("receipt", &["audit", "storage", "domain"]),
-    ("audit", &["storage", "domain"]),
-    ("storage", &["domain"]),
-    ("domain", &[]),
-    ("background", &[]),
-    ("config", &[]),
-    ("cork", &[]),
-    ("load_shed", &[]),
-    ("machine", &[]),
-    ("telemetry", &[]),
-    ("metrics", &[]),
-    ("sha256", &[]),
-    // The fuzz targets call the decoders of all folders. Nodes are built without them.
-    ("testing", &["cli", "service", "raft", "receipt", "storage", "domain"]),
-    ("tls", &[]),
-    ("proto", &[]),
+    ("service", &["raft", "receipt", "audit"]),
+    ("raft", &["backup", "receipt", "audit", "storage"]),
+    ("backup", &["storage"]),
+    ("receipt", &["audit", "storage"]),
+    ("audit", &["storage"]),
+    ("storage", &[]),
+    ("simulation", &["service", "raft", "storage"]),
+    // The fuzz targets call the decoders of all modules. Nodes are built without them.
+    ("testing", &["service", "raft", "receipt", "storage"]),
 ];
 
-/// Crates that only one folder may use, so that they can be replaced there.
+/// Crates that only one module may use, so that they can be replaced there.
 const OWNED: [(&str, &str); 5] = [
     ("openraft", "raft"),
     ("rocksdb", "storage"),
@@ -54,37 +26,21 @@ const OWNED: [(&str, &str); 5] = [
     ("x509_parser", "tls"),
 ];
 
-/// Words that the domain must not contain: it has no clock, random source, disk or network.
-const IMPURE: [&str; 14] = [
-    "tokio",
-    "tonic",
-    "rocksdb",
-    "openraft",
-    "axum",
-    "tracing",
-    "uuid",
-    "jiff",
-    "Instant",
-    "SystemTime",
-    "fs",
-    "net",
-    "env",
-    "thread",
-];
+/// The parts of the standard library that the domain must not use: it has no clock, disk or network. Its Cargo.toml keeps out the rest.
+const IMPURE: [&str; 6] = ["Instant", "SystemTime", "fs", "net", "env", "thread"];
 
 /// Finds uses of other folders that the table does not permit.
 pub fn direction(source: &Source) -> Vec<String> {
-    let top = source.top();
+    let top = source.module();
     let Some((_, allowed)) = MAY_USE.iter().find(|(folder, _)| *folder == top) else {
         return vec![format!(
-            "{}: src/{top} has no line in tests/it/tidy/imports.rs: add the folders that it may use",
+            "{}: src/node/{top} has no line in tests/it/tidy/imports.rs: add the folders that it may use",
             source.path
         )];
     };
-    let root = if top == "main" { "dancu" } else { "crate" };
-    let mut complaints: Vec<String> = uses(&source.code, root)
+    let mut complaints: Vec<String> = uses(&source.code, "crate")
         .into_iter()
-        .filter(|used| used != top && !allowed.contains(&used.as_str()) && !LEAVES.contains(&used.as_str()))
+        .filter(|used| used != top && !allowed.contains(&used.as_str()) && used != "testing")
         // Macros and types at the root of the crate are not folders.
         .filter(|used| MAY_USE.iter().any(|(folder, _)| folder == used))
         .map(|used| format!("{}: {top} must not use {used}", source.path))
@@ -95,8 +51,9 @@ pub fn direction(source: &Source) -> Vec<String> {
 
 /// Finds crates that are used outside their folder.
 pub fn owned_crates(source: &Source) -> Vec<String> {
-    let foreign = OWNED.iter().filter(|(name, owner)| source.top() != *owner && has_word(&source.code, name));
-    foreign.map(|(name, owner)| format!("{}: only src/{owner} may name {name}", source.path)).collect()
+    let foreign =
+        OWNED.iter().filter(|(name, owner)| source.module() != *owner && has_word(&source.code, name));
+    foreign.map(|(name, owner)| format!("{}: only the module {owner} may name {name}", source.path)).collect()
 }
 
 /// Finds impure code in the domain.
@@ -157,14 +114,17 @@ fn has_word(code: &str, word: &str) -> bool {
 #[test]
 fn forbidden_use_is_found() {
     let bad = |path: &str, code: &str| direction(&Source::new(path, code)).len();
-    assert_eq!(bad("src/domain/mod.rs", "use crate::storage::Log;"), 1);
-    assert_eq!(bad("src/storage/log.rs", "fn a() { crate::raft::Node::new() }"), 1);
-    assert_eq!(bad("src/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"), 2);
-    assert_eq!(bad("src/client/mod.rs", "use crate::raft::Error;"), 1);
-    assert_eq!(bad("src/main.rs", "use dancu::raft::Node;"), 1);
-    assert_eq!(bad("src/helpers/mod.rs", ""), 1);
+    assert_eq!(bad("src/node/storage/log.rs", "fn a() { crate::raft::Node::new() }"), 1);
     assert_eq!(
-        bad("src/raft/mod.rs", "use crate::{proto::store, storage}; // crate::service\nuse crate::raft::b;"),
+        bad("src/node/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"),
+        2
+    );
+    assert_eq!(bad("src/node/helpers/mod.rs", ""), 1);
+    assert_eq!(
+        bad(
+            "src/node/raft/mod.rs",
+            "use crate::{proto::store, storage}; // crate::service\nuse crate::raft::b;"
+        ),
         0
     );
 }
@@ -172,9 +132,9 @@ fn forbidden_use_is_found() {
 #[test]
 fn crate_outside_its_folder_is_found() {
     let bad = |path: &str, code: &str| owned_crates(&Source::new(path, code)).len();
-    assert_eq!(bad("src/service/mod.rs", "use openraft::Raft;"), 1);
-    assert_eq!(bad("src/raft/mod.rs", "use openraft::Raft; let e: rocksdb::Error;"), 1);
-    assert_eq!(bad("src/service/mod.rs", "// openraft\nlet openraft_like = \"rocksdb\";"), 0);
+    assert_eq!(bad("src/node/service/mod.rs", "use openraft::Raft;"), 1);
+    assert_eq!(bad("src/node/raft/mod.rs", "use openraft::Raft; let e: rocksdb::Error;"), 1);
+    assert_eq!(bad("src/node/service/mod.rs", "// openraft\nlet openraft_like = \"rocksdb\";"), 0);
 }
 
 #[test]

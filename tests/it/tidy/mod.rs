@@ -3,7 +3,7 @@
 //! | file | rule |
 //! |---|---|
 //! | source.rs | reads the tree; the code of a file without its comments and texts |
-//! | imports.rs | the permitted uses between folders, and of crates such as openraft and rocksdb |
+//! | imports.rs | the permitted uses between the modules of a node, and of crates such as openraft and rocksdb |
 //! | sizes.rs | lengths of files and functions |
 //! | words.rs | module docs, and forbidden words |
 //! | proto.rs | comments on all declarations in the .proto files |
@@ -40,7 +40,7 @@ fn check_rust(folders: &[&str], rule: impl Fn(&Source) -> Vec<String>) {
 
 #[test]
 fn folders_are_used_in_one_direction() {
-    check_rust(&["src"], imports::direction);
+    check_rust(&["src/node"], imports::direction);
 }
 
 #[test]
@@ -55,13 +55,13 @@ fn the_domain_is_pure() {
 
 #[test]
 fn every_file_has_module_docs() {
-    check_rust(&["src", "tests", "build.rs"], words::module_docs);
+    check_rust(&["src", "tests", "build.rs", "proto"], words::module_docs);
 }
 
 #[test]
 fn files_and_functions_are_short() {
-    check_rust(&["src", "tests", "build.rs"], sizes::files);
-    check_rust(&["src", "tests", "build.rs"], sizes::functions);
+    check_rust(&["src", "tests", "build.rs", "proto"], sizes::files);
+    check_rust(&["src", "tests", "build.rs", "proto"], sizes::functions);
 }
 
 #[test]

@@ -22,10 +22,11 @@ pub fn differences() -> Vec<String> {
 }
 
 fn compare(generated: &[(String, String)], on_disk: &[(String, String)]) -> Vec<String> {
-    let advice =
-        "run UPDATE_SAMPLES=1 cargo nextest run --release -E 'test(samples)' and look at the difference";
+    let advice = "run scripts/fix and look at the difference";
     let changed = generated.iter().filter(|file| !on_disk.contains(file));
-    changed.map(|(name, _)| format!("cluster/{name} is not what src/config generates: {advice}")).collect()
+    changed
+        .map(|(name, _)| format!("cluster/{name} is not what src/runtime/config generates: {advice}"))
+        .collect()
 }
 
 #[test]

@@ -18,10 +18,18 @@ impl Source {
         Self { path: path.to_string(), text: text.to_string(), code: blank(text) }
     }
 
-    /// The folder or file directly below src: "raft", "config", "main".
+    /// The crate, or the file directly below src: "node", "main".
     pub fn top(&self) -> &str {
-        let below = self.path.strip_prefix("src/").unwrap_or(&self.path);
-        below.split('/').next().unwrap_or(below).trim_end_matches(".rs")
+        self.part(1)
+    }
+
+    /// The top-level module in its crate: "raft", "config".
+    pub fn module(&self) -> &str {
+        self.part(2)
+    }
+
+    fn part(&self, depth: usize) -> &str {
+        self.path.split('/').nth(depth).unwrap_or_default().trim_end_matches(".rs")
     }
 
     /// The code up to the unit tests; empty if the whole file is tests.
@@ -30,6 +38,7 @@ impl Source {
             || self.path.ends_with("/tests.rs")
             || self.path.contains("/tests/")
             || self.path.starts_with("tests/")
+            || self.path.starts_with("src/node/simulation/")
         {
             return "";
         }
@@ -39,10 +48,12 @@ impl Source {
         }
     }
 
-    /// Whether the folder's mod.rs declares the file as a test module.
+    /// Whether the parent module declares the file for tests only.
     fn declared_as_tests(&self) -> bool {
         let Some((folder, file)) = self.path.rsplit_once('/') else { return false };
-        let parent = fs::read_to_string(root().join(folder).join("mod.rs")).unwrap_or_default();
+        let read = |name| fs::read_to_string(root().join(folder).join(name));
+        let parent = read("mod.rs").or_else(|_| read("lib.rs")).unwrap_or_default();
+        let parent = parent.replace("any(test, feature = \"test-util\")", "test");
         let module = format!("mod {};", file.trim_end_matches(".rs"));
         parent.split("#[cfg(test)]\n").skip(1).any(|after| {
             let line = after.lines().next().unwrap_or_default();
@@ -78,7 +89,9 @@ pub fn all_text() -> Vec<Source> {
     let names = entries.map(|entry| entry.expect("an entry of the root").file_name());
     let names: Vec<String> = names.filter_map(|name| name.into_string().ok()).collect();
     let ours = |name: &&String| !["target", "data", ".git"].contains(&name.as_str());
-    files(&names.iter().filter(ours).map(String::as_str).collect::<Vec<_>>(), &[])
+    let mut files = files(&names.iter().filter(ours).map(String::as_str).collect::<Vec<_>>(), &[]);
+    files.retain(|file| file.path != ".cargo/prebuilt-rocksdb.toml" && !file.path.contains("/target/"));
+    files
 }
 
 fn collect(place: &Path, paths: &mut Vec<PathBuf>) {
@@ -167,5 +180,5 @@ fn tests_are_recognised() {
     let source = Source::new("src/a.rs", "fn a() {}\n#[cfg(test)]\nmod tests { fn b() {} }\n");
     assert!(source.code_outside_tests().contains("fn a") && !source.code_outside_tests().contains("fn b"));
     assert_eq!(Source::new("src/a/tests.rs", "fn a() {}").code_outside_tests(), "");
-    assert_eq!((source.top(), Source::new("src/raft/peer/auth.rs", "").top()), ("a", "raft"));
+    assert_eq!((source.top(), Source::new("src/node/raft/peer/auth.rs", "").module()), ("a", "raft"));
 }

@@ -39,11 +39,16 @@ pub fn unwraps(source: &Source) -> Vec<String> {
 /// Finds output outside the command line: the library logs with tracing, and standard output belongs to the program
 /// that uses it.
 pub fn prints(source: &Source) -> Vec<String> {
-    if matches!(source.top(), "cli" | "main") {
+    if matches!(source.top(), "cli" | "console" | "lists" | "ui" | "main") || source.module() == "build" {
         return Vec::new();
     }
     let words = ["println!(", "print!(", "eprintln!(", "eprint!("];
-    occurrences(source, source.code_outside_tests(), &words, "only src/cli prints; log it by tracing")
+    occurrences(
+        source,
+        source.code_outside_tests(),
+        &words,
+        "only the command line prints; log it by tracing",
+    )
 }
 
 /// Finds paths that exist on one machine only.

@@ -1,21 +1,21 @@
 //! What each answer of a receiver leads to.
 
-use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dancu_runtime::machine::now_ms;
 use hyper::{Method, Uri};
+use parking_lot::Mutex;
 use ring::signature::{ED25519, KeyPair as _, UnparsedPublicKey};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::endpoint::{Answer, Certificates, Sent, allowed, status};
-use crate::cli::feed::parked::Parked;
-use crate::cli::feed::receiver::Receiver;
-use crate::cli::feed::state::State;
-use crate::machine::now_ms;
+use crate::feed::parked::Parked;
+use crate::feed::receiver::Receiver;
+use crate::feed::state::State;
 
 /// A receiver that gives these answers, and the requests that it got.
 struct Scripted {

@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_runtime::metrics::Metrics;
+use dancu_runtime::tls::authority::Authority;
+use dancu_runtime::tls::{Circle, Principal, Tls};
 use futures::StreamExt as _;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
@@ -16,13 +19,8 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tonic::transport::server::TcpIncoming;
 
-use crate::cli::feed::receiver::Receiver;
-use crate::cli::feed::receiver::Trust;
-use crate::cli::feed::receiver::address;
-use crate::cli::feed::state::State;
-use crate::metrics::Metrics;
-use crate::tls::authority::Authority;
-use crate::tls::{Circle, Principal, Tls};
+use crate::feed::receiver::{Receiver, Trust, address};
+use crate::feed::state::State;
 
 /// A received request.
 pub struct Sent {

@@ -12,13 +12,14 @@ mod endpoint;
 mod inbox;
 mod truth;
 
+use dancu_domain::policy::change;
+
 use super::File;
-use crate::domain::policy::change;
 
 /// The first command in the manual works with the sample file.
 #[test]
 fn sample_feed_is_permitted_by_the_sample_policies() {
     let sample: File = toml::from_str(include_str!("../../../../cluster/feed.toml")).unwrap();
-    assert_eq!(change::feed(&crate::cli::policy::sample(), &sample.feed(), 1).map(drop), Ok(()));
+    assert_eq!(change::feed(&dancu_ui::policy::sample(), &sample.feed(), 1).map(drop), Ok(()));
     assert!(toml::from_str::<File>("name = \"a\"\nfield = []").is_err(), "a misspelt key is refused");
 }

@@ -5,6 +5,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use dancu_client::{Client, ClientOptions};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    AccessPolicy, Address, Agency, Atomicity, Feed, LegalBasis, PatchPerson, Person, PersonField, PersonKey,
+    RequestContext, UnitEdition, Write,
+};
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_testkit::events::Events;
 use hyper::Uri;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -14,21 +23,12 @@ use tokio::task::JoinHandle;
 
 use super::endpoint::Certificates;
 use super::inbox::Inbox;
-use crate::cli::feed::follow::lines;
-use crate::cli::feed::parked::Parked;
-use crate::cli::feed::post::send;
-use crate::cli::feed::receiver::place;
-use crate::cli::feed::state::State;
-use crate::cli::serving::Serving;
-use crate::client::{Client, ClientOptions};
-use crate::config::{NodeConfig, Role};
-use crate::events::Events;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{
-    AccessPolicy, Address, Agency, Atomicity, Feed, LegalBasis, PatchPerson, Person, PersonField, PersonKey,
-    RequestContext, UnitEdition, Write,
-};
+use crate::feed::follow::lines;
+use crate::feed::parked::Parked;
+use crate::feed::post::send;
+use crate::feed::receiver::place;
+use crate::feed::state::State;
+use crate::serving::Serving;
 
 const FIELDS: [PersonField; 4] = [
     PersonField::BirthName,
@@ -189,7 +189,7 @@ fn seed() -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
     let seed = seed();
-    println!("repeat: DANCU_SEED={seed} cargo test --release --lib receiver_that_skips -- --nocapture");
+    println!("repeat: DANCU_SEED={seed} cargo test --lib receiver_that_skips -- --nocapture");
     let events = std::env::var("DANCU_EVENTS").map_or(600, |text| text.parse().expect("a number"));
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     let (mut register, certificates) = (Register::start(random).await, Certificates::new());

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use dancu_proto::cluster::NodeStatus;
+use dancu_ui::cluster::{name, state_word};
 use futures::future::join_all;
 
-use crate::cli::cluster::{name, state_word};
-use crate::cli::fetch;
-use crate::proto::cluster::NodeStatus;
+use crate::fetch;
 
 /// Process counters from the `/metrics` of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -90,9 +90,10 @@ pub fn spent(nodes: &[NodeStatus], before: &[Option<Counters>], after: &[Option<
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::cluster::Member;
+    use dancu_runtime::metrics::Metrics;
+
     use super::*;
-    use crate::metrics::Metrics;
-    use crate::proto::cluster::Member;
 
     fn node(name: &str, http_address: &str) -> NodeStatus {
         let member = Some(Member { name: name.to_owned(), ..Member::default() });

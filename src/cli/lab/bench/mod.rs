@@ -13,7 +13,7 @@
 //! mod        the command line
 //! ```
 //!
-//! Each call is one attempt with a deadline, by the generated gRPC clients, because the retries of [`crate::client`]
+//! Each call is one attempt with a deadline, by the generated gRPC clients, because the retries of [`dancu_client`]
 //! would hide errors and delays. Every answer is checked, so that fast but wrong answers fail: a verification that does
 //! not match, a write that changes nothing and a missing person are errors. Errors are counted by reason, and any error
 //! makes the exit code 1.
@@ -35,6 +35,11 @@ mod stream;
 
 use std::process::ExitCode;
 
+use dancu_domain::population::PEOPLE;
+use dancu_ui::Failure;
+use dancu_ui::connect::{Connect, Freshness, number};
+use dancu_ui::output::{Output, yes_or_no};
+use dancu_ui::signal::stop_signal;
 use indicatif::ProgressBar;
 use serde_json::json;
 
@@ -43,11 +48,6 @@ use self::report::Run;
 use self::runner::Runner;
 use self::site::{Local, Site, Target};
 use self::skew::Skew;
-use crate::cli::Failure;
-use crate::cli::connect::{Connect, Freshness, number};
-use crate::cli::output::{Output, yes_or_no};
-use crate::cli::serving::stop_signal;
-use crate::domain::population::PEOPLE;
 
 /// Options of the benchmark.
 #[derive(clap::Args)]

@@ -4,6 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::population_registry_client::PopulationRegistryClient;
+use dancu_proto::registry::verification_client::VerificationClient;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{
+    Atomicity, BatchVerifyRequest, CommitBatchRequest, PatchPersonRequest, ReadOptions, ReadPersonRequest,
+    Rejection, RequestContext, Subject, VerifyRequest, VerifyResponse, Write, write_outcome,
+};
 use rand::{RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tonic::transport::Channel;
@@ -13,14 +21,6 @@ use tonic_types::StatusExt;
 use super::load::Seat;
 use super::people::People;
 use super::skew::Keys;
-use crate::domain::error::reason_name;
-use crate::proto::registry::population_registry_client::PopulationRegistryClient;
-use crate::proto::registry::verification_client::VerificationClient;
-use crate::proto::registry::write::Write as Op;
-use crate::proto::registry::{
-    Atomicity, BatchVerifyRequest, CommitBatchRequest, PatchPersonRequest, ReadOptions, ReadPersonRequest,
-    Rejection, RequestContext, Subject, VerifyRequest, VerifyResponse, Write, write_outcome,
-};
 
 /// An operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -2,22 +2,22 @@
 
 use std::sync::Arc;
 
-use indicatif::ProgressBar;
-use tokio::sync::{Mutex, mpsc};
-
-use crate::cli::Failure;
-use crate::cli::import::new_name;
-use crate::cli::register::claim;
-use crate::client::Client;
-use crate::domain::matching::full_name;
-use crate::domain::population::{PEOPLE, Population};
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::person_result::Result as Found;
-use crate::proto::registry::{
+use dancu_client::Client;
+use dancu_domain::matching::full_name;
+use dancu_domain::population::{PEOPLE, Population};
+use dancu_lists::import::new_name;
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::{
     Address, Attribute, ImportResponse, PartialDate, PatchPerson, Person, PersonKey, PhysicalStatusKind,
     ReadOptions, RequestContext, Subject, UnitEdition,
 };
+use dancu_ui::Failure;
+use indicatif::ProgressBar;
+use tokio::sync::{Mutex, mpsc};
+
+use crate::register::claim;
 
 /// The most people whose attributes are kept in memory, about 100 bytes each. Of a larger population only every second,
 /// third ... person is used.
@@ -209,11 +209,12 @@ impl Chunks {
 
 #[cfg(test)]
 mod tests {
+    use dancu_domain::matching::verify;
+    use dancu_domain::validate;
+    use dancu_proto::registry::write::Write as Op;
+    use dancu_proto::registry::{Verdict, Write};
+
     use super::*;
-    use crate::domain::matching::verify;
-    use crate::domain::validate;
-    use crate::proto::registry::write::Write as Op;
-    use crate::proto::registry::{Verdict, Write};
 
     #[test]
     fn claims_match_the_population() {

@@ -1,12 +1,12 @@
 //! The result of a run, as a row of a table and as JSON.
 
+use dancu_ui::json::joined;
+use dancu_ui::output::{grouped, table};
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
 use super::counters::Spent;
 use super::load::Measured;
-use crate::cli::json::joined;
-use crate::cli::output::{grouped, table};
 
 /// A completed run.
 pub struct Run {

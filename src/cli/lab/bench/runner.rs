@@ -3,28 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_client::request_id;
+use dancu_domain::population::PEOPLE;
+use dancu_proto::cluster::NodeStatus;
+use dancu_runtime::metrics::cpu_seconds;
+use dancu_ui::Failure;
+use dancu_ui::cluster::name;
+use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::options::value_name;
+use dancu_ui::output::{bar_style, grouped};
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use tonic::transport::Channel;
 
-use super::How;
-use super::counters;
 use super::load::{Glance, Load, Plan, Seat};
 use super::operation::{Asker, Job, Operation};
 use super::people::{Chunks, People};
 use super::report::Run;
 use super::site::{Site, channels, chosen};
 use super::skew::Keys;
-use super::stream;
-use crate::cli::Failure;
-use crate::cli::cluster::name;
-use crate::cli::connect::{Connect, Freshness};
-use crate::cli::help::value_name;
-use crate::cli::output::{bar_style, grouped};
-use crate::client::request_id;
-use crate::domain::population::PEOPLE;
-use crate::metrics::cpu_seconds;
-use crate::proto::cluster::NodeStatus;
+use super::{How, counters, stream};
 
 /// Time limit of an import, which ends by itself.
 const AS_LONG_AS_IT_TAKES: Duration = Duration::from_secs(86_400);

@@ -5,20 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use dancu_client as client;
+use dancu_client::{Certificates, Client, ClientOptions};
+use dancu_proto::cluster::{Member, NodeState, NodeStatus};
+use dancu_runtime::config::{Role, StorageConfig};
+use dancu_ui::cluster::id;
+use dancu_ui::connect::Connect;
+use dancu_ui::options::value_name;
+use dancu_ui::{Failure, failure};
 use tempfile::TempDir;
 use tonic::transport::Channel;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-use crate::cli::cluster::id;
-use crate::cli::connect::Connect;
-use crate::cli::help::value_name;
-use crate::cli::lab::fleet::{Fleet, Issuer};
-use crate::cli::lab::{self, bootstrap};
-use crate::cli::{Failure, failure};
-use crate::client::{self, Certificates, Client, ClientOptions};
-use crate::config::{Role, StorageConfig};
-use crate::proto::cluster::{Member, NodeState, NodeStatus};
+use crate::lab::fleet::{Fleet, Issuer};
+use crate::lab::{self, bootstrap};
 
 /// Time limit for nodes to start and to form a cluster.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,6 +5,14 @@ use std::future::{Future, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_lists::import::new_name;
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::population_registry_client::PopulationRegistryClient;
+use dancu_proto::registry::verification_client::VerificationClient;
+use dancu_proto::registry::verify_stream_response::Result as Answer;
+use dancu_proto::registry::{
+    ImportRequest, ImportResponse, RequestContext, VerifyStreamRequest, VerifyStreamResponse,
+};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
@@ -14,14 +22,6 @@ use tonic::{Status, Streaming};
 use super::load::{Seat, Turn};
 use super::operation::{Asker, Job, all_match, reason, rejected};
 use super::people::Chunks;
-use crate::cli::import::new_name;
-use crate::domain::error::reason_name;
-use crate::proto::registry::population_registry_client::PopulationRegistryClient;
-use crate::proto::registry::verification_client::VerificationClient;
-use crate::proto::registry::verify_stream_response::Result as Answer;
-use crate::proto::registry::{
-    ImportRequest, ImportResponse, RequestContext, VerifyStreamRequest, VerifyStreamResponse,
-};
 
 /// Chunks of an import in flight, the number that a server processes at once.
 const CHUNKS: usize = 4;

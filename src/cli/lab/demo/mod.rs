@@ -16,19 +16,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::builder::styling::{AnsiColor, Style};
+use dancu_client::{Client, ClientOptions};
+use dancu_domain::population::Population;
+use dancu_proto::cluster::NodeState;
+use dancu_proto::registry::{Person, PersonKey};
+use dancu_runtime::config::Role;
+use dancu_ui::Failure;
+use dancu_ui::output::{Output, line, yes_or_no};
+use dancu_ui::signal::stop_signal;
 use serde_json::{Map, Value};
 
 use super::bootstrap;
 use super::fleet::load::Load;
 use super::fleet::{Fleet, Issuer};
-use crate::cli::Failure;
-use crate::cli::output::{Output, line, yes_or_no};
-use crate::cli::serving::stop_signal;
-use crate::client::{Client, ClientOptions};
-use crate::config::Role;
-use crate::domain::population::Population;
-use crate::proto::cluster::NodeState;
-use crate::proto::registry::{Person, PersonKey};
 
 /// Options of the demo.
 #[derive(clap::Args)]

@@ -5,29 +5,31 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use serde_json::json;
-use tokio_util::sync::CancellationToken;
-
-use super::{Narrator, Stage, TIMEOUT};
-use crate::cli::answer::meta_text;
-use crate::cli::cluster::status_text;
-use crate::cli::json::{normalise, word};
-use crate::cli::lab::fleet::load::{Ack, Load, ReadBack, read_back};
-use crate::cli::lab::{bootstrap, generate};
-use crate::cli::output::grouped;
-use crate::cli::register::claim;
-use crate::cli::{Failure, audit, failure, fetch, import, policy, receipt};
-use crate::client::{Certificates, Client, ClientOptions};
-use crate::config::Role;
-use crate::domain::population::Population;
-use crate::proto::cluster::NodeState;
-use crate::proto::registry::claim::Value as ClaimValue;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
+use dancu_client::{Certificates, Client, ClientOptions};
+use dancu_domain::population::Population;
+use dancu_lists::import;
+use dancu_proto::cluster::NodeState;
+use dancu_proto::registry::claim::Value as ClaimValue;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
     AccessPolicy, AccessRecord, Agency, Attribute, Consistency, CreatePerson, Doubt, ErrorReason,
     ExplainRequest, LegalBasis, PatchPerson, Person, PersonField, PersonKey, PersonName,
     QueryAccessesRequest, ReadOptions, RequestContext, Subject, VerifyPermission,
 };
+use dancu_runtime::config::Role;
+use dancu_ui::answer::meta_text;
+use dancu_ui::cluster::status_text;
+use dancu_ui::json::{normalise, word};
+use dancu_ui::output::grouped;
+use dancu_ui::{Failure, failure};
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use super::{Narrator, Stage, TIMEOUT};
+use crate::lab::fleet::load::{Ack, Load, ReadBack, read_back};
+use crate::lab::{bootstrap, generate};
+use crate::register::claim;
+use crate::{audit, fetch, policy, receipt};
 
 /// How many writes at one province are verified at the other.
 pub(super) const ROUNDS: u32 = 100;
@@ -153,7 +155,7 @@ impl Stage {
 
         let history = central.access_history(her, ALL, bytes::Bytes::new(), ReadOptions::default()).await?;
         let newest = &history.accesses[..history.accesses.len().min(SHOWN)];
-        narrator.say(&audit::table_of(newest, &audit::Names::default()))?;
+        narrator.say(&audit::table_of(newest, &dancu_ui::audit::Names::default()))?;
         let complete = history.coverage.iter().all(|of| of.held == of.known && of.asked_at_ms > 0);
         let verified = |access: &&AccessRecord| {
             access.method == "Verification/Verify" && access.code == 0 && access.caller == "agency demo"

@@ -1,22 +1,21 @@
 //! The uses of a population register in Decision 06/QD-TTg, group by group: written at one province, read at the other.
 
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
-
-use super::Narrator;
-use super::Stage;
-use super::steps::PROVINCES;
-use crate::cli::Failure;
-use crate::cli::json::read_value;
-use crate::cli::register::claim;
-use crate::client::{Client, ClientError};
-use crate::proto::registry::claim::Value as ClaimValue;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::claim::Value as ClaimValue;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
     Attribute, AttributeVerdict, CreatePerson, CredentialKey, CredentialType, CredentialVerdict, EidLevel,
     ErrorReason, HouseholdRole, IdentifierLink, PartialDate, PersonKey, ReadOptions, Subject, UnitEdition,
     Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
 };
+use dancu_ui::Failure;
+use dancu_ui::json::read_value;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::steps::PROVINCES;
+use super::{Narrator, Stage};
+use crate::register::claim;
 
 /// A CMND number that was issued twice.
 const TWICE: &str = "271499999";

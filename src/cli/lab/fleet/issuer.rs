@@ -1,12 +1,12 @@
 //! Issues certificates to nodes on this machine and their clients, as `dancu certs` does for a real cluster.
 
-use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use crate::client::Certificates;
-use crate::tls::authority::{Authority, AuthorityError};
-use crate::tls::{Circle, Principal, Right, TlsError};
+use dancu_client::Certificates;
+use dancu_runtime::tls::authority::{Authority, AuthorityError};
+use dancu_runtime::tls::{Circle, Principal, Right, TlsError};
+use parking_lot::Mutex;
 
 /// Validity of the certificates in days.
 const DAYS: u32 = 365;

@@ -3,24 +3,23 @@
 //!
 //! The people have no personal id, so only the request table prevents a write from being applied twice.
 
-use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_client::{Client, ClientError};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::{
+    CreatePerson, Doubt, Person, PersonKey, PersonResult, ReadOptions, RequestContext,
+};
+use dancu_ui::json::read_value;
 use futures::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::cli::json::read_value;
-use crate::client::{Client, ClientError};
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::person_result::Result as Found;
-use crate::proto::registry::{
-    CreatePerson, Doubt, Person, PersonKey, PersonResult, ReadOptions, RequestContext,
-};
 
 /// An acknowledged write.
 #[derive(Clone, Copy, Debug)]

@@ -27,9 +27,9 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 pub use self::issuer::{Issuer, IssuerError};
 pub use self::process::Process;
-use crate::client::Certificates;
-use crate::config::{NodeConfig, Role};
-use crate::storage::sealing::MasterKey;
+use dancu_client::Certificates;
+use dancu_node::storage::sealing::MasterKey;
+use dancu_runtime::config::{NodeConfig, Role};
 
 /// Node processes that share a folder. They start without a cluster.
 pub struct Fleet {

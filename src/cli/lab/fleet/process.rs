@@ -9,9 +9,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use dancu_runtime::config::NodeConfig;
 use rustix::process::{Pid, Signal, kill_process};
-
-use crate::config::NodeConfig;
 
 /// Interval between checks of a condition.
 const POLL: Duration = Duration::from_millis(10);

@@ -6,26 +6,18 @@
 //! * `change.rs`: what they record, as a write.
 //! * `values.rs`, `names.rs`: the values of the parts.
 
-mod change;
-mod form;
-mod kind;
-#[rustfmt::skip]
-mod kinds;
-mod names;
 mod options;
 #[cfg(test)]
 mod tests;
-mod values;
 
 use std::process::ExitCode;
 
-pub use self::change::Change;
-pub use self::form::{Field, Form, Mistake, for_forms};
-pub use self::values::Input;
+use dancu_forms::Change;
+use dancu_proto::registry::Event;
+use dancu_ui::Failure;
+use dancu_ui::output::Output;
+
 use super::{Submit, message};
-use crate::cli::Failure;
-use crate::cli::output::Output;
-use crate::proto::registry::Event;
 
 /// One example of each kind.
 const EXAMPLES: &str = r#"Events have options of their own, which accept names of units and dates as they are written in Viet Nam:

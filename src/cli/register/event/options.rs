@@ -3,52 +3,47 @@
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Args as _, Command, FromArgMatches, Subcommand};
+use dancu_forms::change::Change;
+use dancu_forms::kind::{Kind, Part, Rule, Values};
+use dancu_forms::kinds::KINDS;
+use dancu_forms::values::Input;
+use dancu_ui::language::fill;
+use dancu_ui::{Failure, time, words};
 use serde_json::{Value, json};
 
-use super::change::Change;
-use super::kind::{Kind, Part, Rule, Values};
-use super::kinds::KINDS;
-use super::values::Input;
-use crate::cli::Failure;
-use crate::cli::language::fill;
-use crate::cli::register::Submit;
-use crate::cli::{time, words};
+use crate::register::Submit;
 
 /// The parts that need no name on the command line.
 const COUPLE: [&str; 2] = ["one", "other"];
 
-impl Kind {
-    fn command(&self) -> Command {
-        let command = Submit::augment_args(Command::new(self.name)).about(self.about).long_about(None);
-        let command = command.args(self.parts.iter().map(Part::arg));
-        if self.any_of.is_empty() {
-            return command;
-        }
-        command.group(ArgGroup::new("any").args(self.any_of).multiple(true).required(true))
+fn subcommand(kind: &Kind) -> Command {
+    let command = Submit::augment_args(Command::new(kind.name)).about(kind.about).long_about(None);
+    let command = command.args(kind.parts.iter().map(option));
+    if kind.any_of.is_empty() {
+        return command;
     }
+    command.group(ArgGroup::new("any").args(kind.any_of).multiple(true).required(true))
 }
 
-impl Part {
-    fn arg(&self) -> Arg {
-        let arg = Arg::new(self.name).help(self.text);
-        if self.value.input == Input::Flag {
-            return arg.long(self.name).action(ArgAction::SetTrue);
+fn option(part: &Part) -> Arg {
+    let arg = Arg::new(part.name).help(part.text);
+    if part.value.input == Input::Flag {
+        return arg.long(part.name).action(ArgAction::SetTrue);
+    }
+    let action = if part.is_repeated() { ArgAction::Append } else { ArgAction::Set };
+    let arg = arg.action(action).value_parser(part.value.clone()).value_name(part.value.name);
+    let arg = if COUPLE.contains(&part.name) { arg } else { arg.long(part.name) };
+    match part.rule {
+        Rule::Free => arg,
+        Rule::Needed => arg.required(true),
+        Rule::Usual(word) => {
+            // Only the words of the API, which the parser then lists.
+            let words = PossibleValuesParser::new((part.value.words)());
+            arg.default_value(word).value_parser(words.map(Value::String))
         }
-        let action = if self.is_repeated() { ArgAction::Append } else { ArgAction::Set };
-        let arg = arg.action(action).value_parser(self.value.clone()).value_name(self.value.name);
-        let arg = if COUPLE.contains(&self.name) { arg } else { arg.long(self.name) };
-        match self.rule {
-            Rule::Free => arg,
-            Rule::Needed => arg.required(true),
-            Rule::Usual(word) => {
-                // Only the words of the API, which the parser then lists.
-                let words = PossibleValuesParser::new((self.value.words)());
-                arg.default_value(word).value_parser(words.map(Value::String))
-            }
-            Rule::Unless(others) => arg.required_unless_present_any(others),
-            Rule::With(other, _) => arg.requires(other),
-            Rule::Without(other) => arg.conflicts_with(other),
-        }
+        Rule::Unless(others) => arg.required_unless_present_any(others),
+        Rule::With(other, _) => arg.requires(other),
+        Rule::Without(other) => arg.conflicts_with(other),
     }
 }
 
@@ -104,7 +99,7 @@ impl FromArgMatches for Options {
 
 impl Subcommand for Options {
     fn augment_subcommands(command: Command) -> Command {
-        command.subcommands(KINDS.iter().map(Kind::command))
+        command.subcommands(KINDS.iter().map(subcommand))
     }
 
     fn augment_subcommands_for_update(command: Command) -> Command {

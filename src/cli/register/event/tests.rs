@@ -1,15 +1,16 @@
 //! Events by options, as forms, and their rules.
 
 use clap::{CommandFactory, Parser};
+use dancu_forms::{Change, Form};
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write;
+use dancu_proto::registry::{Event, Gender, HouseholdRole};
+use dancu_ui::json;
+use dancu_ui::language::spelling::english;
+use dancu_ui::language::{Language, within};
 
+use super::EXAMPLES;
 use super::options::Options as Kind;
-use super::{Change, EXAMPLES, Form};
-use crate::cli::json;
-use crate::cli::language::spelling::english;
-use crate::cli::language::{Language, within};
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write;
-use crate::proto::registry::{Event, Gender, HouseholdRole};
 
 #[derive(Parser)]
 struct Line {
@@ -21,7 +22,7 @@ fn write(words: &[&str]) -> Result<Write, String> {
     let line = Line::try_parse_from([&["event"], words].concat()).map_err(|e| e.to_string())?;
     let (_, change) = line.kind.change().map_err(|e| e.to_string())?;
     let write = change.checked().map_err(|e| e.to_string())?.write();
-    crate::domain::validate::write(&write).map_err(|e| format!("{}: {}", e.field, e.detail))?;
+    dancu_domain::validate::write(&write).map_err(|e| format!("{}: {}", e.field, e.detail))?;
     write.write.ok_or_else(|| "nothing".to_owned())
 }
 

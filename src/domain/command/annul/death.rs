@@ -1,15 +1,16 @@
 //! Annuls a death, or the declaration that a person is missing.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    AnnulDeath, AnnulledKind, CredentialKey, CredentialStatus, Doubt, EidState, ErrorReason, MaritalStatus,
+    Person, PhysicalStatusKind, Rejection, RelationKind,
+};
+
 use super::super::death::LOCKED_BECAUSE;
 use super::super::drafts::Drafts;
 use super::super::links::{date_marriage, is_link, link, relation};
 use super::super::{Step, Stop, View, spouse};
 use super::{annulment, household, past};
-use crate::domain::error::rejection;
-use crate::proto::registry::{
-    AnnulDeath, AnnulledKind, CredentialKey, CredentialStatus, Doubt, EidState, ErrorReason, MaritalStatus,
-    Person, PhysicalStatusKind, Rejection, RelationKind,
-};
 
 const PERSON: &str = "annul_death.person";
 

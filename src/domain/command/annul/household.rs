@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use dancu_proto::registry::{ErrorReason, HouseholdReturn, HouseholdRole, Person};
+
 use super::super::drafts::Drafts;
 use super::super::household::{Former, follow, members};
 use super::super::{Step, Stop, View};
 use super::past;
-use crate::domain::consistency::{self, Facts};
-use crate::domain::level::CHANGES;
-use crate::proto::registry::{ErrorReason, HouseholdReturn, HouseholdRole, Person};
+use crate::consistency::{self, Facts};
+use crate::level::CHANGES;
 
 /// Returns a drafted person to the household that the mistake at `revision` took them out of. `before` is the record
 /// just before that revision, `event` the name of the annulment in the request.

@@ -1,11 +1,12 @@
 //! Annuls a marriage (law 52/2014/QH13 articles 10 to 12).
 
+use dancu_proto::registry::{AnnulMarriage, AnnulledKind, ErrorReason, MaritalStatus, Person, RelationKind};
+
 use super::super::drafts::Drafts;
 use super::super::links::{relation, remove};
 use super::super::{Step, Stop, View, household};
 use super::annulment;
 use super::past::{Wedding, wedding};
-use crate::proto::registry::{AnnulMarriage, AnnulledKind, ErrorReason, MaritalStatus, Person, RelationKind};
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";

@@ -4,16 +4,17 @@
 //! current records of relatives decide about links that changed since the merge. A child that was adopted meanwhile
 //! keeps its new parents, and a marriage that ended stays ended for the duplicate too.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    AnnulMerge, AnnulledKind, Doubt, ErrorReason, MaritalStatus, Person, PersonKey, Rejection, RelationKind,
+};
+
 use super::super::drafts::Drafts;
 use super::super::household::part;
 use super::super::links::{date_marriage, has_link, is_link, is_single, link, relation, relink, unlink};
 use super::super::{Step, Stop, View};
 use super::{annulment, household, past};
-use crate::domain::error::rejection;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{
-    AnnulMerge, AnnulledKind, Doubt, ErrorReason, MaritalStatus, Person, PersonKey, Rejection, RelationKind,
-};
 
 const DUPLICATE: &str = "annul_merge.duplicate";
 
@@ -72,10 +73,10 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
 /// here means the record from which the survivor took it over last.
 fn merged<V: View>(people: &mut Drafts<'_, V>, key: Option<&PersonKey>) -> Step<V, u64> {
     if let Some(Key::PersonalId(number)) = key.and_then(|key| key.key.as_ref())
-        && let Some(row) = people.view.personal_id(number)?
+        && let Some(row) = people.view.personal_id(number).map_err(Stop::View)?
     {
         for &uid in row.earlier_uids.iter().rev() {
-            let there = people.view.person(uid)?;
+            let there = people.view.person(uid).map_err(Stop::View)?;
             if there.is_some_and(|row| row.person.as_ref().is_some_and(|person| person.merged_into != 0)) {
                 return people.find_unmerged(Some(&Key::PersonUid(uid).into()), DUPLICATE);
             }

@@ -39,10 +39,10 @@ pub(super) use self::marriage::annul as marriage;
 pub(super) use self::merge::annul as merge;
 pub(super) use self::number::revive;
 pub(super) use self::past::wedding;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{AnnulledKind, Annulment, Grounds, Write};
-use crate::proto::store::Command;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{AnnulledKind, Annulment, Grounds, Write};
+use dancu_proto::store::Command;
 
 /// Whether a write annuls an event or revives an id. Builds of the first release do not know these writes.
 pub fn is_annulment(write: &Write) -> bool {

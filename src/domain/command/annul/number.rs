@@ -1,12 +1,13 @@
 //! Reactivates a cancelled personal id.
 
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
+
 use super::super::drafts::Drafts;
 use super::super::{Step, Stop, View};
 use super::{annulment, past};
-use crate::domain::error::rejection;
-use crate::domain::identifier;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
+use crate::identifier;
 
 const NUMBER: &str = "revive_personal_id.personal_id";
 

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use dancu_proto::registry::{AnnulledKind, MaritalStatus, Person, RelationKind};
+use dancu_proto::store::PersonRow;
+
 use super::super::links::relation;
 use super::super::{Step, View, revision_of};
-use crate::proto::registry::{AnnulledKind, MaritalStatus, Person, RelationKind};
-use crate::proto::store::PersonRow;
+use crate::command::Stop;
 
 /// The most versions that one decision reads. A decision delays all that follow it.
 const VERSIONS: usize = 500;
@@ -29,8 +31,8 @@ impl<'v, V: View> Past<'v, V> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         self.left = left;
         let row = match self.last {
-            None => self.view.person(self.uid)?,
-            Some(last) => self.view.version_before(self.uid, last)?,
+            None => self.view.person(self.uid).map_err(Stop::View)?,
+            Some(last) => self.view.version_before(self.uid, last).map_err(Stop::View)?,
         };
         self.last = row.as_ref().map(|row| revision_of(row)).or(self.last);
         Ok(row)
@@ -67,8 +69,10 @@ pub(super) fn change<V: View>(
 
 /// The record just before a revision.
 pub(super) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Option<Person>> {
-    let row = match view.person(uid)? {
-        Some(row) if revision_of(&row) >= revision => view.version_before(uid, revision)?,
+    let row = match view.person(uid).map_err(Stop::View)? {
+        Some(row) if revision_of(&row) >= revision => {
+            view.version_before(uid, revision).map_err(Stop::View)?
+        }
         current => current,
     };
     Ok(row.and_then(|row| row.person.clone()))
@@ -77,7 +81,7 @@ pub(super) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Opti
 /// The uid of the record in use: this one, or the survivor of its merges.
 pub(super) fn stays<V: View>(view: &V, mut uid: u64) -> Step<V, u64> {
     loop {
-        let row = view.person(uid)?;
+        let row = view.person(uid).map_err(Stop::View)?;
         match row.and_then(|row| row.person.as_ref().map(|person| person.merged_into)) {
             None | Some(0) => return Ok(uid),
             Some(into) => uid = into,

@@ -5,23 +5,24 @@
 
 use std::sync::Arc;
 
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    AnnulDeath, AnnulMarriage, AnnulMerge, Death, HouseholdReturn, Person, PersonKey, PhysicalStatusKind,
+    RevivePersonalId, Write,
+};
+use dancu_proto::store::PersonRow;
+use dancu_testkit::events::Events;
+use dancu_testkit::fixtures::seed;
+
 use super::super::event_tests::event;
 use super::super::model::Register;
 use super::super::random_events::{NOW_MS, check, outcome};
 use super::past::stays;
 use super::tests::{grounds, surely};
-use crate::domain::fixtures::seed;
-use crate::domain::level::HIGHEST;
-use crate::events::Events;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::write_outcome::Outcome;
-use crate::proto::registry::{
-    AnnulDeath, AnnulMarriage, AnnulMerge, Death, HouseholdReturn, Person, PersonKey, PhysicalStatusKind,
-    RevivePersonalId, Write,
-};
-use crate::proto::store::PersonRow;
+use crate::level::HIGHEST;
 
 const EVENTS: usize = 1_500;
 /// Events between a mistake and its late annulment.

@@ -1,27 +1,30 @@
 //! Annulments, each test a short story of what happened between the mistake and its annulment.
 
-use super::super::event_tests::{TODAY, event, key, merge, of, register, run, run_as};
-use super::super::model::Register;
-use super::super::tests::{applied, patch, record, refused};
-use super::super::{decide, reply};
-use crate::domain::date::tests::date;
-use crate::domain::fixtures::{address, context, plain_person};
-use crate::domain::level::HIGHEST;
-use crate::events::Events;
-use crate::proto::registry::change_credential::Change;
-use crate::proto::registry::event::Event as Life;
-use crate::proto::registry::person_key::Key;
-use crate::proto::registry::write::Write as Kind;
-use crate::proto::registry::{
+use ErrorReason::{Doubtful, EventConflict};
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
     AnnulDeath, AnnulMarriage, AnnulMerge, AnnulledKind, Birth, CancelPersonalId, ChangeCredential,
     ChangeEid, Correction, Credential, CredentialKey, CredentialStatus, CredentialStatusChange,
     CredentialType, Death, Divorce, EidAccountState, EidLevel, EidState, ErrorReason, Event, Gender, Grounds,
     HouseholdReturn, HouseholdRole, MaritalStatus, Marriage, Move, Mover, Person, PersonKey,
     PhysicalStatusKind, Rejection, RelatedPerson, RelationKind, RequestContext, ResidenceKind,
-    RevivePersonalId, Write, WriteOutcome, write_outcome::Outcome,
+    RevivePersonalId, Write, WriteOutcome,
 };
-use crate::proto::store::{Command, command::Op};
-use ErrorReason::{Doubtful, EventConflict};
+use dancu_proto::store::Command;
+use dancu_proto::store::command::Op;
+use dancu_testkit::events::Events;
+use dancu_testkit::fixtures::{address, context, plain_person};
+
+use super::super::event_tests::{TODAY, event, key, merge, of, register, run, run_as};
+use super::super::model::Register;
+use super::super::tests::{applied, patch, record, refused};
+use super::super::{decide, reply};
+use crate::date::tests::date;
+use crate::level::HIGHEST;
 
 pub(super) fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "another person".into(), legal_basis: "12/2026".into() })

@@ -6,16 +6,16 @@ mod spec;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use Verdict::{InvalidInput, Match, NoMatch, NotAvailable, Unsupported};
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{Address, AgeClaim, EidState, HouseholdRole, PartialDate};
+use dancu_testkit::fixtures::{full_person, missing_person, random_cases};
 use proptest::prelude::*;
 use unicode_normalization::UnicodeNormalization;
 
 use super::*;
-use crate::domain::fixtures::{full_person, missing_person, random_cases};
-use crate::domain::population::Population;
-use crate::domain::{data, text};
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{Address, AgeClaim, EidState, HouseholdRole, PartialDate};
-use Verdict::{InvalidInput, Match, NoMatch, NotAvailable, Unsupported};
+use crate::population::Population;
+use crate::{data, text};
 
 fn claim(attribute: Attribute, value: Value) -> Claim {
     Claim { attribute: attribute.into(), value: Some(value), ..Claim::default() }
@@ -137,7 +137,7 @@ fn every_attribute_is_known_and_matches_itself() {
 fn claim_is_compared_with_its_own_fields_only() {
     let person = complete_person();
     for claim in own_claims(&person) {
-        let part = crate::domain::access::part(person.clone(), held_in(claim.attribute()));
+        let part = crate::access::part(person.clone(), held_in(claim.attribute()));
         check(&part, &claim, Match);
     }
 }
@@ -185,7 +185,7 @@ fn bounds_of_claims() {
     check(&person, &text_claim(FullName, &"e\u{0302}\u{0303}".repeat(302)), NoMatch);
     check(&person, &text_claim(FullName, &"ễ".repeat(303)), InvalidInput);
     let detail = |length| {
-        let address = Address { detail: "ễ".repeat(length), ..crate::domain::fixtures::address("01", "") };
+        let address = Address { detail: "ễ".repeat(length), ..dancu_testkit::fixtures::address("01", "") };
         claim(Attribute::BirthPlace, Value::Address(address))
     };
     check(&person, &detail(200), NoMatch);
@@ -247,7 +247,7 @@ fn eight_pairs_of_communes_fold_alike_in_their_province() {
 }
 
 proptest! {
-    #![proptest_config(random_cases("domain::matching"))]
+    #![proptest_config(random_cases("matching"))]
 
     #[test]
     fn own_values_match_in_nfc_and_in_nfd(seed: u64, index in 0u64..1_000_000) {

@@ -15,19 +15,19 @@ use std::error::Error;
 use std::fmt::Write as _;
 use std::fs;
 
-use goldenscript::ArgumentConsumer;
-
-use crate::domain::matching::{PROFILE, strength, verify};
-use crate::domain::text;
-use crate::proto::registry::claim::Value;
-use crate::proto::registry::{
+use dancu_proto::registry::claim::Value;
+use dancu_proto::registry::{
     Address, AgeClaim, Attribute, AttributeVerdict, BloodType, Claim, EidAccountState, EidLevel, EidState,
     Gender, HouseholdRole, MaritalStatus, MatchStrength, PartialDate, Person, PhysicalStatus,
     PhysicalStatusKind, TemporaryResidence, UnitEdition,
 };
+use goldenscript::ArgumentConsumer;
+
+use crate::matching::{PROFILE, strength, verify};
+use crate::text;
 
 /// The folder of the scripts, from the root of the project.
-const FOLDER: &str = "src/domain/matching/spec";
+const FOLDER: &str = "matching/spec";
 
 /// The least number of cases: comparisons of two texts, and claims.
 const CASES: usize = 150;

@@ -1,10 +1,11 @@
 //! Validates addresses, residences and their periods.
 
+use dancu_proto::registry::{Address, ErrorReason, PartialDate, Person, TemporaryResidence, UnitEdition};
+
 use super::super::{Checked, DETAIL_CHARS, LIST_ITEMS, at, at_most_items, refuse, within};
 use super::{free_text, is_alpha2, optional_date};
-use crate::domain::date;
-use crate::domain::units::addresses;
-use crate::proto::registry::{Address, ErrorReason, PartialDate, Person, TemporaryResidence, UnitEdition};
+use crate::date;
+use crate::units::addresses;
 
 /// Every address of a record, and its declaration of absence.
 pub(super) fn residences(person: &Person, prefix: &str) -> Checked {

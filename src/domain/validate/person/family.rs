@@ -1,15 +1,14 @@
 //! Validates relatives, marital status and household.
 
+use dancu_proto::registry::{ErrorReason, HouseholdRole, MaritalStatus, Person, RelatedPerson, RelationKind};
+
 use super::super::{
     Checked, NAME_CHARS, RELATIONS, RESIDENCE_FILE_CHARS, as_reason, at, at_most_chars, at_most_items,
     old_id, personal_id, refuse, within,
 };
 use super::{is_alpha2, known};
-use crate::domain::level::MARRIAGE_DAYS;
-use crate::domain::{date, text};
-use crate::proto::registry::{
-    ErrorReason, HouseholdRole, MaritalStatus, Person, RelatedPerson, RelationKind,
-};
+use crate::level::MARRIAGE_DAYS;
+use crate::{date, text};
 
 /// Relations, marital status and household of a record, and the rules between them.
 pub(super) fn family(person: &Person, prefix: &str, level: u32) -> Checked {

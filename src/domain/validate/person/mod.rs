@@ -13,6 +13,9 @@ mod papers;
 mod tests;
 mod traits;
 
+use dancu_proto::registry::{
+    ErrorReason, Gender, PartialDate, Person, PersonName, PersonStatus, PhysicalStatus, PhysicalStatusKind,
+};
 use prost::Message;
 
 use super::parts::required_date;
@@ -20,11 +23,8 @@ use super::{
     Checked, LIST_ITEMS, NAME_CHARS, NAME_PART_CHARS, NATIONALITIES, RECORD_BYTES, as_reason, at,
     at_most_chars, at_most_items, old_id, personal_id, refuse, within,
 };
-use crate::domain::level::HIGHEST;
-use crate::domain::{date, identifier, text};
-use crate::proto::registry::{
-    ErrorReason, Gender, PartialDate, Person, PersonName, PersonStatus, PhysicalStatus, PhysicalStatusKind,
-};
+use crate::level::HIGHEST;
+use crate::{date, identifier, text};
 
 pub use address::{address, period};
 pub use family::{is_residence_file, related_person};
@@ -45,12 +45,7 @@ pub fn person(person: &Person, prefix: &str) -> Checked {
 
 /// The same for a record that replaces another one, which was validated when it was stored: parts that are equal in
 /// both are skipped. `rules` are those of the command.
-pub(in crate::domain) fn person_after(
-    before: Option<&Person>,
-    person: &Person,
-    prefix: &str,
-    level: u32,
-) -> Checked {
+pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &str, level: u32) -> Checked {
     let p = person;
     /// Whether any of these fields differs, or there was no earlier record.
     macro_rules! changed {
@@ -127,7 +122,7 @@ pub fn born_by(birth: Option<&PartialDate>, time_ms: u64) -> Checked {
 }
 
 /// Whether the code has the form of ISO 3166-1 alpha-2.
-pub(in crate::domain) fn is_alpha2(code: &str) -> bool {
+pub(crate) fn is_alpha2(code: &str) -> bool {
     code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase())
 }
 

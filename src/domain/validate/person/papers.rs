@@ -1,16 +1,17 @@
 //! Validates credentials, the electronic identity account and provenance.
 
+use dancu_proto::registry::{
+    Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, ErrorReason, Person,
+    PersonField, Provenance,
+};
+
 use super::super::{
     AGENCY_CHARS, CREDENTIAL_CLASS_CHARS, CREDENTIAL_NUMBER_CHARS, CREDENTIALS, Checked, DOCUMENT_CHARS,
     PLACE_CHARS, PROVENANCE_FIELDS, PROVENANCES, SOURCE_REVISION_CHARS, at, at_most_chars, at_most_items,
     refuse, within,
 };
 use super::{distinct, free_text, known, optional_date};
-use crate::domain::date;
-use crate::proto::registry::{
-    Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, ErrorReason, Person,
-    PersonField, Provenance,
-};
+use crate::date;
 
 /// Checks these fields of a record.
 pub(super) fn papers(person: &Person, prefix: &str) -> Checked {

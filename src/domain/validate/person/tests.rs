@@ -1,15 +1,17 @@
 //! Each limit of a record at its edge and one past it, and each rule between fields, with the field path and reason
 //! that the caller sees.
 
+use ErrorReason::{DateInvalid, FieldInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
+use dancu_proto::json::Fields as _;
+use dancu_proto::registry::extension::Value;
+use dancu_proto::registry::{
+    AbsenceDeclaration, Address, Credential, CredentialType, EidAccountState, Extension, HouseholdRole,
+    Provenance, RelatedPerson, RelationKind, TemporaryResidence, UnitEdition,
+};
+use dancu_testkit::fixtures::{address as unit, missing_person};
+
 use super::super::tests::{VALID, outcome, run};
 use super::*;
-use crate::domain::fixtures::{address as unit, missing_person};
-use crate::proto::json::Fields as _;
-use crate::proto::registry::{
-    AbsenceDeclaration, Address, Credential, CredentialType, EidAccountState, Extension, HouseholdRole,
-    Provenance, RelatedPerson, RelationKind, TemporaryResidence, UnitEdition, extension::Value,
-};
-use ErrorReason::{DateInvalid, FieldInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
 
 fn name(p: &mut Person) -> &mut PersonName {
     p.birth_name.as_mut().expect("set by the fixture")
@@ -442,7 +444,7 @@ fn wrong_everywhere() -> Person {
 fn what_changed_is_judged_as_the_whole_record_is() {
     let fields: Vec<u32> = Person::MESSAGE.fields.iter().map(|field| field.number).collect();
     let bad = wrong_everywhere();
-    let full = crate::domain::fixtures::full_person();
+    let full = dancu_testkit::fixtures::full_person();
     let (mut refused, mut taken) = (0, 0);
     for before in [&full, &missing_person()] {
         assert_eq!(person(before, "person"), Ok(()));

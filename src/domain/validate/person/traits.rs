@@ -1,14 +1,15 @@
 //! Validates ethnicity, religion, blood type, contacts and extensions.
 
+use dancu_proto::registry::extension::Value;
+use dancu_proto::registry::{BloodType, ErrorReason, Extension, Person};
+
 use super::super::{
     CONTACTS, Checked, EMAIL_CHARS, ETHNICITIES, EXTENSION_NAME_CHARS, EXTENSION_TEXT_CHARS, EXTENSIONS,
     NAME_PART_CHARS, PHONE_DIGITS, as_reason, at, at_most_chars, at_most_items, refuse,
 };
 use super::{distinct, free_text, known, optional_date};
-use crate::domain::identifier::is_digits;
-use crate::domain::text;
-use crate::proto::registry::extension::Value;
-use crate::proto::registry::{BloodType, ErrorReason, Extension, Person};
+use crate::identifier::is_digits;
+use crate::text;
 
 /// Checks these fields of a record.
 pub(super) fn traits(person: &Person, prefix: &str) -> Checked {

@@ -1,0 +1,294 @@
+//! The command line: one file for each subcommand, which parses, calls and prints.
+//!
+//! This crate must not hold rules of the register or anything that the console needs too: that belongs in `dancu-ui`. `import` and
+//! `check` come from `dancu-lists`, `console` from `dancu-console`.
+//!
+//! ```text
+//! node       runs a node                     import     people from a file, resumable
+//! cluster    for operators                   register   people, events, ids, credentials ..
+//! recover    after a lost majority           verify     claims about one person
+//! backup     status of backups, drills       load       first node of a cluster, from files
+//! feed       change feeds of agencies        policy     access control
+//! restore    a cluster from a backup         stats      numbers of people and events
+//! certs      certificates                    audit      the audit trail and its proofs
+//! console    all of it in a browser          receipt    signed answers, verified offline
+//! check      a whole list, with a verdict for each cell
+//! lab/       test clusters, synthetic people unit       administrative units
+//!
+//! help       `dancu --help` in groups        serving    one node within this process
+//! man        man pages, shell completions    fetch      HTTP requests to a node
+//! service_manager  reports the node's state to systemd
+//! ```
+//!
+//! Results go to standard output, everything else (progress, logs, errors) to standard error, so that output can be
+//! piped. Exit codes: 0 success, 1 a negative answer, 2 invalid command line, configuration or input, 3 no node could
+//! be reached, 4 a fault of a node. Yes/no questions reserve 1 for "no", so there an unknown person is 2. `verify` has
+//! only three codes: yes, no, and no answer.
+
+mod audit;
+mod backup;
+mod certs;
+mod cluster;
+mod consent;
+mod feed;
+pub mod fetch;
+mod help;
+pub mod lab;
+mod load;
+mod man;
+mod node;
+mod policy;
+mod receipt;
+mod recover;
+mod register;
+mod restore;
+mod service_manager;
+mod serving;
+mod stats;
+mod unit;
+mod verify;
+
+use std::process::ExitCode;
+use std::thread::available_parallelism;
+
+use clap::builder::Resettable;
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use dancu_console as console;
+use dancu_lists::{check, import};
+use dancu_ui::language;
+use dancu_ui::output::Output;
+pub use dancu_ui::{Failure, json};
+
+use self::lab::{bench, demo, dev, generate};
+
+/// A replicated population registry: linearizable verification at every node.
+#[derive(Parser)]
+#[command(name = "dancu", version, max_term_width = 110)]
+struct Cli {
+    /// Print results as JSON
+    #[arg(long, global = true, display_order = 1000)]
+    json: bool,
+    /// Language of results, messages and the help for clerks [default: by the locale of the terminal]
+    #[arg(long, global = true, display_order = 1001)]
+    lang: Option<language::Language>,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Run a node
+    Node(node::Args),
+    /// Run a whole cluster in this process on loopback, for developing services
+    Dev(dev::Args),
+    /// Demonstrate the fault tolerance of a cluster: node processes, a large import, a killed leader, no lost write
+    Demo(demo::Args),
+    /// Generate load on a cluster, and measure rates, latencies and the nodes' resource usage
+    ///
+    /// dancu bench --fleet 3 verify write --clients 1,64,256 starts three nodes on this machine for the benchmark.
+    Bench(bench::Args),
+    /// Form a cluster, change its members, show its state
+    #[command(subcommand)]
+    Cluster(cluster::Command),
+    /// Open the console in a browser: the cluster, its figures, its agencies, and the register
+    ///
+    /// The page is served on this machine alone, and asks the nodes with your certificates. It works without a majority.
+    Console(Box<console::Args>),
+    /// Continue after the permanent loss of a majority of the central nodes
+    #[command(subcommand)]
+    Recover(recover::Command),
+    /// Show the status of a backup, and test that it can be restored
+    #[command(subcommand)]
+    Backup(Box<backup::Command>),
+    /// Make the first node of a cluster from a backup, with the register at any instant
+    Restore(Box<restore::Args>),
+    /// Make and renew the certificates of nodes and clients
+    #[command(subcommand)]
+    Certs(certs::Command),
+    /// Write a synthetic population as NDJSON, the same for the same seed on every machine
+    Generate(generate::Args),
+    /// Add the people in a JSON file or a table; repeat the command after an interruption to continue
+    Import(import::Args),
+    /// Make the first node of a new cluster from files of people: the fastest way to load a whole country
+    ///
+    /// Runs without a cluster, on all processors. Repeat the command after an interruption to continue.
+    Load(load::Args),
+    #[command(flatten)]
+    Register(register::Command),
+    /// Compare a list of people with the register, and write it again with a verdict for each cell
+    ///
+    /// Exit codes: 0 if the register agrees with every row, otherwise 1. Repeat the command after an interruption to continue.
+    Check(Box<check::Args>),
+    /// Verify claims about a person
+    ///
+    /// Exit codes: 0 if all match; 1 if one does not match, or the register has no value for it; 2 without an answer: a
+    /// malformed claim or command line, an unknown person, or no node that answers.
+    Verify(Box<verify::Args>),
+    /// Read the audit trail, and verify its integrity
+    #[command(subcommand)]
+    Audit(audit::Command),
+    /// Manage the permissions of agencies, and explain why a call passes or not
+    #[command(subcommand)]
+    Policy(policy::Command),
+    /// Manage the consents of people
+    #[command(subcommand)]
+    Consent(consent::Command),
+    /// Manage and receive change feeds, which keep agencies up to date
+    #[command(subcommand)]
+    Feed(Box<feed::Command>),
+    /// Verify the receipt of a verification; without the cluster if the keys are available
+    #[command(subcommand)]
+    Receipt(Box<receipt::Command>),
+    /// Count people, births, deaths, marriages and moves, by province, gender and age
+    Stats(Box<stats::Args>),
+    /// Look up an administrative unit, and convert it to the other edition: dancu unit 24 --edition v63 --to v34
+    Unit(unit::Args),
+    /// Write the man pages and shell completions of this program
+    #[command(hide = true)]
+    Man(man::Args),
+}
+
+/// The command line.
+fn command() -> clap::Command {
+    help::arranged(Cli::command())
+}
+
+/// Runs the command of this process.
+pub fn main() -> ExitCode {
+    dancu_runtime::telemetry::abort_on_panic();
+    let words: Vec<_> = std::env::args_os().collect();
+    language::choose(&words);
+    let command = help::translated(without_empty_variables(command()));
+    let cli = match help::read(command, words).and_then(|matches| Cli::from_arg_matches(&matches)) {
+        Ok(cli) => cli,
+        Err(error) => return help::print(error),
+    };
+    let outcome = run(cli);
+    dancu_runtime::background::end();
+    dancu_runtime::telemetry::flush();
+    match outcome {
+        Ok(code) => code,
+        Err(failure) => {
+            eprintln!("dancu: {}", language::told(&failure.to_string()));
+            ExitCode::from(failure.code())
+        }
+    }
+}
+
+/// Parses a command line, which begins with the program's name, without running it. Tests check the commands of the
+/// manual with it.
+///
+/// # Errors
+/// The error in it.
+pub fn understands(words: &[String]) -> Result<(), String> {
+    match command().try_get_matches_from(words) {
+        Err(error) if error.use_stderr() => Err(error.to_string()),
+        _ => Ok(()),
+    }
+}
+
+/// Treats empty environment variables as unset.
+fn without_empty_variables(command: clap::Command) -> clap::Command {
+    let given = |arg: clap::Arg| {
+        let value = arg.get_env().and_then(std::env::var_os);
+        if value.is_some_and(|value| value.is_empty()) { arg.env(Resettable::Reset) } else { arg }
+    };
+    help::with_each_arg(command, &given)
+}
+
+fn run(cli: Cli) -> Result<ExitCode, Failure> {
+    let output = Output::new(cli.json);
+    // One thread per processor: neither more threads nor a separate one for Raft increase the throughput.
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    if available_parallelism().is_ok_and(|processors| processors.get() == 1) {
+        // At least two, because one may wait for the disk of the audit log: see dancu_node::audit::log.
+        runtime.worker_threads(2);
+    }
+    let runtime = runtime.enable_all().build().map_err(|e| {
+        Failure::Fault(format!("cannot start the runtime's threads: {e}; raise the process limits"))
+    })?;
+    runtime.block_on(async {
+        match cli.command {
+            Command::Node(args) => node::run(args).await,
+            Command::Dev(args) => dev::run(args, &output).await,
+            Command::Demo(args) => demo::run(args, &output).await,
+            Command::Bench(args) => bench::run(args, &output).await,
+            Command::Cluster(command) => cluster::run(command, &output).await,
+            Command::Console(args) => console::run(*args, &output).await,
+            Command::Recover(command) => recover::run(command, &output).await,
+            Command::Backup(command) => backup::run(*command, &output).await,
+            Command::Restore(args) => restore::run(*args, &output).await,
+            Command::Certs(command) => certs::run(command, &output),
+            Command::Generate(args) => generate::run(&args),
+            Command::Import(args) => import::run(args, &output).await,
+            Command::Load(args) => load::run(args, &output).await,
+            Command::Register(command) => register::run(command, &output).await,
+            Command::Check(args) => check::run(*args, &output).await,
+            Command::Verify(args) => verify::run(*args, &output).await,
+            Command::Audit(command) => audit::run(command, &output).await,
+            Command::Policy(command) => policy::run(command, &output).await,
+            Command::Consent(command) => consent::run(command, &output).await,
+            Command::Feed(command) => feed::run(*command, &output).await,
+            Command::Receipt(command) => receipt::run(*command, &output).await,
+            Command::Stats(args) => stats::run(*args, &output).await,
+            Command::Unit(args) => unit::run(args, &output).await,
+            Command::Man(args) => man::run(&args, command()),
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_line_is_well_formed() {
+        command().debug_assert();
+    }
+
+    #[test]
+    fn every_command_has_a_group_in_the_help() {
+        let help = command().render_help().to_string();
+        assert!(help.contains("\nThe register:\n") && !help.contains("Others:"), "{help}");
+    }
+
+    #[test]
+    fn own_options_come_before_connection_options() {
+        fn check(command: &mut clap::Command) -> usize {
+            let mut options =
+                command.clone().after_help(Resettable::Reset).after_long_help(Resettable::Reset);
+            let help = options.render_long_help().to_string();
+            let certificate = help.find("--tls ");
+            if let Some(certificate) = certificate {
+                let (own, others) = help.split_at(help.find("\nConnection:\n").expect("a heading"));
+                assert!(own.len() < certificate && own.contains("--json"), "{help}");
+                let is_heading = |line: &&str| !line.is_empty() && !line.starts_with(' ');
+                assert_eq!(others.lines().filter(is_heading).collect::<Vec<_>>(), ["Connection:"], "{help}");
+                assert!(others.contains("--auditor-tls") && !others.contains("--consistency"), "{help}");
+            }
+            command.get_subcommands_mut().map(check).sum::<usize>() + usize::from(certificate.is_some())
+        }
+        let mut command = command();
+        command.build();
+        assert!(check(&mut command) > 30, "most commands ask a cluster");
+        let person = command.find_subcommand_mut("person").expect("it is a command");
+        let find = person.find_subcommand_mut("find").expect("it is a command");
+        let help = find.render_long_help().to_string();
+        let places = ["--name ", "--consistency ", "--json", "\nConnection:\n", "--endpoints "];
+        let places = places.map(|text| help.find(text));
+        assert!(places[0].is_some() && places.is_sorted(), "{places:?} in: {help}");
+    }
+
+    #[test]
+    fn errors_are_short_and_help_is_complete() {
+        let answer = |words: &str| {
+            let words: Vec<_> = words.split(' ').map(std::ffi::OsString::from).collect();
+            help::read(command(), words).expect_err("the call is invalid").to_string()
+        };
+        for words in ["dancu person get", "dancu cluster add", "dancu verify --uid 1 --basis x"] {
+            let text = answer(words);
+            assert!(text.starts_with("error: ") && text.lines().count() < 9, "{text}");
+        }
+        assert!(answer("dancu person get --help").contains("--endpoints"));
+    }
+}

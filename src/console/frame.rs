@@ -1,0 +1,166 @@
+//! The frame of a page: title, menu, state of the cluster. Each reader chooses a language, which a cookie keeps.
+
+use std::convert::Infallible;
+
+use axum::extract::FromRequestParts;
+use axum::http::header::COOKIE;
+use axum::http::request::Parts;
+use axum::http::uri::PathAndQuery;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{Html, IntoResponse, Response};
+use dancu_ui::cluster::Finding;
+use dancu_ui::language::{self, Language, tr};
+use dancu_ui::options::value_name;
+use maud::{DOCTYPE, Markup, html};
+
+use super::{Console, Role};
+
+/// The person in front of a page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reader {
+    language: Language,
+    /// The address of the page with its query, for the links to the other language.
+    path: String,
+}
+
+impl Reader {
+    /// Writes in the reader's language.
+    pub fn write<T>(&self, write: impl FnOnce() -> T) -> T {
+        language::within(self.language, write)
+    }
+}
+
+/// The cookie with the language.
+const COOKIE_NAME: &str = "dancu-language=";
+
+impl<S: Sync> FromRequestParts<S> for Reader {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        let path = parts.uri.path_and_query().map_or("/", PathAndQuery::as_str).to_owned();
+        Ok(Self { language: language_of(&parts.headers), path })
+    }
+}
+
+/// The language that the reader has chosen, otherwise that of this process.
+pub fn language_of(headers: &HeaderMap) -> Language {
+    let cookies = headers.get(COOKIE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    match cookies.split("; ").find_map(|cookie| cookie.strip_prefix(COOKIE_NAME)) {
+        Some("vi") => Language::Vi,
+        Some("en") => Language::En,
+        _ => language::chosen(),
+    }
+}
+
+/// A page of the menu.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Tab {
+    /// Its address.
+    pub path: &'static str,
+    /// Its name in English.
+    pub name: &'static str,
+    /// Who finds it in the menu.
+    pub reader: Role,
+}
+
+/// What a page shows below the menu.
+pub struct Content {
+    /// Its heading, in the reader's language.
+    pub title: String,
+    /// Seconds after which the page renews itself; 0 for never, as pages with forms need it.
+    pub renewed_after: u32,
+    /// Everything below the heading.
+    pub body: Markup,
+}
+
+impl Content {
+    /// A page that does not renew itself.
+    pub fn new(title: impl Into<String>, body: Markup) -> Self {
+        Self { title: title.into(), renewed_after: 0, body }
+    }
+}
+
+impl Console {
+    /// Answers with a page in the reader's language. `write` is called once.
+    pub fn page(&self, reader: &Reader, tab: Option<Tab>, write: impl FnOnce() -> Content) -> Response {
+        let page = reader.write(|| self.framed(reader, tab, write()));
+        Html(page.into_string()).into_response()
+    }
+
+    fn framed(&self, reader: &Reader, tab: Option<Tab>, content: Content) -> Markup {
+        // Only operators learn the state of the nodes.
+        let state = if self.roles.operator { state(self.watch.view().diagnosis().finding) } else { "" };
+        let (other, other_name) = match reader.language {
+            Language::En => ("vi", "Tiếng Việt"),
+            Language::Vi => ("en", "English"),
+        };
+        let body = html! {
+            body data-renewed-after=(content.renewed_after) {
+                a.skip href="#content" { (tr("Skip to the content")) }
+                header {
+                    a.brand href="/" { "dancu" }
+                    nav aria-label=(tr("Pages")) {
+                        @for page in &self.menu {
+                            a href=(page.path) aria-current=[(Some(*page) == tab).then_some("page")] { (tr(page.name)) }
+                        }
+                    }
+                    a.language href={ "/language/" (other) "?back=" (reader.path) } lang=(other) { (other_name) }
+                }
+                p #gone role="alert" hidden {
+                    (tr("The console has stopped. Run dancu console again, and open its new link."))
+                }
+                main #content tabindex="-1" data-state=(state) {
+                    h1 { (content.title) }
+                    (content.body)
+                }
+            }
+        };
+        document(reader, &content.title, body)
+    }
+
+    /// Answers with a page to print: without menu and buttons.
+    pub fn paper(&self, reader: &Reader, write: impl FnOnce() -> Content) -> Response {
+        let page = reader.write(|| {
+            let content = write();
+            let body = html! {
+                body.paper data-prints="true" { main { h1 { (content.title) } (content.body) } }
+            };
+            document(reader, &content.title, body)
+        });
+        Html(page.into_string()).into_response()
+    }
+
+    /// Answers that a page does not exist.
+    pub fn not_found(&self, reader: &Reader) -> Response {
+        let write = || Content::new(tr("no page has this address"), Markup::default());
+        (StatusCode::NOT_FOUND, self.page(reader, None, write)).into_response()
+    }
+}
+
+/// A whole page around this `body`.
+fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang=(value_name(&reader.language)) {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                title { (title) " · dancu" }
+                link rel="icon" type="image/svg+xml" href="/assets/icon.svg";
+                link rel="stylesheet" href="/assets/style.css";
+                script src="/assets/script.js" defer {}
+            }
+            (body)
+        }
+    }
+}
+
+/// The class of a finding in the style.
+pub fn state(finding: Finding) -> &'static str {
+    match finding {
+        Finding::Well => "good",
+        Finding::Waiting | Finding::Trouble => "warning",
+        Finding::NoWrites => "bad",
+    }
+}

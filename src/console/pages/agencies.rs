@@ -1,0 +1,486 @@
+//! Agencies: what each may do, whether it is suspended, its feeds and its refusals.
+//!
+//! In the table of all agencies, those with unusual refusals come first, then suspended ones. Refusals are counted from the audit trail,
+//! which only auditors may read: nodes keep no other count of them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use dancu_domain::text;
+use dancu_proto::registry::{
+    AccessRecord, Agency, ErrorReason, Feed, QueryAccessesRequest, ReadPoliciesResponse,
+};
+use dancu_runtime::machine::now_ms;
+use dancu_ui::audit::Names;
+use dancu_ui::audit::words::agency_of;
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::{grouped, shell_word};
+use dancu_ui::policy::{policies_of, words};
+use dancu_ui::time;
+use dancu_ui::words::in_words;
+use maud::{Markup, html};
+
+use super::entries::Entries;
+use super::problem::{Missing, soon};
+use super::{headings, listed, table};
+use crate::frame::{Content, Reader, Tab};
+use crate::{Console, Role};
+
+/// Its place in the menu.
+pub const TAB: Tab = Tab { path: "/agencies", name: "Agencies", reader: Role::Operator };
+
+pub fn routes() -> Router<Arc<Console>> {
+    Router::new().route(TAB.path, get(show))
+}
+
+/// What the nodes say about agencies.
+struct Known {
+    register: ReadPoliciesResponse,
+    feeds: Result<Vec<Feed>, Missing>,
+    /// `None` without an auditor's certificate.
+    refusals: Option<Result<Refusals, Missing>>,
+}
+
+impl Known {
+    /// The refusals, if they are known.
+    fn refusals(&self) -> Option<&Refusals> {
+        self.refusals.as_ref()?.as_ref().ok()
+    }
+
+    /// The feeds of an agency, as far as they are known.
+    fn feeds_of<'a>(&'a self, agency_id: &'a str) -> impl Iterator<Item = &'a Feed> {
+        self.feeds.iter().flatten().filter(move |feed| feed.agency_id == agency_id)
+    }
+}
+
+async fn show(State(console): State<Arc<Console>>, reader: Reader, asked: Entries) -> Response {
+    let client = &console.client;
+    let (register, feeds, refusals) =
+        tokio::join!(soon(client.read_policies()), soon(client.list_feeds()), Refusals::newest(&console));
+    let feeds = feeds.map(|all| all.feeds.into_iter().filter_map(|status| status.feed).collect());
+    console.page(&reader, Some(TAB), || match register {
+        Err(why) => Content::new(tr(TAB.name), why.notice()),
+        Ok(register) => described(&Known { register, feeds, refusals }, &asked),
+    })
+}
+
+fn described(known: &Known, asked: &Entries) -> Content {
+    let named = known.register.agencies.iter().find(|agency| agency.agency_id == asked.get("agency"));
+    match (named, asked.get("agency")) {
+        (Some(agency), _) => Content::new(called(agency), one(agency, known)),
+        (None, "") => Content::new(tr(TAB.name), all(known, asked.get("filter"))),
+        (None, _) => {
+            let unknown = html! { p.finding.bad { (tr("No agency has this id.")) } (all(known, "")) };
+            Content::new(tr(TAB.name), unknown)
+        }
+    }
+}
+
+/// The most rows. A filter finds the others.
+const ROWS: usize = 100;
+
+/// The most characters of a text in the table.
+const SHORT: usize = 90;
+
+/// The agencies that match a filter.
+fn all(known: &Known, filter: &str) -> Markup {
+    let all = &known.register.agencies;
+    let wanted = text::folded(filter);
+    let matches = |agency: &&Agency| {
+        let names = [&agency.agency_id, &agency.name].into_iter().chain(&agency.policies);
+        wanted.is_empty() || names.into_iter().any(|name| text::folded(name).contains(&wanted))
+    };
+    let mut found: Vec<(bool, &Agency)> =
+        all.iter().filter(matches).map(|agency| (is_unusual(known, agency), agency)).collect();
+    found.sort_by_key(|(unusual, agency)| (Reverse(*unusual), Reverse(agency.suspended), &agency.agency_id));
+    let suspended = all.iter().filter(|agency| agency.suspended).count();
+    let further = found.len().saturating_sub(ROWS);
+    html! {
+        (notices(known))
+        section.card {
+            h2 { (fill("{} agencies, {} suspended", &[&all.len(), &suspended])) }
+            form.fields method="get" action="/agencies" {
+                label {
+                    (tr("Search"))
+                    span.quiet { (tr("name, id or licence")) }
+                    input name="filter" type="search" value=(filter) maxlength="100";
+                }
+                div { button.second { (tr("Search")) } }
+            }
+            @if found.is_empty() { p { (tr("No agency matches.")) } } @else { (agency_table(known, &found)) }
+            @if further > 0 { p.quiet { (fill("{} further agencies are not shown: search for them.", &[&further])) } }
+        }
+    }
+}
+
+fn is_unusual(known: &Known, agency: &Agency) -> bool {
+    let agencies = known.register.agencies.len();
+    known.refusals().is_some_and(|refusals| refusals.are_unusual(&agency.agency_id, agencies))
+}
+
+/// The period of the refusals, and which data is missing.
+fn notices(known: &Known) -> Markup {
+    html! {
+        @match &known.refusals {
+            None => p.quiet {
+                (tr("Only auditors see refusals. With an auditor's certificate they are shown here; on the command line:"))
+                " " code { "dancu audit find --refused" }
+            },
+            Some(Err(_)) => p.finding.warning { (tr("Refusals are missing here: the nodes did not answer in time.")) },
+            Some(Ok(Refusals { since_ms: 0, .. })) => p.finding.good { (tr("Among the newest accesses, none was refused.")) },
+            Some(Ok(refusals)) => p.quiet { (fill("Refusals are counted since {}.", &[&time::local(refusals.since_ms)])) },
+        }
+        @if known.feeds.is_err() {
+            p.finding.warning { (tr("Feeds are missing here: the nodes did not answer in time.")) }
+        }
+    }
+}
+
+fn agency_table(known: &Known, agencies: &[(bool, &Agency)]) -> Markup {
+    let refusals = known.refusals();
+    let headings = html! {
+        (headings("", &["agency", "purposes", "provinces"]))
+        (headings("number", if refusals.is_some() { &["feeds", "refused"] } else { &["feeds"] }))
+        (headings("", &["state"]))
+    };
+    let rows = html! {
+        @for (unusual, agency) in agencies.iter().take(ROWS) {
+            @let id = &agency.agency_id;
+            tr {
+                th scope="row" { (link(agency)) @if !agency.name.is_empty() { div.quiet.small { (id) } } }
+                td { (purposes(known, agency)) }
+                td { (provinces(agency)) }
+                td.number { (known.feeds_of(id).count()) }
+                @if let Some(refusals) = refusals { td.number { (grouped(refusals.of_agency(id).all)) } }
+                td { (state(refusals.filter(|_| *unusual), agency)) }
+            }
+        }
+    };
+    table(tr("Agencies"), "words", headings, rows)
+}
+
+fn link(agency: &Agency) -> Markup {
+    let id: String = form_urlencoded::byte_serialize(agency.agency_id.as_bytes()).collect();
+    html! { a href={ "/agencies?agency=" (id) } { (short(called(agency))) } }
+}
+
+/// The name of an agency, or else its id.
+fn called(agency: &Agency) -> &str {
+    if agency.name.is_empty() { &agency.agency_id } else { &agency.name }
+}
+
+fn purposes(known: &Known, agency: &Agency) -> String {
+    let mut all: Vec<String> =
+        policies_of(agency, &known.register).flat_map(|policy| policy.purposes.clone()).collect();
+    all.sort_unstable();
+    all.dedup();
+    short(&words::purposes(&all))
+}
+
+fn provinces(agency: &Agency) -> String {
+    if agency.provinces.is_empty() {
+        tr("all").to_owned()
+    } else {
+        short(&words::provinces(&agency.provinces))
+    }
+}
+
+/// Why a person should look at the agency; nothing for most.
+fn state(unusual: Option<&Refusals>, agency: &Agency) -> Markup {
+    html! {
+        @if let Some(refusals) = unusual {
+            @let guesses = refusals.of_agency(&agency.agency_id).guesses > 0;
+            span.badge.bad { (tr(if guesses { "many wrong claims" } else { "many refusals" })) } " "
+        }
+        @if agency.suspended {
+            span.badge.warning { (tr("access suspended")) } div.quiet.small { (short(&agency.suspended_because)) }
+        }
+    }
+}
+
+/// The beginning of a long text.
+fn short(text: &str) -> String {
+    if text.chars().count() <= SHORT {
+        return text.to_owned();
+    }
+    text.chars().take(SHORT - 1).chain(['…']).collect()
+}
+
+/// Everything about an agency.
+fn one(agency: &Agency, known: &Known) -> Markup {
+    let names = Names::of(&known.register);
+    let id = shell_word(&agency.agency_id);
+    html! {
+        p { a href="/agencies" { (tr("All agencies")) } " · " (tr("id")) " " code { (agency.agency_id) } }
+        @if agency.suspended {
+            div.finding.warning {
+                (fill("This agency is suspended: it can neither read nor write. The reason: {}", &[&agency.suspended_because]))
+                pre { "dancu policy resume " (id) }
+            }
+        }
+        div.cards.wide {
+            section.card { h2 { (tr("Limits")) } (listed(words::limits(agency))) }
+            section.card { h2 { (tr("Calls and refusals")) } (calls(agency, known, &id)) }
+        }
+        section.card {
+            h2 { (tr("Licences")) }
+            @if agency.policies.is_empty() { p { (tr("This agency has no licence: every call is refused.")) } }
+            @for policy in policies_of(agency, &known.register) {
+                h3 { (policy.name) }
+                (listed(words::policy(policy, &names)))
+            }
+        }
+        section.card { h2 { (tr("Feeds")) } (feeds(agency, known)) }
+        @if !agency.suspended {
+            section.card {
+                h2 { (tr("Suspend the agency")) }
+                p { (tr("It can then neither read nor write, at any node:")) }
+                pre { "dancu policy suspend " (id) " --because \"…\"" }
+            }
+        }
+    }
+}
+
+fn calls(agency: &Agency, known: &Known, id: &str) -> Markup {
+    let today = time::day(now_ms());
+    let (from, until) = (time::date(today.saturating_sub(6)), time::date(today));
+    let encoded: String = form_urlencoded::byte_serialize(agency.agency_id.as_bytes()).collect();
+    html! {
+        @match &known.refusals {
+            None => {
+                p { (tr("Calls are in the audit trail, which only auditors read:")) }
+                pre { "dancu audit usage --by-agency " (id) " --from " (from) }
+            }
+            Some(Err(_)) => p.finding.warning { (tr("Refusals are missing here: the nodes did not answer in time.")) },
+            Some(Ok(refusals)) => {
+                @let refused = refusals.of_agency(&agency.agency_id);
+                p {
+                    (fill(
+                        "{} calls were refused lately, {} of them because of too many wrong claims about a person.",
+                        &[&grouped(refused.all), &grouped(refused.guesses)],
+                    ))
+                }
+                p {
+                    a href={ "/accesses?agency=" (encoded) "&from=" (from) "&until=" (until) } {
+                        (tr("Count the calls of the last seven days"))
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn feeds(agency: &Agency, known: &Known) -> Markup {
+    let feeds: Vec<&Feed> = known.feeds_of(&agency.agency_id).collect();
+    html! {
+        @if known.feeds.is_err() {
+            p.finding.warning { (tr("Feeds are missing here: the nodes did not answer in time.")) }
+        } @else if feeds.is_empty() {
+            p { (tr("This agency has no copy of the data.")) }
+        }
+        @for feed in feeds {
+            h3 { (feed.name) }
+            (listed(feed_lines(feed)))
+        }
+    }
+}
+
+fn feed_lines(feed: &Feed) -> Vec<words::Line> {
+    words::lines([
+        ("for the purpose", feed.purpose.clone()),
+        ("legal basis", in_words(feed.legal_basis())),
+        ("provinces", words::provinces(&feed.provinces)),
+        ("receives", words::some_fields(&feed.fields)),
+    ])
+}
+
+/// The most refusals that are counted. One question suffices for them; each question is recorded as an access itself.
+const MOST: u32 = 500;
+
+/// So many refusals are unusual, if others have far fewer.
+const MANY: u64 = 10;
+
+/// So many refusals for wrong claims are unusual.
+const MANY_GUESSES: u64 = 5;
+
+/// The refusals of one agency.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Refused {
+    /// All of them.
+    pub all: u64,
+    /// Those because the agency had made too many wrong claims about a person.
+    pub guesses: u64,
+}
+
+/// The newest refusals.
+#[derive(Debug, Default)]
+pub struct Refusals {
+    by_agency: BTreeMap<String, Refused>,
+    /// The time of the oldest one; 0 without any.
+    pub since_ms: u64,
+}
+
+impl Refusals {
+    /// Asks for the newest refusals. `None` without an auditor's certificate.
+    pub async fn newest(console: &Console) -> Option<Result<Self, Missing>> {
+        if !console.roles.auditor {
+            return None;
+        }
+        let asked = QueryAccessesRequest { refused: true, limit: MOST, ..QueryAccessesRequest::default() };
+        let answer = soon(console.client.query_accesses(asked)).await;
+        Some(answer.map(|answer| Self::of(&answer.accesses)))
+    }
+
+    /// Counts refusals, which come newest first.
+    pub fn of(accesses: &[AccessRecord]) -> Self {
+        let mut refusals = Self::default();
+        for access in accesses {
+            let context = access.context.clone().unwrap_or_default();
+            let refused = refusals.by_agency.entry(agency_of(access, &context).to_owned()).or_default();
+            refused.all += 1;
+            refused.guesses += u64::from(access.reason() == ErrorReason::GuessBudget);
+            refusals.since_ms = access.time_ms;
+        }
+        refusals
+    }
+
+    pub fn of_agency(&self, id: &str) -> Refused {
+        self.by_agency.get(id).copied().unwrap_or_default()
+    }
+
+    /// Whether an agency has so many that a person should look: many for wrong claims, or three times as many as the others have on
+    /// average.
+    pub fn are_unusual(&self, id: &str, agencies: usize) -> bool {
+        let refused = self.of_agency(id);
+        let others: u64 = self.by_agency.values().map(|refused| refused.all).sum::<u64>() - refused.all;
+        let average = others / u64::try_from(agencies.saturating_sub(1).max(1)).unwrap_or(u64::MAX);
+        refused.guesses >= MANY_GUESSES || (refused.all >= MANY && refused.all > 3 * average)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{Agency, ErrorReason, LegalBasis, PersonField};
+    use dancu_ui::language::{Language, within};
+    use dancu_ui::policy::sample;
+
+    use super::*;
+
+    fn refused(agency: &str, count: usize, reason: ErrorReason) -> Vec<AccessRecord> {
+        let caller = format!("agency {agency}");
+        vec![AccessRecord { caller, reason: reason.into(), code: 7, ..AccessRecord::default() }; count]
+    }
+
+    /// The agencies of the sample file, and a number of agencies with hostile texts.
+    fn known(others: usize) -> Known {
+        let sample = sample();
+        let hostile = |number: usize| Agency {
+            agency_id: format!("<b>'{number}"),
+            name: "<script>alert(1)</script>".repeat(8),
+            policies: vec!["tax".to_owned(); 32],
+            suspended: number == 1,
+            suspended_because: "<img src=x>".repeat(18),
+            ..Agency::default()
+        };
+        let feed = Feed {
+            name: "tax".into(),
+            agency_id: "G12.01".into(),
+            purpose: "tax-code".into(),
+            legal_basis: LegalBasis::Law.into(),
+            fields: vec![PersonField::BirthName.into()],
+            ..Feed::default()
+        };
+        let refusals = refused("BANK01", 20, ErrorReason::GuessBudget);
+        Known {
+            register: ReadPoliciesResponse {
+                agencies: sample.agencies().cloned().chain((0..others).map(hostile)).collect(),
+                policies: sample.policies().cloned().collect(),
+                procedures: sample.procedures(),
+                meta: None,
+            },
+            feeds: Ok(vec![feed]),
+            refusals: Some(Ok(Refusals::of(&refusals))),
+        }
+    }
+
+    fn shown(known: &Known, query: &str) -> String {
+        described(known, &Entries::read(query.as_bytes())).body.into_string()
+    }
+
+    #[test]
+    fn agencies_that_need_attention_come_first() {
+        let shown = shown(&known(2), "");
+        let place = |text: &str| shown.find(text).unwrap_or_else(|| panic!("{text} is missing: {shown}"));
+        assert!(
+            place("agency=BANK01") < place(">access suspended<")
+                && place(">access suspended<") < place("agency=G01")
+        );
+        assert!(shown.contains("many wrong claims"));
+    }
+
+    #[test]
+    fn hundreds_of_hostile_agencies_fit_into_a_small_page() {
+        let known = known(800);
+        for query in ["", "filter=script", "agency=%3Cb%3E%271"] {
+            let shown = shown(&known, query);
+            assert!(
+                !shown.contains("<script") && !shown.contains("<img") && !shown.contains("<b>"),
+                "{query}"
+            );
+            assert!(shown.len() < 200_000, "{query}: {} bytes", shown.len());
+        }
+        let further = known.register.agencies.len() - ROWS;
+        assert!(shown(&known, "").contains(&format!("{further} further agencies")));
+        assert!(shown(&known, "filter=CUC+THUE").contains("Cục Thuế"), "a filter needs no diacritics");
+        assert!(!shown(&known, "filter=CUC+THUE").contains("BANK01"));
+    }
+
+    #[test]
+    fn agency_is_described_in_both_languages() {
+        let known = known(0);
+        let english = shown(&known, "agency=G12.01");
+        for part in ["tax-code", "1.001612", "birth name", "dancu policy suspend G12.01", "the whole country"]
+        {
+            assert!(english.contains(part), "{part}: {english}");
+        }
+        let vietnamese = within(Language::Vi, || shown(&known, "agency=G12.01"));
+        for part in ["họ, chữ đệm và tên khai sinh", "theo luật", "toàn quốc"] {
+            assert!(vietnamese.contains(part), "{part}: {vietnamese}");
+        }
+        assert!(!vietnamese.contains("may "), "{vietnamese}");
+        assert!(shown(&known, "agency=none").contains("No agency has this id."));
+    }
+
+    #[test]
+    fn unanswered_parts_are_named_and_the_rest_is_shown() {
+        let known = Known { feeds: Err(Missing::Late), refusals: Some(Err(Missing::Late)), ..known(0) };
+        for query in ["", "agency=BANK01"] {
+            let shown = shown(&known, query);
+            assert!(shown.contains("BANK01") && shown.contains("did not answer"), "{shown}");
+        }
+        let without = Known { refusals: None, ..known };
+        assert!(shown(&without, "").contains("dancu audit find --refused"));
+    }
+
+    #[test]
+    fn unusual_numbers_of_refusals_are_found() {
+        let quota = ErrorReason::Quota;
+        let all = [
+            refused("A", 40, quota),
+            refused("B", 9, quota),
+            refused("C", 5, ErrorReason::GuessBudget),
+            refused("D", 12, quota),
+        ];
+        let refusals = Refusals::of(&all.concat());
+        assert_eq!(refusals.of_agency("C"), Refused { all: 5, guesses: 5 });
+        let unusual = |agencies| ["A", "B", "C", "D", "E"].map(|id| refusals.are_unusual(id, agencies));
+        assert_eq!(unusual(5), [true, false, true, false, false]);
+        assert_eq!(unusual(300), [true, false, true, true, false], "compared with many that have none");
+        assert!(!Refusals::default().are_unusual("A", 0));
+    }
+}

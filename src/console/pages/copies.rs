@@ -1,0 +1,236 @@
+//! Backups and feeds: how far each one has followed the register.
+//!
+//! Each node knows only its own consumers, so all nodes are asked. The backup itself is not read: its keys belong to the nodes that
+//! write it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use dancu_client::Client;
+use dancu_proto::cluster::NodeStatus;
+use dancu_proto::registry::{Feed, FeedFollower, ListFeedsResponse};
+use dancu_runtime::machine::now_ms;
+use dancu_ui::cluster::{behind, name};
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::grouped;
+use dancu_ui::policy::words::provinces;
+use dancu_ui::time::{ago, local};
+use maud::{Markup, html};
+
+use super::findings::with_code;
+use super::overview::silence;
+use super::{headings, table};
+use crate::frame::{Content, Reader, Tab};
+use crate::watch::ClusterView;
+use crate::{Console, Role};
+
+/// Its place in the menu.
+pub const TAB: Tab = Tab { path: "/copies", name: "Feeds and backups", reader: Role::Operator };
+
+/// A consumer that lacks more revisions than this needs attention. The alert rules have the same limit.
+const FAR_BEHIND: u64 = 100_000;
+
+/// The feeds and consumers of each node, or why it did not tell them.
+type Answers = Vec<(NodeStatus, Result<ListFeedsResponse, String>)>;
+
+pub fn routes() -> Router<Arc<Console>> {
+    Router::new().route(TAB.path, get(show))
+}
+
+async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
+    let list = |client: Client| async move { client.list_feeds().await.map_err(|error| error.to_string()) };
+    let answers = console.watch.ask(list).await;
+    let view = console.watch.view();
+    console.page(&reader, Some(TAB), || Content {
+        title: tr(TAB.name).to_owned(),
+        renewed_after: 10,
+        body: body(&view, &answers, now_ms()),
+    })
+}
+
+fn body(view: &ClusterView, answers: &Answers, now_ms: u64) -> Markup {
+    html! {
+        (silence(view, now_ms))
+        section.card { h2 { (tr("Feeds")) } (feeds(answers, now_ms)) }
+        section.card { h2 { (tr("Backups")) } (backups(&view.nodes, now_ms)) }
+    }
+}
+
+/// A stream of a feed at a node.
+struct Consumer<'a> {
+    node: String,
+    follower: &'a FeedFollower,
+    /// The register's revision at that node.
+    revision: u64,
+}
+
+/// The feeds by name, with their consumers at all nodes.
+fn merged(answers: &Answers) -> BTreeMap<&str, (&Feed, Vec<Consumer<'_>>)> {
+    let mut feeds = BTreeMap::new();
+    for (node, answer) in answers {
+        let Ok(listed) = answer else { continue };
+        let revision = listed.meta.as_ref().map_or(0, |meta| meta.revision);
+        for status in &listed.feeds {
+            let Some(feed) = &status.feed else { continue };
+            let (_, consumers) = feeds.entry(feed.name.as_str()).or_insert_with(|| (feed, Vec::new()));
+            let here = status.followers.iter();
+            consumers.extend(here.map(|follower| Consumer { node: name(node), follower, revision }));
+        }
+    }
+    feeds
+}
+
+fn feeds(answers: &Answers, now_ms: u64) -> Markup {
+    let feeds = merged(answers);
+    let silent: Vec<_> =
+        answers.iter().filter_map(|(node, answer)| Some((name(node), answer.as_ref().err()?))).collect();
+    let names = || silent.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
+    html! {
+        @if let Some((_, reason)) = silent.first() {
+            p.finding.warning {
+                @if silent.len() == answers.len() {
+                    (tr("No node lists its feeds now. The consumers go on from where they are once the cluster works again."))
+                } @else {
+                    (fill("Consumers at these nodes are missing here, because the nodes did not answer: {}.", &[&names()]))
+                }
+                " " span.quiet { (with_code(reason)) }
+            }
+        }
+        @if feeds.is_empty() && silent.len() < answers.len() {
+            p.quiet { (with_code(tr("There is no feed. `dancu feed put FILE` makes one, with which an agency keeps a copy of its part of the register."))) }
+        } @else if !feeds.is_empty() {
+            @let headings = html! { (headings("", &["Feed", "agency", "Consumers"])) (headings("roomy", &["purpose", "Provinces"])) };
+            (table(tr("Feeds"), "", headings, html! {
+                @for (feed, consumers) in feeds.values() { (row(feed, consumers, now_ms)) }
+            }))
+        }
+    }
+}
+
+fn row(feed: &Feed, consumers: &[Consumer], now_ms: u64) -> Markup {
+    html! {
+        tr {
+            th scope="row" { (feed.name) }
+            td { (feed.agency_id) }
+            td {
+                @if consumers.is_empty() { span.badge.warning { (tr("nobody follows it now")) } }
+                @for consumer in consumers { div { (progress(consumer, now_ms)) } }
+            }
+            td.roomy { (feed.purpose) }
+            td.roomy { @if feed.provinces.is_empty() { (tr("all")) } @else { (provinces(&feed.provinces)) } }
+        }
+    }
+}
+
+/// How far a consumer is.
+fn progress(consumer: &Consumer, now_ms: u64) -> Markup {
+    let behind = behind(consumer.follower, consumer.revision);
+    let text = match behind {
+        None => tr("receives its first copy").to_owned(),
+        Some(0) => tr("up to date").to_owned(),
+        Some(behind) => fill("{} revisions behind", &[&grouped(behind)]),
+    };
+    let since = ago(consumer.follower.since_ms, now_ms);
+    html! {
+        @if behind.is_some_and(|behind| behind > FAR_BEHIND) { span.badge.bad { (text) } } @else { (text) }
+        " " span.quiet.small { (fill("at {}, connected {}", &[&consumer.node, &since])) }
+    }
+}
+
+fn backups(nodes: &[NodeStatus], now_ms: u64) -> Markup {
+    let writing: Vec<_> = nodes.iter().filter_map(|node| Some((name(node), node.backup.as_ref()?))).collect();
+    html! {
+        @if writing.is_empty() {
+            p { (with_code(tr("No node reports a backup. If all disks fail, the register is lost. `dancu backup key FILE` makes the key for one; the section [backup] in the configuration of a provincial node begins it."))) }
+        } @else {
+            @let headings = html! {
+                (headings("", &["Written by", "Location", "Newest instant"])) (headings("number", &["Gaps since the start"]))
+            };
+            (table(tr("Backups"), "", headings, html! {
+                @for (name, backup) in &writing {
+                    tr {
+                        th scope="row" { (name) }
+                        td { (backup.location) }
+                        td {
+                            (local(backup.newest_ms)) " " span.quiet.small { (ago(backup.newest_ms, now_ms)) }
+                            @if !backup.problem.is_empty() { div { span.badge.bad { (tr("Problem")) } " " (backup.problem) } }
+                        }
+                        td.number { (grouped(backup.gaps)) }
+                    }
+                }
+            }))
+            p.small { (tr("The node that writes the backup can show its gaps and the last drill, which this console cannot read. On its machine:")) }
+            pre { "runuser -u dancu -- dancu backup status --config /etc/dancu/node.toml" }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{FeedStatus, ResponseMeta};
+    use dancu_ui::language::{Language, within};
+
+    use super::*;
+    use crate::watch::samples::{NOW, country};
+
+    /// The feed "tax" as this node lists it.
+    fn listed(followers: &[u64]) -> ListFeedsResponse {
+        let feed = Feed {
+            name: "tax".to_owned(),
+            agency_id: "G12".to_owned(),
+            purpose: "<script>".to_owned(),
+            provinces: vec!["01".to_owned()],
+            ..Feed::default()
+        };
+        let follower = |complete_revision: &u64| FeedFollower {
+            since_ms: NOW - 60_000,
+            complete_revision: *complete_revision,
+            items: 1,
+        };
+        let status = FeedStatus { feed: Some(feed), followers: followers.iter().map(follower).collect() };
+        let meta = ResponseMeta { revision: 200_000, ..ResponseMeta::default() };
+        ListFeedsResponse { meta: Some(meta), feeds: vec![status] }
+    }
+
+    fn page(answers: &Answers, language: Language) -> String {
+        within(language, || body(&country(), answers, NOW).into_string())
+    }
+
+    #[test]
+    fn consumers_of_all_nodes_are_in_one_table() {
+        let nodes = country().nodes;
+        let answers = vec![
+            (nodes[3].clone(), Ok(listed(&[0, 200_000]))),
+            (nodes[4].clone(), Ok(listed(&[10]))),
+            (nodes[5].clone(), Err("out of time".to_owned())),
+        ];
+        let english = page(&answers, Language::En);
+        assert_eq!(english.matches(">tax<").count(), 1);
+        for part in [
+            "receives its first copy",
+            "up to date",
+            "199,990 revisions behind",
+            "Hà Nội",
+            "&lt;script&gt;",
+            "missing here",
+            "province-06",
+            "s3://backup/dancu",
+        ] {
+            assert!(english.contains(part), "{part} is missing in {english}");
+        }
+        let vietnamese = page(&answers, Language::Vi);
+        assert!(!vietnamese.contains("behind") && !vietnamese.contains("Consumers"), "{vietnamese}");
+    }
+
+    #[test]
+    fn page_without_answers_says_why() {
+        let answers = vec![(country().nodes[0].clone(), Err("no leader".to_owned()))];
+        let page = page(&answers, Language::En);
+        assert!(page.contains("No node lists its feeds now") && page.contains("no leader"), "{page}");
+        assert!(!page.contains("There is no feed"), "{page}");
+    }
+}

@@ -1,0 +1,77 @@
+//! What needs a person, with commands to copy: on the overview, and on the page of a node.
+
+use dancu_ui::cluster::{Advice, Place, Urgency};
+use dancu_ui::language::{fill, tr};
+use maud::{Markup, html};
+
+/// So many nodes are named; more are counted.
+const NAMES: usize = 8;
+
+/// Each problem in a box of its own.
+pub fn findings(all: &[Advice]) -> Markup {
+    html! {
+        @for advice in all {
+            section.finding.(class(advice.urgency)) {
+                p {
+                    @if !advice.nodes.is_empty() { strong { (names(&advice.nodes)) } ": " }
+                    (with_code(&advice.text))
+                }
+                @if !advice.reason.is_empty() { p.quiet { (with_code(&advice.reason)) } }
+                p.small { (place(advice)) }
+                pre { (advice.commands) }
+            }
+        }
+    }
+}
+
+fn class(urgency: Urgency) -> &'static str {
+    match urgency {
+        Urgency::Now => "bad",
+        Urgency::Soon => "warning",
+        Urgency::Later => "later",
+    }
+}
+
+fn names(nodes: &[String]) -> String {
+    let named = nodes[..nodes.len().min(NAMES)].join(", ");
+    match nodes.len().saturating_sub(NAMES) {
+        0 => named,
+        more => fill("{} and {} more", &[&named, &more]),
+    }
+}
+
+fn place(advice: &Advice) -> &'static str {
+    match (advice.place, advice.nodes.len()) {
+        (Place::Operator, _) => tr("On your machine:"),
+        (Place::Node, 0) => tr("On the machines of the central nodes concerned:"),
+        (Place::Node, 1) => tr("On the machine of this node:"),
+        (Place::Node, _) => tr("On the machine of each of these nodes:"),
+    }
+}
+
+/// A text whose commands are between backticks.
+pub fn with_code(text: &str) -> Markup {
+    html! {
+        @for (place, part) in text.split('`').enumerate() {
+            @if place % 2 == 0 { (part) } @else { code { (part) } }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_are_marked_and_text_is_escaped() {
+        let text = with_code("see `dancu <x>` & more").into_string();
+        assert_eq!(text, "see <code>dancu &lt;x&gt;</code> &amp; more");
+    }
+
+    #[test]
+    fn long_lists_of_nodes_are_counted() {
+        let nodes = |count: usize| (0..count).map(|id| id.to_string()).collect::<Vec<_>>();
+        assert_eq!(names(&nodes(2)), "0, 1");
+        assert_eq!(names(&nodes(37)), "0, 1, 2, 3, 4, 5, 6, 7 and 29 more");
+    }
+}

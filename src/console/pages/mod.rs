@@ -1,0 +1,130 @@
+//! The pages, and the routes to them.
+//!
+//! | page | shows | for |
+//! |---|---|---|
+//! | overview | what needs a person now, with the command that helps; rates and lag | operators |
+//! | nodes | each node: state, distance, disk, certificates, version | operators |
+//! | copies | backups and feeds | operators |
+//! | population | map, pyramid of ages, births, deaths, marriages and moves | everyone |
+//! | register | a person's record and history; life events | agencies |
+//! | lists | a list that is compared with the register | agencies |
+//! | agencies | agencies with their licences, calls and refusals | operators |
+//! | accesses | the accesses to a person, and the use of the register by agency | auditors |
+//!
+//! All share problem.rs, for answers that fail or come late, and entries.rs, for what a form sent.
+
+mod accesses;
+mod agencies;
+mod copies;
+mod entries;
+mod findings;
+mod lists;
+mod nodes;
+mod overview;
+mod population;
+mod problem;
+mod register;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, RawQuery, State};
+use axum::http::header::{CONTENT_TYPE, LOCATION, SET_COOKIE};
+use axum::http::{HeaderName, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use maud::{Markup, html};
+
+pub use self::lists::Desk;
+pub use self::register::Memory;
+use dancu_ui::language::tr;
+
+use super::frame::{Reader, Tab};
+use super::{Console, Roles, door};
+
+pub use self::accesses::TAB as ACCESSES;
+pub use self::overview::TAB as OVERVIEW;
+pub use self::population::TAB as POPULATION;
+pub use self::register::TAB as REGISTER;
+
+/// Makes the routes of a page.
+type Routes = fn() -> Router<Arc<Console>>;
+
+/// The pages, in the order of the menu.
+const PAGES: [(Tab, Routes); 8] = [
+    (overview::TAB, overview::routes),
+    (nodes::TAB, nodes::routes),
+    (copies::TAB, copies::routes),
+    (population::TAB, population::routes),
+    (register::TAB, register::routes),
+    (lists::TAB, lists::routes),
+    (agencies::TAB, agencies::routes),
+    (accesses::TAB, accesses::routes),
+];
+
+/// The files of all pages: path, type, content.
+const ASSETS: [(&str, &str, &str); 3] = [
+    ("/assets/style.css", "text/css; charset=utf-8", include_str!("../assets/style.css")),
+    ("/assets/script.js", "text/javascript; charset=utf-8", include_str!("../assets/script.js")),
+    ("/assets/icon.svg", "image/svg+xml", include_str!("../assets/icon.svg")),
+];
+
+/// The pages in the menu for these roles.
+pub fn menu(roles: Roles) -> impl Iterator<Item = Tab> {
+    PAGES.into_iter().map(|(tab, _)| tab).filter(move |tab| roles.include(tab.reader))
+}
+
+/// Names with their values.
+fn listed(rows: impl IntoIterator<Item = (String, String)>) -> Markup {
+    html! { dl { @for (name, value) in rows { dt { (name) } dd { (value) } } } }
+}
+
+/// Headings of a table by their English names, all with this class.
+fn headings(class: &str, names: &[&str]) -> Markup {
+    html! { @for name in names { th class=[Some(class).filter(|class| !class.is_empty())] scope="col" { (tr(name)) } } }
+}
+
+/// A table that scrolls by itself on a narrow screen, with its name for screen readers.
+fn table(name: &str, class: &str, headings: Markup, rows: Markup) -> Markup {
+    framed(name, class, html! {}, headings, rows)
+}
+
+/// The same with its name above it.
+fn captioned(name: &str, class: &str, headings: Markup, rows: Markup) -> Markup {
+    framed(name, class, html! { caption { (name) } }, headings, rows)
+}
+
+fn framed(name: &str, class: &str, caption: Markup, headings: Markup, rows: Markup) -> Markup {
+    html! {
+        div.scrolls data-scrolls tabindex="0" role="region" aria-label=(name) {
+            table class=(class) { (caption) thead { tr { (headings) } } tbody { (rows) } }
+        }
+    }
+}
+
+/// All routes, behind the door.
+pub fn routes(console: Arc<Console>) -> Router {
+    let mut routes = PAGES.iter().fold(Router::new(), |all, (_, routes)| all.merge(routes()));
+    for (path, kind, content) in ASSETS {
+        routes = routes.route(path, get(move || async move { ([(CONTENT_TYPE, kind)], content) }));
+    }
+    let pages = routes
+        .route("/language/{language}", get(language))
+        .fallback(
+            |State(console): State<Arc<Console>>, reader: Reader| async move { console.not_found(&reader) },
+        )
+        .with_state(console.clone());
+    Router::new().fallback(door::guard).with_state((console, pages))
+}
+
+/// Keeps the reader's language, and returns to the page.
+async fn language(Path(language): Path<String>, RawQuery(query): RawQuery) -> Response {
+    let language = if language == "vi" { "vi" } else { "en" };
+    let back = query.as_deref().and_then(|query| query.strip_prefix("back=")).unwrap_or("/");
+    // Only a path of this console: `//host` would lead elsewhere.
+    let back =
+        if back.starts_with('/') && !back.starts_with("//") && !back.contains('\\') { back } else { "/" };
+    let cookie = format!("dancu-language={language}; Max-Age=31536000; SameSite=Strict; Path=/");
+    let headers: [(HeaderName, String); 2] = [(LOCATION, back.to_owned()), (SET_COOKIE, cookie)];
+    (StatusCode::SEE_OTHER, headers).into_response()
+}

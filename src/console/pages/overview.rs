@@ -1,0 +1,286 @@
+//! The first page: what needs a person now, then the figures of the last minutes.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use dancu_proto::cluster::{NodeState, NodeStatus};
+use dancu_runtime::machine::now_ms;
+use dancu_ui::cluster::{advice, id, is_electing, name};
+use dancu_ui::language::{fill, told, tr};
+use dancu_ui::output::grouped;
+use dancu_ui::time::{ago, local};
+use maud::{Markup, html};
+
+use super::findings::{findings, with_code};
+use super::listed;
+use crate::chart::{Line, lines, number};
+use crate::frame::{Content, Reader, Tab};
+use crate::watch::ClusterView;
+use crate::watch::history::{History, Sample};
+use crate::{Console, Role};
+
+/// Its place in the menu.
+pub const TAB: Tab = Tab { path: "/", name: "Overview", reader: Role::Operator };
+
+/// Figures older than this are marked with their time.
+const OLD_MS: u64 = 10_000;
+
+/// An election takes about a second. One that lasts longer than this is a problem.
+const ELECTION_MS: u64 = 6000;
+
+/// The number of changes that are listed.
+const EVENTS: usize = 12;
+
+pub fn routes() -> Router<Arc<Console>> {
+    Router::new().route(TAB.path, get(show))
+}
+
+async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
+    let first = console.roles.first_page();
+    if first != TAB {
+        return Redirect::to(first.path).into_response();
+    }
+    let view = console.watch.view();
+    console.page(&reader, Some(TAB), || Content {
+        title: tr(TAB.name).to_owned(),
+        renewed_after: 2,
+        body: body(&view, now_ms()),
+    })
+}
+
+fn body(view: &ClusterView, now_ms: u64) -> Markup {
+    let lost = view.history.leaderless_since().filter(|_| is_electing(&view.nodes));
+    let is_brief = lost.is_some_and(|since| now_ms.saturating_sub(since) < ELECTION_MS);
+    let is_told = view.problem.is_some() || is_brief;
+    let all = if is_told || view.is_new() { Vec::new() } else { advice(&view.nodes, now_ms) };
+    html! {
+        (silence(view, now_ms))
+        @if view.is_new() {
+            p.finding { (tr("asking the nodes")) }
+        } @else if is_brief && view.problem.is_none() {
+            p.finding.warning { (tr("The central nodes elect a new leader. This takes seconds; writes wait for it.")) }
+        } @else if view.problem.is_none() && all.is_empty() {
+            p.finding.good.calm { (view.diagnosis().text) }
+        }
+        (findings(&all))
+        @if !view.nodes.is_empty() {
+            (figures(view, now_ms))
+            (charts(&view.history, &view.nodes))
+            (events(&view.history))
+        }
+    }
+}
+
+/// Says that no node answers, or that the figures are old.
+pub fn silence(view: &ClusterView, now_ms: u64) -> Markup {
+    let seen = || fill("{} ({})", &[&local(view.seen_ms), &ago(view.seen_ms, now_ms)]);
+    html! {
+        @if let Some(problem) = &view.problem {
+            section.finding.bad {
+                @if view.seen_ms == 0 {
+                    p { (tr("No node has answered yet. Check the addresses (-e) and the certificates of this console.")) }
+                } @else {
+                    p { (fill("No node answers this console. Everything on this page is of {}.", &[&seen()])) }
+                }
+                p.quiet { (with_code(&told(problem))) }
+                p.small { (tr("On your machine:")) }
+                pre { "dancu cluster status" }
+            }
+        } @else if !view.is_new() && now_ms.saturating_sub(view.seen_ms) > OLD_MS {
+            p.finding.warning { (fill("The nodes answer slowly. This page is of {}.", &[&seen()])) }
+        }
+    }
+}
+
+fn figures(view: &ClusterView, now_ms: u64) -> Markup {
+    let nodes = &view.nodes;
+    let answers = |node: &&NodeStatus| view.problem.is_none() && node.state() != NodeState::Unspecified;
+    let answering = nodes.iter().filter(answers).count();
+    let voters = nodes.iter().filter(|node| node.voter).count();
+    let people = nodes.iter().map(|node| node.persons).max().filter(|people| *people > 0);
+    let newest = nodes.iter().filter_map(|node| node.backup.as_ref()).map(|backup| backup.newest_ms).max();
+    html! {
+        div.cards.brief {
+            (card(
+                tr("Nodes that answer"),
+                &fill("{} of {}", &[&answering, &nodes.len()]),
+                &fill("{} of them vote", &[&voters]),
+            ))
+            (leader(view))
+            (card(
+                tr("People on record"),
+                &people.map_or_else(|| "–".to_owned(), grouped),
+                if people.is_some() { "" } else { tr("the nodes do not report it") },
+            ))
+            (card(
+                tr("Backup"),
+                &newest.map_or_else(|| tr("none").to_owned(), |newest| ago(newest, now_ms)),
+                if newest.is_some() { tr("the last instant that can be restored") } else { tr("no node writes one") },
+            ))
+        }
+    }
+}
+
+fn leader(view: &ClusterView) -> Markup {
+    let Some((leader, since)) = view.history.leader() else {
+        return card(tr("Leader"), tr("none"), tr("nothing can be written"));
+    };
+    let node = view.nodes.iter().find(|node| id(node) == leader);
+    let since = since.map_or_else(
+        || tr("since before this console started").to_owned(),
+        |since| fill("since {}", &[&local(since)]),
+    );
+    card(tr("Leader"), &node.map(name).unwrap_or_default(), &since)
+}
+
+fn card(title: &str, figure: &str, about: &str) -> Markup {
+    html! {
+        div.card { h2 { (title) } span.figure { (figure) } span.quiet.small { (about) } }
+    }
+}
+
+/// Charts of the whole cluster.
+fn charts(history: &History, nodes: &[NodeStatus]) -> Markup {
+    let is_earlier = |node: &&NodeStatus| node.state() != NodeState::Unspecified && node.calls.is_none();
+    html! {
+        div.cards {
+            (chart(history, tr("Writes per second"), &[("", &|sample| sample.rate(None, |calls| calls.writes))]))
+            (chart(
+                history,
+                tr("Verifications per second"),
+                &[("", &|sample| sample.rate(None, |calls| calls.verifications))],
+            ))
+            (errors(history, None))
+            (chart(history, tr("Largest lag, in entries"), &[("", &|sample| Some(sample.lag(None)? as f64))]))
+        }
+        @let earlier = nodes.iter().filter(is_earlier).count();
+        @if earlier > 0 {
+            p.quiet { (fill("{} nodes run a version that does not count calls: the charts lack them.", &[&earlier])) }
+        }
+    }
+}
+
+/// The calls that a node, or any, did not answer.
+pub fn errors(history: &History, node: Option<u64>) -> Markup {
+    let (refused, failed) = (tr("without permission"), tr("failed"));
+    let lines: [(&str, Value<'_>); 2] = [
+        (refused, &|sample| sample.rate(node, |calls| calls.refused)),
+        (failed, &|sample| sample.rate(node, |calls| calls.failed)),
+    ];
+    chart(history, tr("Errors per second"), &lines)
+}
+
+pub type Value<'a> = &'a dyn Fn(&Sample) -> Option<f64>;
+
+/// The present value of each line in large, and the last minutes below.
+pub fn chart(history: &History, title: &str, values: &[(&str, Value<'_>)]) -> Markup {
+    let present = |value: Value<'_>| history.present(value).map_or_else(|| "–".to_owned(), number);
+    let figures: Vec<String> = values.iter().map(|(_, value)| present(*value)).collect();
+    let drawn: Vec<Line> = values
+        .iter()
+        .map(|(name, value)| Line { name: (*name).to_owned(), points: history.line(value) })
+        .collect();
+    html! {
+        div.card { h2 { (title) } span.figure { (figures.join(" · ")) } (lines(title, &drawn)) }
+    }
+}
+
+fn events(history: &History) -> Markup {
+    html! {
+        section.card {
+            h2 { (tr("Recent events")) }
+            @if history.events().next().is_none() {
+                p.quiet { (tr("Nothing since this console started: no node came or went, and the leader stayed.")) }
+            }
+            (listed(history.events().take(EVENTS).map(|event| (local(event.at_ms), event.text()))))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, Instant};
+
+    use dancu_ui::language::{Language, within};
+
+    use super::*;
+    use crate::watch::samples::{NOW, country};
+
+    fn page(view: &ClusterView, language: Language) -> String {
+        within(language, || body(view, NOW).into_string())
+    }
+
+    #[test]
+    fn healthy_country_is_one_calm_line_and_small() {
+        let view = country();
+        let (english, vietnamese) = (page(&view, Language::En), page(&view, Language::Vi));
+        assert!(english.contains("all well: 37 nodes") && english.matches("class=\"finding").count() == 1);
+        assert!(english.contains("37 of 37") && english.contains("1,234,567"), "{english}");
+        assert!(vietnamese.contains("Số lượt ghi mỗi giây") && !vietnamese.contains("per second"));
+        assert!(english.len() < 100_000, "{} bytes", english.len());
+    }
+
+    #[test]
+    fn problems_come_first_with_their_commands() {
+        let mut view = country();
+        view.nodes[1].state = NodeState::Unspecified.into();
+        view.nodes[1].problem = "refused <b>".to_owned();
+        view.nodes[9].disk_free_bytes = 0;
+        for (language, text) in
+            [(Language::En, "no answer: start it again"), (Language::Vi, "không trả lời: hãy khởi động lại")]
+        {
+            let page = page(&view, language);
+            assert!(
+                page.contains(text) && page.contains("<pre>systemctl restart dancu@node</pre>"),
+                "{page}"
+            );
+            assert!(page.contains("refused &lt;b&gt;"), "a node's text is escaped");
+            assert!(page.find("du -xh") < page.find("systemctl restart"), "the most urgent problem is first");
+        }
+    }
+
+    #[test]
+    fn brief_election_is_no_alarm() {
+        let mut view = country();
+        for node in &mut view.nodes {
+            node.leader_id = 0;
+        }
+        view.nodes[0].state = NodeState::Follower.into();
+        view.history.note(&view.nodes, Instant::now() + Duration::from_secs(602), NOW);
+        let shown = |now_ms| body(&view, now_ms).into_string();
+        assert!(shown(NOW + 1000).contains("elect a new leader") && !shown(NOW + 1000).contains("NO WRITES"));
+        assert!(shown(NOW + 7000).contains("NO WRITES: no node leads"));
+    }
+
+    #[test]
+    fn silent_cluster_is_shown_with_its_age() {
+        let view = ClusterView {
+            problem: Some("nobody is <there>".to_owned()),
+            seen_ms: NOW - 180_000,
+            ..country()
+        };
+        let shown = page(&view, Language::En);
+        assert!(shown.contains("No node answers this console") && shown.contains("3 minutes ago"), "{shown}");
+        assert!(shown.contains("nobody is &lt;there&gt;") && shown.contains("1,234,567"), "{shown}");
+        assert!(shown.contains("0 of 37") && !shown.contains("all well"), "{shown}");
+        let never = ClusterView { problem: view.problem, ..ClusterView::default() };
+        assert!(page(&never, Language::En).contains("No node has answered yet"));
+        assert!(page(&never, Language::Vi).contains("Chưa có nút nào trả lời"));
+        assert!(page(&ClusterView::default(), Language::En).contains("asking the nodes"));
+    }
+
+    #[test]
+    fn earlier_versions_are_shown_without_their_counters() {
+        let mut view = country();
+        for node in &mut view.nodes {
+            (node.calls, node.backup, node.persons) = (None, None, 0);
+        }
+        view.history = History::default();
+        let shown = page(&view, Language::En);
+        assert!(shown.contains("37 nodes run a version that does not count calls"), "{shown}");
+        assert!(shown.contains("all well"));
+    }
+}

@@ -1,0 +1,148 @@
+//! Sums of the known figures for a province or the whole country.
+
+use std::collections::HashMap;
+
+use dancu_domain::statistics::Month;
+use dancu_domain::units::Unit;
+use dancu_proto::registry::{PopulationEvent, StatisticsCount, StatisticsProvince, UnitEdition};
+use dancu_ui::figures::Ages;
+use dancu_ui::language::fill;
+
+use super::cache::{Found, Question, Subject};
+use super::choice::{Choice, Measure};
+
+/// The figures for a choice.
+#[derive(Clone, Copy)]
+pub struct Summary<'a> {
+    /// What the reader has chosen.
+    pub choice: Choice,
+    /// What is known.
+    pub found: &'a Found,
+}
+
+/// The former province, the new one, and the number of people who moved.
+pub type Flow = ([String; 2], u64);
+
+impl Summary<'_> {
+    /// The same for a province, or the whole country.
+    pub fn within(self, province: Option<&'static Unit>) -> Self {
+        Self { choice: self.choice.within(province), ..self }
+    }
+
+    fn counts(&self, subject: Subject, month: Month) -> Option<&[StatisticsCount]> {
+        let question = Question { subject, month, edition: self.choice.edition };
+        self.found.answers.get(&question).map(AsRef::as_ref)
+    }
+
+    /// People at the first moment of a month.
+    pub fn people(&self, month: Month) -> Option<u64> {
+        let counts = self.counts(Subject::Ages, month).or_else(|| self.counts(Subject::People, month));
+        Some(sum(counts?, |count| self.includes(count.province.as_ref())))
+    }
+
+    /// Their growth from a month to the chosen one.
+    pub fn growth_since(&self, month: Month) -> Option<i64> {
+        grown(self.people(self.choice.month)?, self.people(month)?)
+    }
+
+    /// Their growth during a month.
+    pub fn growth(&self, month: Month) -> Option<i64> {
+        grown(self.people(month.next())?, self.people(month)?)
+    }
+
+    /// People by age and gender at the first moment of the chosen month.
+    pub fn ages(&self) -> Option<Ages> {
+        let counts = self.counts(Subject::Ages, self.choice.month)?;
+        Some(Ages::of(counts.iter().filter(|count| self.includes(count.province.as_ref()))))
+    }
+
+    /// Events of one kind in a month. A move counts where it leads.
+    pub fn events(&self, event: PopulationEvent, month: Month) -> Option<u64> {
+        let is_counted =
+            |count: &StatisticsCount| count.event() == event && self.includes(count.province.as_ref());
+        Some(sum(self.counts(Subject::Events, month)?, is_counted))
+    }
+
+    /// The same in the last twelve months, if they are all known.
+    pub fn in_year(&self, event: PopulationEvent) -> Option<u64> {
+        self.choice.year().into_iter().map(|month| self.events(event, month)).sum()
+    }
+
+    /// People who moved away in a month.
+    pub fn departures(&self, month: Month) -> Option<u64> {
+        let leaves = |count: &StatisticsCount| {
+            count.event() == PopulationEvent::Move && self.includes(count.from_province.as_ref())
+        };
+        Some(sum(self.counts(Subject::Events, month)?, leaves))
+    }
+
+    /// Arrivals minus departures in the last twelve months.
+    pub fn balance(&self) -> Option<i64> {
+        let departures =
+            self.choice.year().into_iter().map(|month| self.departures(month)).sum::<Option<u64>>();
+        Some(difference(self.in_year(PopulationEvent::Move)?, departures?))
+    }
+
+    /// Moves between provinces in the last twelve months, the largest first: from or to the province of the choice.
+    pub fn flows(&self) -> Option<Vec<Flow>> {
+        let months = self.choice.year().into_iter().map(|month| self.counts(Subject::Events, month));
+        let months: Vec<_> = months.collect::<Option<_>>()?;
+        let mut flows: HashMap<[String; 2], u64> = HashMap::new();
+        for count in months.into_iter().flatten().filter(|count| count.event() == PopulationEvent::Move) {
+            let (from, to) = (count.from_province.as_ref(), count.province.as_ref());
+            if self.includes(from) || self.includes(to) {
+                *flows.entry([self.name(from), self.name(to)]).or_default() += count.people;
+            }
+        }
+        let mut flows: Vec<Flow> = flows.into_iter().collect();
+        flows.sort_by(|(provinces, people), (others, more)| more.cmp(people).then(provinces.cmp(others)));
+        Some(flows)
+    }
+
+    /// The value of the chosen measure, if its figures are known and anybody lives there.
+    pub fn measure(&self) -> Option<i64> {
+        let people = self.people(self.choice.month).filter(|people| *people > 0)?;
+        let rate = |events: i64, of: u64| i64::try_from(i128::from(events) * 10_000 / i128::from(of)).ok();
+        match self.choice.measure {
+            Measure::People => people.try_into().ok(),
+            Measure::Growth => {
+                let before = self.people(*self.choice.year().first()?).filter(|before| *before > 0)?;
+                rate(difference(people, before), before)
+            }
+            Measure::Births => rate(self.in_year(PopulationEvent::Birth)?.try_into().ok()?, people),
+            Measure::Moves => rate(self.balance()?, people),
+        }
+    }
+
+    fn includes(&self, province: Option<&StatisticsProvince>) -> bool {
+        let is_it =
+            |unit: &Unit, of: &StatisticsProvince| of.code == unit.code && of.edition() == unit.edition;
+        self.choice.province.is_none_or(|unit| province.is_some_and(|of| is_it(unit, of)))
+    }
+
+    /// The name of a province. Of some people only the present province is known, which may have the name of a former one.
+    fn name(&self, province: Option<&StatisticsProvince>) -> String {
+        match province {
+            Some(of) if of.edition() != self.choice.edition && self.choice.edition == UnitEdition::V63 => {
+                fill("{} (present province)", &[&of.name])
+            }
+            Some(of) => of.name.clone(),
+            None => String::new(),
+        }
+    }
+}
+
+fn sum(counts: &[StatisticsCount], is_counted: impl Fn(&StatisticsCount) -> bool) -> u64 {
+    counts.iter().filter(|count| is_counted(count)).map(|count| count.people).sum()
+}
+
+/// The growth from the earlier number of people to the later one. People who were loaded into an empty register are none.
+fn grown(later: u64, earlier: u64) -> Option<i64> {
+    (earlier > 0).then(|| difference(later, earlier))
+}
+
+/// The later number minus the earlier one.
+pub fn difference(later: u64, earlier: u64) -> i64 {
+    let difference = i128::from(later) - i128::from(earlier);
+    i64::try_from(difference).unwrap_or(if later > earlier { i64::MAX } else { i64::MIN })
+}

@@ -1,0 +1,451 @@
+//! The form of a life event. Before anything is written, a page says in words what will be recorded. Then the event is recorded once,
+//! and a page says how it went: recorded, refused, doubtful or unknown.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use dancu_client::{ClientError, request_id};
+use dancu_domain::validate;
+use dancu_forms::{Change, Field, Form, Input, Mistake};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{Consistency, Doubt, ErrorReason, PersonKey, ReadOptions, WriteResponse};
+use dancu_ui::language::{fill, told, tr};
+use dancu_ui::{json, words};
+use maud::{Markup, html};
+use serde_json::Value;
+
+use super::context::{Context, OFFICER};
+use super::people::Named;
+use super::{PERSON, TAB, field, people};
+use crate::Console;
+use crate::frame::{Content, Reader};
+use crate::pages::entries::{Entries, hidden};
+use crate::pages::problem;
+
+/// A form as the reader filled it in.
+pub struct Sheet {
+    pub form: Form,
+    /// What was entered.
+    pub entries: Entries,
+    /// The context of the calls.
+    pub context: Context,
+    /// The idempotency key of the write: made with the form, so that a form that is sent twice is recorded once.
+    pub request_id: String,
+    /// The revision at which the reader saw the people in it; empty before that.
+    pub seen: String,
+}
+
+/// A part of an event that one field makes.
+struct Part<'a> {
+    field: &'a Field,
+    row: usize,
+    /// Its name in the event, which says what the value means.
+    name: String,
+    value: Value,
+}
+
+/// The empty form.
+pub async fn empty(console: State<Arc<Console>>, kind: Path<String>, reader: Reader) -> Response {
+    answer(console, kind, reader, Entries::default()).await
+}
+
+/// The next step of a form: more fields, the check, or the record.
+pub async fn answer(
+    State(console): State<Arc<Console>>,
+    Path(kind): Path<String>,
+    reader: Reader,
+    entries: Entries,
+) -> Response {
+    let Some(form) = reader.write(|| Form::of(&kind)) else { return console.not_found(&reader) };
+    let context = console.memory.context(&entries, &console.client);
+    let request_id =
+        Some(entries.get(".request")).filter(|id| !id.is_empty()).map_or_else(request_id, str::to_owned);
+    let seen = entries.get(".seen").to_owned();
+    let sheet = Sheet { form, entries, context, request_id, seen };
+    match sheet.entries.get(".do") {
+        "check" => check(&console, &reader, sheet).await,
+        "record" => record(&console, &reader, sheet).await,
+        _ => sheet.page(&console, &reader, &[], None),
+    }
+}
+
+/// What a change says.
+#[derive(Default)]
+pub struct Facts {
+    /// Each field with its value in words.
+    stated: Vec<(String, String)>,
+    /// The revision at which the people in it were read; 0 without any.
+    revision: u64,
+}
+
+/// Says what will be recorded, or what is wrong with the entries.
+pub async fn check(console: &Console, reader: &Reader, mut sheet: Sheet) -> Response {
+    let change = match reader.write(|| sheet.change()) {
+        Ok(change) => change,
+        Err(mistakes) => return sheet.page(console, reader, &mistakes, None),
+    };
+    let facts = match facts(console, reader, &sheet, &change).await {
+        Ok(facts) => facts,
+        Err(mistakes) => return sheet.page(console, reader, &mistakes, None),
+    };
+    // A form that did not begin at a record: this page is the first that shows these people.
+    if facts.revision != 0 && sheet.seen.is_empty() {
+        sheet.seen = facts.revision.to_string();
+    }
+    console.page(reader, Some(TAB), || Content::new(sheet.form.title.clone(), sheet.summary(&change, &facts)))
+}
+
+/// The facts of a change, with the names of the people in it.
+///
+/// # Errors
+/// People who are not in the register.
+pub async fn facts(
+    console: &Console,
+    reader: &Reader,
+    sheet: &Sheet,
+    change: &Change,
+) -> Result<Facts, Vec<Mistake>> {
+    let parts = sheet.parts(&serde_json::to_value(change).unwrap_or_default());
+    let key = |part: &Part<'_>| {
+        json::read_value::<PersonKey>(&part.value).ok().filter(|_| part.field.input == Input::Person)
+    };
+    let keys: Vec<Option<PersonKey>> = parts.iter().map(key).collect();
+    let client = sheet.context.client(&console.client);
+    let people = keys.iter().flatten().cloned().collect();
+    let mut names = people::named(&client, reader, people, ReadOptions::default()).await.into_iter();
+    let names: Vec<_> = keys.iter().map(|key| key.as_ref().and_then(|_| names.next())).collect();
+    let mistakes = reader.write(|| {
+        parts.iter().zip(&names).filter_map(|(part, name)| unknown(part, name.as_ref()?)).collect::<Vec<_>>()
+    });
+    if !mistakes.is_empty() {
+        return Err(mistakes);
+    }
+    let revision = names.iter().flatten().flatten().map(|person| person.revision).min().unwrap_or(0);
+    let fact = |(part, person): (&Part<'_>, Option<Result<Named, ErrorReason>>)| {
+        let value = words::line(&part.name, &part.value);
+        let name = person.and_then(Result::ok).map(|person| format!("{} ({value})", person.name));
+        (part.field.label.clone(), name.unwrap_or(value))
+    };
+    let stated = reader.write(|| parts.iter().zip(names).map(fact).collect());
+    Ok(Facts { stated, revision })
+}
+
+/// The mistake of naming a person who is not there. Without an answer the number alone is shown.
+fn unknown(part: &Part<'_>, person: &Result<Named, ErrorReason>) -> Option<Mistake> {
+    use ErrorReason as R;
+    let reason = *person.as_ref().err()?;
+    let is_wrong =
+        [R::PersonNotFound, R::AmbiguousKey, R::CredentialNotFound, R::IdStructureInvalid, R::FieldInvalid];
+    let text = problem::words(reason).to_owned();
+    is_wrong.contains(&reason).then(|| Mistake { field: part.field.name.clone(), row: part.row, text })
+}
+
+impl Sheet {
+    /// The address of the form.
+    pub fn path(&self) -> String {
+        format!("/register/event/{}", self.form.kind)
+    }
+
+    /// The change, by the rules that need no register. An officer stands behind each.
+    fn change(&self) -> Result<Change, Vec<Mistake>> {
+        let read = self.form.read(&self.entries.entered()).and_then(|change| self.valid(change));
+        match (read, self.context.without_officer()) {
+            (Ok(change), None) => Ok(change),
+            (read, officer) => Err(read.err().into_iter().flatten().chain(officer).collect()),
+        }
+    }
+
+    fn valid(&self, change: Change) -> Result<Change, Vec<Mistake>> {
+        let general = |text: String| vec![Mistake { field: String::new(), row: 0, text }];
+        let change = change.checked().map_err(|failure| general(failure.to_string()))?;
+        let valid = validate::write(&change.write());
+        valid.map_err(|why| vec![self.mistake(why.reason(), &why.field, &why.detail)])?;
+        Ok(change)
+    }
+
+    /// A rejection as a mistake of the field that it names.
+    pub fn mistake(&self, reason: ErrorReason, path: &str, detail: &str) -> Mistake {
+        // How somebody returns to a household is said by the role.
+        let path = if path.ends_with(".household") { format!("{path}.role") } else { path.to_owned() };
+        let at = self.form.field_at(&path).map(|(field, row)| (field.name.clone(), row));
+        let (field, row) = at.unwrap_or_default();
+        Mistake { field, row, text: problem::in_detail(reason, detail) }
+    }
+
+    /// The parts of an event in the order of the fields.
+    fn parts(&self, event: &Value) -> Vec<Part<'_>> {
+        let mut parts = Vec::new();
+        self.collect("", event, &mut parts);
+        let place = |part: &Part<'_>| self.form.fields.iter().position(|field| field.name == part.field.name);
+        let people = self.form.fields.iter().position(|field| field.repeated);
+        parts.sort_by_key(|part| {
+            (if part.field.repeated { people } else { place(part) }, part.row, place(part))
+        });
+        parts
+    }
+
+    fn collect<'a>(&'a self, path: &str, value: &Value, parts: &mut Vec<Part<'a>>) {
+        match (self.form.field_at(path), value) {
+            (Some((field, row)), _) => {
+                let name = path.rsplit('.').next().unwrap_or_default().to_owned();
+                parts.push(Part { field, row, name, value: value.clone() });
+            }
+            (None, Value::Object(fields)) => {
+                fields.iter().for_each(|(name, value)| self.collect(&format!("{path}.{name}"), value, parts));
+            }
+            (None, Value::Array(items)) => {
+                items
+                    .iter()
+                    .enumerate()
+                    .for_each(|(i, value)| self.collect(&format!("{path}[{i}]"), value, parts));
+            }
+            (None, _) => {}
+        }
+    }
+
+    /// The form with its entries, and what is wrong with them.
+    pub fn page(
+        &self,
+        console: &Console,
+        reader: &Reader,
+        mistakes: &[Mistake],
+        error: Option<&ClientError>,
+    ) -> Response {
+        console.page(reader, Some(TAB), || {
+            Content::new(
+                self.form.title.clone(),
+                html! {
+                    @if let Some(error) = error { (problem::told(error)) }
+                    (self.fields(mistakes, error.is_some_and(problem::asks_for_context)))
+                },
+            )
+        })
+    }
+
+    /// The form itself.
+    pub fn fields(&self, mistakes: &[Mistake], asks_for_context: bool) -> Markup {
+        let people = self.form.fields.iter().find(|field| field.repeated).map(|field| &field.name);
+        let is_general =
+            |mistake: &&Mistake| mistake.field != OFFICER && self.form.field(&mistake.field).is_none();
+        let general = mistakes.iter().filter(is_general);
+        let about = self.entries.get(".about");
+        html! {
+            @if !mistakes.is_empty() {
+                div.finding.bad role="alert" {
+                    (tr("Nothing was recorded. Please correct what is marked below."))
+                    @for mistake in general { p.sentence { (mistake.text) } }
+                }
+            }
+            form.card method="post" action=(self.path()) {
+                (hidden(".request", &self.request_id)) (hidden(".seen", &self.seen))
+                @if !about.is_empty() { (hidden(".about", about)) p { (tr("From the record of:")) " " strong { (about) } } }
+                div.fields {
+                    @for field in &self.form.fields {
+                        @if !field.repeated {
+                            (field::shown(field, 0, self.entries.nth(&field.name, 0), mistakes))
+                        } @else if Some(&field.name) == people {
+                            @for row in 0..self.rows() { (self.person(row, mistakes)) }
+                        }
+                    }
+                    (self.context.fields(asks_for_context, mistakes))
+                }
+                // The key Enter presses the first button.
+                p.actions {
+                    button name=".do" value="check" { (tr("Check")) }
+                    @if people.is_some() { button.second name=".do" value="more" { (tr("One more person")) } }
+                    a.button.second href=(TAB.path) { (tr("Cancel")) }
+                }
+            }
+        }
+    }
+
+    /// How many people the form has room for.
+    fn rows(&self) -> usize {
+        let repeated = self.form.fields.iter().filter(|field| field.repeated);
+        let filled = repeated.map(|field| self.entries.all(&field.name).count()).max().unwrap_or(0);
+        filled.max(1) + usize::from(self.entries.get(".do") == "more")
+    }
+
+    /// The fields about one of several people.
+    fn person(&self, row: usize, mistakes: &[Mistake]) -> Markup {
+        html! {
+            fieldset.whole {
+                legend { (fill("Person {}", &[&(row + 1)])) }
+                div.fields {
+                    @for field in self.form.fields.iter().filter(|field| field.repeated) {
+                        (field::shown(field, row, self.entries.nth(&field.name, row), mistakes))
+                    }
+                }
+            }
+        }
+    }
+
+    /// What will be recorded, with the button that does it.
+    fn summary(&self, change: &Change, facts: &Facts) -> Markup {
+        let (event, warning) = (serde_json::to_string(change).unwrap_or_default(), change.warning());
+        html! {
+            p.finding.warning { (tr("Nothing is recorded yet. Please check this:")) }
+            @if let Some(warning) = warning { p.finding.bad role="alert" { (warning) } }
+            form.card method="post" action=(self.path()) {
+                (self.carried(&self.request_id, &event))
+                (listed(facts))
+                (decision(warning.is_some()))
+            }
+        }
+    }
+
+    /// Everything that the next page needs: the event as it was shown, and the entries in case they have to be changed.
+    pub fn carried(&self, request_id: &str, event: &str) -> Markup {
+        html! {
+            (self.entries.hidden()) (self.context.hidden())
+            (hidden(".request", request_id)) (hidden(".event", event)) (hidden(".about", self.entries.get(".about")))
+            (hidden(".seen", &self.seen))
+        }
+    }
+}
+
+/// What will be recorded.
+pub fn listed(facts: &Facts) -> Markup {
+    html! { dl.facts { @for (label, value) in &facts.stated { dt { (label) } dd { (value) } } } }
+}
+
+/// The buttons below what will be recorded. The first one is the main one, which the key Enter presses: where something looks like a
+/// mistake, it leads back.
+pub fn decision(is_doubtful: bool) -> Markup {
+    let (record, change) = (("record", tr("Record it")), ("change", tr("Change the entries")));
+    let checked = ("record", tr("It was checked: record it all the same"));
+    let [main, second] = if is_doubtful { [change, checked] } else { [record, change] };
+    html! {
+        p.actions {
+            button name=".do" value=(main.0) { (main.1) }
+            button.second name=".do" value=(second.0) { (second.1) }
+        }
+    }
+}
+
+/// Records the event that the reader has confirmed.
+pub async fn record(console: &Console, reader: &Reader, mut sheet: Sheet) -> Response {
+    let change = json::read::<Change>(sheet.entries.get(".event").as_bytes()).ok();
+    let change = change.filter(|_| sheet.context.without_officer().is_none());
+    let Some(change) = change.and_then(|change| change.checked().ok()) else {
+        return check(console, reader, sheet).await;
+    };
+    let client = sheet.context.client(&console.client);
+    let mut context = client.context();
+    context.request_id.clone_from(&sheet.request_id);
+    context.confirmed = confirmed(&sheet);
+    context.seen_revision = sheet.seen.parse().unwrap_or_default();
+    context.interactive = true;
+    let error = match change.send(&client, context).await {
+        Ok(answer) => return recorded(console, reader, &sheet, &answer).await,
+        Err(error) => error,
+    };
+    let (doubtful, unknown) = (error.reason() == ErrorReason::Doubtful, error.is_unknown());
+    if doubtful || unknown {
+        let facts =
+            if doubtful { facts(console, reader, &sheet, &change).await } else { Ok(Facts::default()) };
+        let facts = facts.unwrap_or_default();
+        return console.page(reader, Some(TAB), || {
+            Content::new(
+                sheet.form.title.clone(),
+                if unknown { unknown_outcome(&sheet, &error) } else { doubts(&sheet, &facts, &error) },
+            )
+        });
+    }
+    // The answer to this id is final: what is sent next is another request.
+    sheet.request_id = request_id();
+    // The reader learns what has changed, and may still replace it.
+    sheet.seen = error.current_record_revision().map_or(sheet.seen, |revision| revision.to_string());
+    let mistake = reader.write(|| sheet.mistake(error.reason(), error.field(), problem::detail(&error)));
+    if mistake.field.is_empty() {
+        return sheet.page(console, reader, &[], Some(&error));
+    }
+    sheet.page(console, reader, &[mistake], None)
+}
+
+/// The doubts that the reader has confirmed.
+fn confirmed(sheet: &Sheet) -> Vec<i32> {
+    let named = sheet.entries.all(".confirm").filter_map(json::named::<Doubt>);
+    named.map(Into::into).collect()
+}
+
+/// The event is in the register.
+async fn recorded(console: &Console, reader: &Reader, sheet: &Sheet, answer: &WriteResponse) -> Response {
+    let written = answer.written.clone().unwrap_or_default();
+    let uids: Vec<u64> = std::iter::once(written.person_uid).chain(written.others).collect();
+    let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
+    let options =
+        ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
+    let keys = uids.iter().copied().map(|uid| Key::PersonUid(uid).into()).collect();
+    let names = people::named(&sheet.context.client(&console.client), reader, keys, options).await;
+    console.page(reader, Some(TAB), || {
+        let done =
+            if written.changed { tr("This is recorded.") } else { tr("This was in the register already.") };
+        let body = html! {
+            div.finding.good role="status" {
+                strong { (done) }
+                @if !written.new_personal_id.is_empty() {
+                    p { (tr("Personal id that was issued:")) " " span.figure { (written.new_personal_id) } }
+                }
+            }
+            form.card method="post" action=(PERSON) {
+                (sheet.context.hidden())
+                h2 { (tr("Records with this event")) }
+                @for (uid, name) in uids.iter().zip(names) {
+                    p {
+                        button.link name="key" value={ "uid=" (uid) } {
+                            (name.map_or_else(|_| fill("record {}", &[uid]), |person| person.name))
+                        }
+                    }
+                }
+                p.actions {
+                    a.button.second href=(sheet.path()) { (tr("Record another one")) }
+                    a.button.second href=(TAB.path) { (tr("Find a person")) }
+                }
+            }
+        };
+        Content::new(sheet.form.title.clone(), body)
+    })
+}
+
+/// The answer was lost. The same form again gives it.
+fn unknown_outcome(sheet: &Sheet, error: &ClientError) -> Markup {
+    html! {
+        div.finding.warning role="alert" {
+            strong { (tr("It is not known whether this was recorded.")) }
+            p { (tr("Please repeat it until there is an answer. However often it is sent, it is recorded once.")) }
+            p.small { (told(error.message())) }
+        }
+        form.card method="post" action=(sheet.path()) {
+            (sheet.carried(&sheet.request_id, sheet.entries.get(".event")))
+            @for doubt in sheet.entries.all(".confirm") { (hidden(".confirm", doubt)) }
+            p.actions { button name=".do" value="record" { (tr("Repeat it")) } }
+        }
+    }
+}
+
+/// The register asks whether this is a mistake. A confirmed event is another request.
+fn doubts(sheet: &Sheet, facts: &Facts, error: &ClientError) -> Markup {
+    let doubts = error.doubts();
+    let all = doubts.iter().map(|doubt| *doubt as i32).chain(confirmed(sheet));
+    let words: Vec<&str> = all.filter_map(|doubt| Doubt::try_from(doubt).ok()).map(json::word).collect();
+    html! {
+        div.finding.warning role="alert" {
+            strong { (tr("Nothing is recorded yet, because this may be a mistake:")) }
+            ul { @for doubt in doubts { li { (words::doubt(doubt)) } } }
+            @if let Some(uid) = error.person_uid().filter(|_| error.doubts().contains(&Doubt::RecordedAlready)) {
+                form method="post" action=(PERSON) target="_blank" {
+                    (sheet.context.hidden())
+                    button.second name="key" value={ "uid=" (uid) } { (tr("Show that record in another window")) }
+                }
+            }
+        }
+        form.card method="post" action=(sheet.path()) {
+            (sheet.carried(&request_id(), sheet.entries.get(".event")))
+            @for word in &words { (hidden(".confirm", word)) }
+            (listed(facts))
+            (decision(true))
+        }
+    }
+}

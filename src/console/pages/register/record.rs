@@ -1,0 +1,252 @@
+//! A person's record in words and groups, with the events that can be recorded for this person.
+//!
+//! Buttons there lead to what changed in the record, in the words of `dancu person history`, and to the household, with the form with
+//! which all of its members move.
+
+use axum::response::Response;
+use dancu_client::{Client, ClientError};
+use dancu_domain::matching::full_name;
+use dancu_proto::registry::{
+    Consistency, ErrorReason, Person, PersonKey, ReadHouseholdResponse, ReadOptions,
+    ReadPersonHistoryResponse, ReadPersonResponse,
+};
+use dancu_ui::answer::resolution_text;
+use dancu_ui::json::{self, Fields as _};
+use dancu_ui::language::{fill, tr};
+use dancu_ui::{history, time, words};
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+
+use super::context::{Context, Visit, age};
+use super::people::Names;
+use super::{ASKED, HISTORY, HOUSEHOLD, PAPER, PERSON, desk, people};
+use crate::pages::entries::hidden;
+use crate::pages::{captioned, headings, table};
+
+/// The groups of a record, and their fields. The first one has those that no other group names.
+pub const GROUPS: [(&str, &[&str]); 4] = [
+    ("Identity", &[]),
+    (
+        "Residence",
+        &[
+            "permanent_residence",
+            "temporary_residences",
+            "current_residence",
+            "absence",
+            "residence_file_no",
+            "household_role",
+            "phone_numbers",
+            "email_addresses",
+        ],
+    ),
+    ("Family", &["marital_status", "relations"]),
+    ("Papers", &["credentials", "eid_account", "extensions", "provenance"]),
+];
+
+/// Fields that tell a reader nothing.
+const TECHNICAL: [&str; 2] = ["uid", "record_revision"];
+
+/// Shows the record of the person in the form.
+pub async fn show(visit: Visit) -> Response {
+    page(&visit, read(&visit).await.as_ref())
+}
+
+/// The page with a record, or why it was not read.
+pub fn page(visit: &Visit, read: Result<&(ReadPersonResponse, Names), &ClientError>) -> Response {
+    visit.page((PERSON, "A person's record"), read, |(answer, names)| body(&visit.context, answer, names))
+}
+
+/// A record with the names of the relatives in it.
+///
+/// # Errors
+/// If the register does not show it.
+pub async fn read(visit: &Visit) -> Result<(ReadPersonResponse, Names), ClientError> {
+    let answer = visit.read(whole_or_permitted).await?;
+    let relatives = answer.person.iter().flat_map(|person| &person.relations);
+    let relatives = relatives.map(|relative| relative.person_uid).collect();
+    // The node that answered has this state, so that the names need no majority.
+    let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
+    let options =
+        ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
+    let names = people::by_uid(&visit.client(), &visit.reader, relatives, options).await;
+    Ok((answer, names))
+}
+
+/// The whole record, or what the procedure of the call may read.
+async fn whole_or_permitted(
+    client: Client,
+    key: PersonKey,
+    options: ReadOptions,
+) -> Result<ReadPersonResponse, ClientError> {
+    let procedure = client.options().procedure_code.clone();
+    match client.read(key.clone(), options).await {
+        Err(error) if error.reason() == ErrorReason::AttributeNotPermitted && !procedure.is_empty() => {
+            let part = client.read_attribute_set(key, procedure, options).await?;
+            Ok(ReadPersonResponse { meta: part.meta, person: part.person, resolution: part.resolution })
+        }
+        answer => answer,
+    }
+}
+
+/// Everything below the heading.
+pub fn body(context: &Context, answer: &ReadPersonResponse, names: &Names) -> Markup {
+    let person = answer.person.clone().unwrap_or_default();
+    let resolution = answer.resolution.clone().unwrap_or_default();
+    let (key, how) = (format!("uid={}", person.uid), resolution_text(&resolution));
+    html! {
+        (age(answer.meta.as_ref()))
+        @if !how.is_empty() { p.finding.warning.sentence { (how) } }
+        form method="post" action=(PERSON) {
+            (context.hidden())
+            (hidden(".about", &people::called(&person)))
+            (hidden(".seen", &answer.meta.as_ref().map_or(0, |meta| meta.revision).to_string()))
+            // The form of contacts begins with those that are there.
+            (hidden("phone", &person.phone_numbers.join(", ")))
+            (hidden("email", &person.email_addresses.join(", ")))
+            div.card {
+                h2 { (people::called(&person)) }
+                p.actions {
+                    @if !person.residence_file_no.is_empty() {
+                        button.second formaction=(HOUSEHOLD) name="key" value=(key) { (tr("People of the household")) }
+                    }
+                    button.second formaction=(HISTORY) name="key" value=(key) { (tr("What changed")) }
+                    button.second formaction=(ASKED) name="key" value=(key) { (tr("Who asked about this person")) }
+                    button.second formaction=(PAPER) formtarget="_blank" name="key" value=(key) { (tr("Print for the person")) }
+                }
+                h3 { (tr("Record an event")) }
+                (desk::of(&person, &resolution))
+            }
+            (groups(&person, names, true))
+        }
+    }
+}
+
+/// All groups of a record. Relatives are links to their records, or names alone, as on paper.
+pub fn groups(person: &Person, names: &Names, has_links: bool) -> Markup {
+    let fields = json::fields(person);
+    html! {
+        div.cards.wide {
+            @for (title, _) in GROUPS {
+                section.card { h2 { (tr(title)) } (group(title, &fields, (names, has_links))) }
+            }
+        }
+    }
+}
+
+fn group_of(field: &str) -> &'static str {
+    GROUPS.iter().find(|(_, fields)| fields.contains(&field)).map_or(GROUPS[0].0, |(title, _)| title)
+}
+
+/// The fields of a group that have a value.
+fn group(title: &str, record: &Map<String, Value>, names: (&Names, bool)) -> Markup {
+    let is_in_it = |field: &&str| !TECHNICAL.contains(field) && group_of(field) == title;
+    let fields = Person::MESSAGE.fields.iter().map(|field| field.name).filter(is_in_it);
+    let known: Vec<(&str, &Value)> = fields.filter_map(|field| Some((field, record.get(field)?))).collect();
+    html! {
+        @if known.is_empty() { p.quiet { (tr("nothing is recorded")) } }
+        dl.facts {
+            @for (field, value) in known {
+                dt { (words::name(field)) }
+                @match value {
+                    Value::Array(items) => { dd { @for item in items { div { (one(field, item, names)) } } } },
+                    value => { dd { (words::line(field, value)) } },
+                }
+            }
+        }
+    }
+}
+
+/// One item of a list: a relative with a record leads to it.
+fn one(field: &str, item: &Value, (names, has_links): (&Names, bool)) -> Markup {
+    let uid = item.get("person_uid").and_then(Value::as_u64);
+    html! {
+        @if let Some(uid) = uid {
+            (item.get("kind").map(|kind| words::line("kind", kind)).unwrap_or_default()) ": "
+            @if !has_links { (names.get(&uid).cloned().unwrap_or_else(|| fill("record {}", &[&uid]))) }
+            @else { button.link name="key" value={ "uid=" (uid) } {
+                @match names.get(&uid) { Some(name) => { (name) }, None => { (tr("open the record")) } }
+            } }
+        } @else if field == "credentials" {
+            @let (paper, details) = words::paper(item);
+            div.paper { span.sentence { (paper) } div.quiet.small { (details) } }
+        } @else { (words::line(field, item)) }
+    }
+}
+
+/// Versions on the page. One more is read, to tell the change of the last one.
+const VERSIONS: u32 = 100;
+
+/// Shows the history of the person in the form.
+pub async fn show_changes(visit: Visit) -> Response {
+    let read =
+        |client: Client, key, options| async move { client.history(key, options, VERSIONS + 1, 0).await };
+    let answer = visit.read(read).await;
+    let relatives = answer.as_ref().map(|answer| history::relatives(&answer.versions)).unwrap_or_default();
+    let names = people::by_uid(&visit.client(), &visit.reader, relatives, ReadOptions::default()).await;
+    visit.page((HISTORY, "What changed in a record"), answer.as_ref(), |answer| {
+        changes(&visit.context, visit.entries.get("key"), answer, &names)
+    })
+}
+
+/// Everything below the heading.
+pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse, names: &Names) -> Markup {
+    let titles = [time::TIME, "change", "agency", "officer"];
+    let (versions, before) = answer.versions.split_at(answer.versions.len().min(VERSIONS as usize));
+    html! {
+        (age(answer.meta.as_ref()))
+        form.card method="post" action=(PERSON) {
+            (context.hidden())
+            p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }
+            (table(tr("What changed in a record"), "worded stacked", headings("", &titles), html! {
+                @for line in history::lines(versions, before.first(), names) { tr {
+                    td.time data-name=(tr(titles[0])) { (time::local(line.written_at_ms)) }
+                    td.sentence data-name=(tr(titles[1])) { (line.change) }
+                    td data-name=(tr(titles[2])) { (line.agency) }
+                    td data-name=(tr(titles[3])) { (line.officer) }
+                } }
+            }))
+            @if answer.more || !before.is_empty() { p.quiet { (tr("There are older changes.")) } }
+        }
+    }
+}
+
+/// Shows the household of the person in the form.
+pub async fn show_household(visit: Visit) -> Response {
+    let read = |client: Client, key, options| async move { client.household(key, options).await };
+    visit.page((HOUSEHOLD, "People of the household"), visit.read(read).await.as_ref(), |found| {
+        household(&visit.context, visit.entries.get("key"), found)
+    })
+}
+
+/// Everything below the heading.
+pub fn household(context: &Context, key: &str, found: &ReadHouseholdResponse) -> Markup {
+    let seen = found.meta.as_ref().map_or(0, |meta| meta.revision).to_string();
+    html! {
+        (age(found.meta.as_ref()))
+        form.card method="post" action=(PERSON) {
+            (context.hidden())
+            p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }
+            @if found.members.is_empty() { p { (tr("belongs to no household")) } } @else {
+                @let name = fill("household {}", &[&found.residence_file_no]);
+                (captioned(&name, "worded stacked", headings("", &["name", "role", "personal id"]), html! {
+                    @for member in &found.members { tr {
+                        th scope="row" {
+                            button.link name="key" value={ "uid=" (member.person_uid) } {
+                                (member.birth_name.as_ref().map(full_name).unwrap_or_default())
+                            }
+                        }
+                        td data-name=(tr("role")) { (words::in_words(member.role())) }
+                        td data-name=(tr("personal id")) { (member.personal_id) }
+                    } }
+                }))
+            }
+        }
+        @if !found.members.is_empty() {
+            form.actions method="post" action="/register/event/move" {
+                (context.hidden()) (hidden(".seen", &seen))
+                @for member in &found.members { (hidden("id", &people::key(&member.personal_id, member.person_uid))) }
+                button.second { (tr("All of them move")) }
+            }
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! The kinds of events as forms of the console, in the language of the reader.
+
+use dancu_ui::language::{fill, told, tr};
+
+use super::change::Change;
+use super::kind::{Kind, Part, Rule, Values};
+use super::kinds::KINDS;
+use super::values::Input;
+
+/// A field of a form.
+#[derive(Debug, Clone)]
+pub struct Field {
+    /// The name of the option.
+    pub name: String,
+    /// What it asks for.
+    pub label: String,
+    /// How to answer; may be empty.
+    pub help: String,
+    /// Whether it must be filled in whatever the others say.
+    pub required: bool,
+    /// Whether there is one for each of several people.
+    pub repeated: bool,
+    /// The kind of answer.
+    pub input: Input,
+}
+
+/// What is wrong with an entry, in the language of the reader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mistake {
+    /// The field; empty if no single one is at fault.
+    pub field: String,
+    /// Its place among those of the same name, from 0.
+    pub row: usize,
+    /// What is expected.
+    pub text: String,
+}
+
+/// The form of one kind of event.
+pub struct Form {
+    /// The name of the kind on the command line.
+    pub kind: String,
+    /// What it records.
+    pub title: String,
+    /// Its fields, in the order of the options.
+    pub fields: Vec<Field>,
+    of: &'static Kind,
+}
+
+/// A filled field: its place among those of the same name, and the text.
+type Entry<'a> = (&'static Part, usize, &'a str);
+
+impl Form {
+    /// The forms of all kinds.
+    pub fn all() -> Vec<Self> {
+        KINDS.iter().map(Self::new).collect()
+    }
+
+    /// The form of a kind.
+    pub fn of(kind: &str) -> Option<Self> {
+        KINDS.iter().find(|known| known.name == kind).map(Self::new)
+    }
+
+    fn new(of: &'static Kind) -> Self {
+        let fields = of.parts.iter().map(Field::new).collect();
+        Self { kind: of.name.to_owned(), title: tr(of.about).to_owned(), fields, of }
+    }
+
+    pub fn field(&self, name: &str) -> Option<&Field> {
+        self.fields.iter().find(|field| field.name == name)
+    }
+
+    /// The field that makes the part of an event at a path such as `move.movers[1].person`, and its place among those of the same
+    /// name.
+    pub fn field_at(&self, path: &str) -> Option<(&Field, usize)> {
+        let last = |path: &str| path.rsplit('.').next().map(str::to_owned);
+        let field = |step: &str| {
+            // Writes that are no events call the person so.
+            let step = step.split('[').next().map(|step| if step == "key" { "person" } else { step })?;
+            self.of.parts.iter().position(|part| last(part.path).as_deref() == Some(step))
+        };
+        let field = &self.fields[path.rsplit('.').find_map(field)?];
+        let row = path.split_once('[').and_then(|(_, rest)| rest.split(']').next()?.parse().ok());
+        Some((field, if field.repeated { row.unwrap_or(0) } else { 0 }))
+    }
+
+    /// The change that these entries describe: names of fields with their values. Others are ignored.
+    ///
+    /// # Errors
+    /// All mistakes that can be told without the register.
+    pub fn read(&self, entries: &[(String, String)]) -> Result<Change, Vec<Mistake>> {
+        let given = self.filled(entries);
+        let (mut values, mut mistakes) = (Values::new(), self.rows_without_person(&given));
+        for (part, row, text) in &given {
+            match (part.value.read)(text) {
+                Ok(value) => values.push((*part, value)),
+                Err(why) => mistakes.push(Mistake { row: *row, ..Mistake::of(part.name, wrong(part, &why)) }),
+            }
+        }
+        let missing = self.missing(&|name| values.iter().any(|(part, _)| part.name == name));
+        let is_new = |other: &Mistake| mistakes.iter().all(|mistake| mistake.field != other.field);
+        let missing: Vec<Mistake> = missing.into_iter().filter(is_new).collect();
+        mistakes.extend(missing);
+        if !mistakes.is_empty() {
+            return Err(mistakes);
+        }
+        self.of.change(&values).map_err(|(name, why)| vec![Mistake::of(name, for_forms(&why))])
+    }
+
+    /// The entries that are not empty.
+    fn filled<'a>(&self, entries: &'a [(String, String)]) -> Vec<Entry<'a>> {
+        let entry = |(place, (name, value)): (usize, &'a (String, String))| {
+            let row = entries[..place].iter().filter(|(other, _)| other == name).count();
+            let part = self.of.parts.iter().find(|part| part.name == name)?;
+            Some((part, row, value.trim())).filter(|(.., value)| !value.is_empty())
+        };
+        entries.iter().enumerate().filter_map(entry).collect()
+    }
+
+    /// Several people are told apart by their order alone, so what is said about a person needs that person in its row.
+    fn rows_without_person(&self, given: &[Entry<'_>]) -> Vec<Mistake> {
+        let Some(person) = self.fields.iter().find(|field| field.repeated && field.required) else {
+            return Vec::new();
+        };
+        let has_person = |row| given.iter().any(|(part, of, _)| part.name == person.name && *of == row);
+        let lost = given.iter().filter(|(part, row, _)| part.is_repeated() && !has_person(*row));
+        lost.map(|(_, row, _)| Mistake { row: *row, ..Mistake::of(&person.name, tr("this is needed")) })
+            .collect()
+    }
+
+    /// The fields that the others make necessary or exclude. `has` tells which ones are there.
+    fn missing(&self, has: &dyn Fn(&str) -> bool) -> Vec<Mistake> {
+        let label =
+            |name: &str| self.field(name).map(|field| format!("“{}”", field.label)).unwrap_or_default();
+        let mistake = |part: &'static Part| match &part.rule {
+            _ if !has(part.name) && part.is_asked() => Some(Mistake::of(part.name, tr("this is needed"))),
+            Rule::Unless(others) if !has(part.name) && !others.iter().any(|other| has(other)) => {
+                Some(Mistake::of(part.name, tr("both of the couple are needed")))
+            }
+            Rule::With(other, why) if has(part.name) && !has(other) => Some(Mistake::of(other, tr(why))),
+            Rule::Without(other) if has(part.name) && has(other) => {
+                let text = fill("this cannot go together with {}", &[&label(other)]);
+                Some(Mistake::of(part.name, text))
+            }
+            _ => None,
+        };
+        let any = self.of.any_of.first().filter(|_| !self.of.any_of.iter().any(|name| has(name)));
+        let any = any.map(|first| {
+            let labels: Vec<String> = self.of.any_of.iter().map(|name| label(name)).collect();
+            Mistake::of(first, fill("at least one of these is needed: {}", &[&labels.join(", ")]))
+        });
+        self.of.parts.iter().filter_map(mistake).chain(any).collect()
+    }
+}
+
+impl Mistake {
+    fn of(field: &str, text: impl Into<String>) -> Self {
+        Self { field: field.to_owned(), row: 0, text: text.into() }
+    }
+}
+
+impl Part {
+    /// Whether a form always asks for it. A date that a clerk forgets must not become today's.
+    fn is_asked(&self) -> bool {
+        matches!(self.rule, Rule::Needed) || self.name == "on"
+    }
+}
+
+impl Field {
+    fn new(part: &Part) -> Self {
+        let (label, help) = label_and_help(tr(part.text));
+        let words: Vec<String> = (part.value.words)().iter().map(|word| word.get_name().to_owned()).collect();
+        let usual = if let Rule::Usual(word) = part.rule { word } else { "" };
+        let (help, input) = match &part.value.input {
+            // They are there to see.
+            _ if !words.is_empty() => {
+                let others = words.into_iter().filter(|word| word != usual);
+                let all = std::iter::once(usual.to_owned()).chain(others);
+                (String::new(), Input::Choice(all.collect()))
+            }
+            Input::Person => (tr("personal id or CMND number").to_owned(), Input::Person),
+            input => (help, input.clone()),
+        };
+        let (name, repeated) = (part.name.to_owned(), part.is_repeated());
+        Self { name, label, help, required: part.is_asked(), repeated, input }
+    }
+}
+
+/// What is wrong with a value. `why` is what its reader says.
+fn wrong(part: &Part, why: &str) -> String {
+    let text = match part.value.input {
+        Input::Date => "expected a date that exists, as in 31/01/2026, 01/2026 or 2026",
+        Input::Person => "expected a personal id of 12 digits or a CMND number of 9 digits",
+        _ if !(part.value.words)().is_empty() => "expected one of the list",
+        _ => return for_forms(why),
+    };
+    tr(text).to_owned()
+}
+
+/// The label in the text of a part, and the rest of it that is of use in a form.
+fn label_and_help(text: &str) -> (String, String) {
+    let text = for_forms(text);
+    let ends = [": ", ", for example ", ", ví dụ ", " ["].iter().filter_map(|end| text.find(end));
+    let (label, help) = text.split_at(ends.min().unwrap_or(text.len()));
+    // What stands in brackets is the value that the command line takes by itself.
+    let help = help.split(" [").next().unwrap_or_default();
+    (label.to_owned(), help.trim_start_matches([':', ',', ' ']).to_owned())
+}
+
+/// A text without its remarks for the command line, which name an option or a command.
+pub fn for_forms(text: &str) -> String {
+    let told = told(text);
+    let parts = told.split("; ").filter(|part| !part.contains("--") && !part.contains('`'));
+    parts.collect::<Vec<_>>().join("; ")
+}

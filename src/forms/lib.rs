@@ -1,0 +1,14 @@
+//! Life events as a clerk enters them. One table, [`kinds`], defines both the options of `dancu event` and the forms of the console.
+//!
+//! This crate must not know how a form is displayed, or a node's internals.
+
+pub mod change;
+pub mod form;
+pub mod kind;
+pub mod kinds;
+mod names;
+pub mod values;
+
+pub use self::change::Change;
+pub use self::form::{Field, Form, Mistake, for_forms};
+pub use self::values::Input;

@@ -1,0 +1,142 @@
+//! The values of the options, read as clerks write them: see `dancu_lists::import::typed`.
+
+use std::ffi::OsStr;
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Arg, Command, ValueEnum};
+use dancu_domain::units;
+use dancu_lists::import::{address, is_called, typed};
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition};
+use dancu_ui::json;
+use serde_json::{Value, json};
+
+use super::names::capitals;
+
+/// Reads a text as a value of the JSON form, or says what is expected.
+type Read = fn(&str) -> Result<Value, String>;
+
+/// How a value is written.
+#[derive(Clone)]
+pub struct As {
+    /// What stands for it in the help.
+    pub name: &'static str,
+    pub read: Read,
+    /// Its field in a form, unless it has words to choose from.
+    pub input: Input,
+    /// The words of the API for it, if there are some.
+    pub words: fn() -> Vec<PossibleValue>,
+}
+
+/// The kinds of answers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Input {
+    /// Any text.
+    Text,
+    Date,
+    /// A person, by a number.
+    Person,
+    /// Yes or no.
+    Flag,
+    /// One of these words of the API. The first one is chosen at the beginning; it is empty if there is no usual one.
+    Choice(Vec<String>),
+}
+
+const fn of(input: Input, name: &'static str, read: Read) -> As {
+    As { name, read, input, words: Vec::new }
+}
+
+/// Any text.
+pub const fn text(name: &'static str) -> As {
+    of(Input::Text, name, |text| Ok(json!(text)))
+}
+
+/// One of the words of an enum.
+const fn one_of<T: ValueEnum + 'static>(name: &'static str, read: Read) -> As {
+    let words = || T::value_variants().iter().filter_map(ValueEnum::to_possible_value).collect();
+    As { name, read, input: Input::Text, words }
+}
+
+/// Yes, if it is there.
+pub const FLAG: As = of(Input::Flag, "", |_| Ok(json!(true)));
+/// A person, by a number.
+pub const PERSON: As = of(Input::Person, "PERSON", person);
+/// Another person.
+pub const OTHER: As = of(Input::Person, "OTHER", person);
+pub const DATE: As = of(Input::Date, "DATE", |text| typed("birth_date", text));
+/// A whole name.
+pub const NAME: As = of(Input::Text, "NAME", |text| typed("birth_name", &capitals(text)));
+/// The name of somebody without a record.
+pub const STATED: As =
+    of(Input::Text, "NAME", |text| Ok(json!({ "name": typed("relations[0].name", &capitals(text))? })));
+/// An address, by the names of its units.
+pub const ADDRESS: As = of(Input::Text, "ADDRESS", |text| Ok(json!(address(text)?)));
+/// An ethnicity, by its name or code.
+pub const ETHNICITY: As = of(Input::Text, "ETHNICITY", |text| typed("ethnicity", text));
+/// A nationality, by the name of the country or its code.
+pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| typed("nationalities", text));
+/// The number of a document.
+pub const DOCUMENT: As = of(Input::Text, "DOCUMENT", |text| Ok(json!({ "document": text })));
+/// The code of a place of birth registration.
+pub const PLACE: As = of(Input::Text, "PLACE", |text| Ok(json!(place_code(text)?)));
+/// The same for a new personal id.
+pub const NEW_ID: As = of(Input::Text, "PLACE", |text| Ok(json!({ "place_code": place_code(text)? })));
+/// A personal id that may be cancelled.
+pub const NUMBER: As = of(Input::Text, "NUMBER", |text| match text.parse() {
+    Ok(PersonKey { key: Some(Key::PersonalId(number)) }) => Ok(json!(number)),
+    _ => Err("expected a personal id of 12 digits".to_owned()),
+});
+/// Telephone numbers between commas. None at all clears the list.
+pub const PHONES: As = of(Input::Text, "NUMBERS", |text| {
+    if text.trim().is_empty() { Ok(json!([])) } else { typed("phone_numbers", text) }
+});
+/// Mail addresses between commas. None at all clears the list.
+pub const EMAILS: As = of(Input::Text, "ADDRESSES", |text| {
+    Ok(text.split([',', ';']).map(str::trim).filter(|address| !address.is_empty()).collect())
+});
+pub const GENDER: As = one_of::<Gender>("GENDER", |text| {
+    known::<Gender>(typed("gender", text)?, "expected nam, nữ, male, female")
+});
+/// A role towards the head of the household.
+pub const ROLE: As = one_of::<HouseholdRole>("ROLE", |text| {
+    const EXPECTED: &str = "expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..";
+    known::<HouseholdRole>(typed("household_role", text)?, EXPECTED)
+});
+/// A kind of residence, by its word in the API.
+pub const RESIDENCE: As = one_of::<ResidenceKind>("KIND", |text| known::<ResidenceKind>(json!(text), ""));
+
+fn person(text: &str) -> Result<Value, String> {
+    text.parse::<PersonKey>().map(|person| json!(person))
+}
+
+impl TypedValueParser for As {
+    type Value = Value;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<Value, clap::Error> {
+        self.read.parse_ref(command, arg, value)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        let words = (self.words)();
+        if words.is_empty() { None } else { Some(Box::new(words.into_iter())) }
+    }
+}
+
+/// Checks that a word is one of the JSON form.
+fn known<T: serde::de::DeserializeOwned>(word: Value, expected: &str) -> Result<Value, String> {
+    json::read_value::<T>(&word).map(|_| word).map_err(|_| expected.to_owned())
+}
+
+/// The code of the place of birth registration.
+fn place_code(text: &str) -> Result<String, String> {
+    if text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(text.to_owned());
+    }
+    let is_province = |unit: &&units::Unit| {
+        unit.edition == UnitEdition::V63 && unit.code.len() == 2 && is_called(unit.name, text)
+    };
+    let province = units::all().iter().find(is_province);
+    province
+        .map(|unit| format!("0{}", unit.code))
+        .ok_or_else(|| "expected 3 digits, as in 001, or the name of a province before July 2025".to_owned())
+}

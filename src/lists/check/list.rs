@@ -1,0 +1,151 @@
+//! Opens a list, whose titles or mapping say what its columns are.
+//!
+//! **A column of tokens** names people in place of their numbers. A person has no field for a token, so it is read as the name of an
+//! extension without a value: no person has such a one, and extensions are not compared.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use dancu_domain::text::plain;
+use dancu_proto::registry::Person;
+use dancu_ui::Failure;
+use dancu_ui::failure::{file_failure, read_text};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::super::import::{Corrections, Input, Mapping, Reader, Reject, Row, Source, Understood};
+
+/// What a mapping and a JSON list call a token.
+pub const TOKEN: &str = "token";
+
+/// Where it stands in a person, behind the extensions that a list may have.
+const HELD: &str = "\"extensions[15].name\"";
+
+/// How the title of a column of tokens ends, without case, diacritics, spaces and signs; also in copies of this command.
+const TITLES: [&str; 2] = ["token", "mathaythe"];
+
+/// The line of a mapping above its columns.
+const COLUMNS: &str = "\n[columns]\n";
+
+/// An open list.
+pub struct List {
+    path: PathBuf,
+    /// Its rows.
+    pub source: Source,
+    /// What its titles say of its columns; none for JSON, and where a mapping names the columns.
+    pub columns: Vec<Understood>,
+}
+
+impl List {
+    /// Opens a list. Without a mapping, the titles of a table say what its columns are.
+    ///
+    /// # Errors
+    /// If it cannot be read, or not twice.
+    pub fn open(path: &Path, mapping: Option<&Path>) -> Result<Self, Failure> {
+        Self::corrected(path, mapping, &Corrections::new())
+    }
+
+    /// Opens a list some of whose titles mean something else than they say.
+    ///
+    /// # Errors
+    /// As [`List::open`].
+    pub fn corrected(
+        path: &Path,
+        mapping: Option<&Path>,
+        corrections: &Corrections,
+    ) -> Result<Self, Failure> {
+        if !std::fs::metadata(path).map_err(|e| file_failure("read", path, &e))?.is_file() {
+            let named = path.display();
+            return Err(Failure::Input(format!("{named}: the list is read twice: save it as a file")));
+        }
+        let mut stated = mapping.map(read_mapping).transpose()?;
+        let mut columns = Vec::new();
+        if stated.as_ref().is_none_or(Mapping::has_no_columns)
+            && let Input::Table(file) = Input::open(path, stated.is_some())?
+        {
+            let sheets = stated.as_ref().map(|stated| stated.sheets.as_slice()).unwrap_or_default();
+            let mut guess = file.guess(sheets, corrections)?;
+            let text = with_tokens(guess.text, &mut guess.columns, corrections);
+            match &mut stated {
+                Some(stated) => stated.complete(&text)?,
+                None => stated = Some(Mapping::parse(path.display().to_string(), text)?),
+            }
+            columns = guess.columns;
+        }
+        let source = Source::open(path, stated, 1)?;
+        Ok(Self { path: path.to_path_buf(), source, columns })
+    }
+
+    /// Where it is.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// The columns that cannot be compared although their titles are known, and why.
+    pub fn unread_columns(&self) -> Vec<(String, &'static str)> {
+        let unread = self.columns.iter().filter(|column| !column.why.is_empty());
+        unread.map(|column| (column.column.clone(), column.why)).collect()
+    }
+}
+
+/// Reads a mapping, which may have a column of tokens.
+fn read_mapping(path: &Path) -> Result<Mapping, Failure> {
+    Mapping::parse(path.display().to_string(), with_token_fields(read_text(path)?))
+}
+
+/// Replaces the field `token` in the columns of a mapping. Lines stay where they are, so that errors name the right ones.
+fn with_token_fields(text: String) -> String {
+    #[derive(Deserialize)]
+    struct File {
+        #[serde(default)]
+        columns: BTreeMap<String, toml::Spanned<toml::Value>>,
+    }
+    // The parser of mappings says what is wrong with another text.
+    let toml = text.trim_start_matches('\u{FEFF}').to_owned();
+    let Ok(File { columns }) = toml::from_str(&toml) else { return text };
+    let tokens = columns.into_values().filter(|field| field.get_ref().as_str() == Some(TOKEN));
+    let mut places: Vec<_> = tokens.map(|field| field.span()).collect();
+    places.sort_by_key(|place| Reverse(place.start));
+    places.into_iter().fold(toml, |mut toml, place| {
+        toml.replace_range(place, HELD);
+        toml
+    })
+}
+
+/// Adds the column of tokens, if there is one, to a mapping that was made from the titles.
+fn with_tokens(text: String, columns: &mut [Understood], corrections: &Corrections) -> String {
+    let is_of_tokens = |column: &&mut Understood| match corrections.get(&column.column) {
+        Some(field) => field == TOKEN,
+        None => {
+            let title: String = plain(&column.column).collect();
+            TITLES.iter().any(|end| title.ends_with(end))
+        }
+    };
+    let Some(column) = columns.iter_mut().find(is_of_tokens) else { return text };
+    TOKEN.clone_into(&mut column.field);
+    let title = toml::Value::String(column.column.clone());
+    text.replacen(COLUMNS, &format!("{COLUMNS}{title} = {HELD}\n"), 1)
+}
+
+/// The person of a row, and the token that names them.
+///
+/// # Errors
+/// Why the row is not a valid person.
+pub fn person(reader: &Reader, row: Row) -> Result<(Person, Option<String>), Box<Reject>> {
+    let mut person = reader.person(with_token(row))?.person;
+    let place = person.extensions.iter().position(|extension| extension.value.is_none());
+    let token = place.map(|place| person.extensions.remove(place).name).filter(|token| !token.is_empty());
+    Ok((person, token))
+}
+
+/// A row of a JSON list, with its token where that of a table is.
+fn with_token(row: Row) -> Row {
+    let Value::Object(mut fields) = row.object() else { return row };
+    let Some(token) = fields.remove(TOKEN) else { return row };
+    let extensions = fields.entry("extensions").or_insert_with(|| json!([]));
+    if let Some(extensions) = extensions.as_array_mut() {
+        extensions.push(json!({ "name": token }));
+    }
+    Row::of_object((row.line(), Ok(Value::Object(fields).to_string().into_bytes())))
+}

@@ -1,0 +1,148 @@
+//! The summary of a checked list: how many rows agree, which columns differ, and the rows to look at first.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use dancu_proto::registry::Attribute;
+use dancu_ui::json;
+use dancu_ui::language::{fill, tr, word};
+use dancu_ui::output::{grouped, table};
+use serde_json::{Value, json};
+
+use super::super::import::{Reader, Row};
+use super::finding::{Cell, Finding, Outcome};
+
+/// Rows that are kept for each outcome.
+const KEPT: usize = 50;
+
+/// Those of them that the text names.
+const NAMED: usize = 5;
+
+/// The counts of a list.
+#[derive(Default)]
+pub struct Summary {
+    /// By outcome: the number of rows, and the first of them.
+    outcomes: BTreeMap<Outcome, (u64, Vec<Finding>)>,
+    /// By attribute: the number of cells by verdict, in the order of [`Cell::ALL`].
+    cells: BTreeMap<i32, [u64; 4]>,
+    /// By line: the rows that need attention, as far as their findings are kept. Complete once the copy is written.
+    rows: BTreeMap<u64, Row>,
+    /// Whether the agency got tokens.
+    pub has_tokens: bool,
+    /// The columns that were not compared although their titles are known, and why.
+    pub unread_columns: Vec<(String, &'static str)>,
+}
+
+pub fn name(attribute: i32) -> &'static str {
+    json::word(Attribute::try_from(attribute).unwrap_or_default())
+}
+
+impl Summary {
+    /// Counts a finding.
+    pub fn add(&mut self, finding: &Finding) {
+        let (rows, named) = self.outcomes.entry(finding.outcome).or_default();
+        *rows += 1;
+        self.has_tokens |= !finding.token.is_empty();
+        if named.len() < KEPT {
+            named.push(finding.clone());
+        }
+        for (attribute, cell) in &finding.cells {
+            let position = Cell::ALL.iter().position(|other| other == cell).unwrap_or_default();
+            self.cells.entry(*attribute).or_default()[position] += 1;
+        }
+    }
+
+    /// Keeps a row if it needs attention and its finding is kept. Rows come in their order.
+    pub fn keep(&mut self, finding: &Finding, row: Row) {
+        let kept = self.outcomes.get(&finding.outcome).and_then(|(_, kept)| kept.last());
+        if finding.outcome.needs_attention() && kept.is_some_and(|last| finding.line <= last.line) {
+            self.rows.insert(finding.line, row);
+        }
+    }
+
+    /// Takes the row of a finding that is kept.
+    pub fn take(&mut self, finding: &Finding) -> Option<Row> {
+        self.rows.remove(&finding.line)
+    }
+
+    /// By outcome, the most urgent first: the number of rows, and the first of them.
+    pub fn outcomes(&self) -> impl DoubleEndedIterator<Item = (Outcome, u64, &[Finding])> {
+        self.outcomes.iter().map(|(outcome, (rows, kept))| (*outcome, *rows, kept.as_slice()))
+    }
+
+    /// By attribute: the number of cells by verdict, in the order of [`Cell::ALL`].
+    pub fn cells(&self) -> impl Iterator<Item = (i32, [u64; 4])> {
+        self.cells.iter().map(|(attribute, counts)| (*attribute, *counts))
+    }
+
+    /// The number of rows.
+    pub fn rows(&self) -> u64 {
+        self.outcomes.values().map(|(rows, _)| rows).sum()
+    }
+
+    /// Whether the register agrees with every row.
+    pub fn agrees(&self) -> bool {
+        self.outcomes.keys().all(|outcome| *outcome == Outcome::Same)
+    }
+
+    /// The attributes with verdicts.
+    pub fn attributes(&self) -> impl Iterator<Item = i32> {
+        self.cells.keys().copied()
+    }
+
+    /// The summary as JSON.
+    pub fn json(&self, copy: &Path) -> Value {
+        let outcomes =
+            self.outcomes.iter().map(|(outcome, (rows, _))| (outcome.word().to_owned(), json!(rows)));
+        let cells = self.cells.iter().map(|(attribute, counts)| {
+            let counts =
+                Cell::ALL.iter().zip(counts).map(|(cell, count)| (cell.word().to_owned(), json!(count)));
+            (name(*attribute).to_owned(), Value::Object(counts.collect()))
+        });
+        let unread = self.unread_columns.iter().map(|(column, why)| json!({ "column": column, "why": why }));
+        json!({
+            "unread_columns": unread.collect::<Vec<_>>(),
+            "rows": self.rows(), "agrees": self.agrees(), "copy": copy.display().to_string(),
+            "outcomes": Value::Object(outcomes.collect()), "cells": Value::Object(cells.collect()),
+        })
+    }
+
+    /// The summary as text.
+    pub fn text(&self, copy: &Path, reader: &Reader) -> String {
+        let rows =
+            self.outcomes.iter().rev().map(|(outcome, (rows, _))| vec![grouped(*rows), word(outcome.word())]);
+        let mut parts = vec![table(&["PEOPLE", "RESULT"], rows.collect())];
+        if !self.cells.is_empty() {
+            let row = |(attribute, counts): (&i32, &[u64; 4])| {
+                std::iter::once(word(name(*attribute))).chain(counts.map(grouped)).collect()
+            };
+            let header = ["VALUE", "SAME", "DIFFERENT", "NOT KNOWN", "NOT LICENSED"];
+            parts.push(table(&header, self.cells.iter().map(row).collect()));
+        }
+        if !self.unread_columns.is_empty() {
+            let row = |(column, why): &(String, &str)| vec![column.clone(), tr(why).to_owned()];
+            let columns = table(&["COLUMN", "WHY"], self.unread_columns.iter().map(row).collect());
+            parts.push(format!("{}\n{columns}", tr("Columns that were not compared:")));
+        }
+        let urgent = self.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
+        let urgent = urgent.flat_map(|(_, _, kept)| kept.iter().take(NAMED));
+        let urgent: Vec<_> = urgent.map(|finding| urgent_row(finding, reader)).collect();
+        if !urgent.is_empty() {
+            parts.push(format!(
+                "{}\n{}",
+                tr("To look at first:"),
+                table(&["LINE", "RESULT", "VALUE"], urgent)
+            ));
+        }
+        parts.push(fill("The list with all verdicts: {}", &[&copy.display()]));
+        parts.join("\n\n")
+    }
+}
+
+fn urgent_row(finding: &Finding, reader: &Reader) -> Vec<String> {
+    let differing = finding.cells.iter().filter(|(_, cell)| **cell == Cell::Other);
+    let differing: Vec<String> = differing.map(|(attribute, _)| word(name(*attribute))).collect();
+    let (sheet, line) = reader.place(finding.line);
+    let place = if sheet.is_empty() { line.to_string() } else { format!("{sheet}: {line}") };
+    vec![place, word(finding.outcome.word()), differing.join(", ")]
+}

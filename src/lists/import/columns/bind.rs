@@ -1,0 +1,182 @@
+//! Finds the columns of a mapping in a table.
+
+use dancu_domain::text;
+use dancu_ui::Failure;
+
+use super::super::legacy::Legacy;
+use super::super::reading::header::Header;
+use super::super::reading::survey::Survey;
+use super::super::values::dates::Order;
+use super::{Mapping, title, written_in};
+use crate::import::values::numbers::Codes;
+
+/// The advice for dates in which a spreadsheet exchanged day and month.
+const EXCHANGED: &str = "a spreadsheet with the settings of another country exchanged day and month in these dates: those that it stores as dates \
+     all have a day up to 12, and those that it left as text a later one. Give the column the format of text at its source and save \
+     again; or add exchanged_days = true to the mapping, and they are exchanged back. If they are right, add exchanged_days = false";
+
+/// Whether a title says that the column also contains the middle name.
+pub fn has_middle_name(name: &str) -> bool {
+    let name: String = text::plain(name).collect();
+    ["dem", "lot"].iter().any(|middle| name.contains(middle))
+}
+
+impl Mapping {
+    /// How many titles in a row match the mapping's columns.
+    pub fn known(&self, row: &[String]) -> usize {
+        let filled: Vec<String> = row.iter().filter(|name| !name.trim().is_empty()).cloned().collect();
+        let titles = self.titles(&filled);
+        let mut names: Vec<&str> = self.columns.iter().map(|column| column.name.as_str()).collect();
+        names.dedup();
+        names.iter().filter(|name| !name.is_empty() && !places(&titles, name).is_empty()).count()
+    }
+
+    /// The normalised titles of a row, converted to Unicode if the mapping names an encoding.
+    fn titles(&self, row: &[String]) -> Vec<String> {
+        let named = |name: &String| {
+            let plain = title(name);
+            let converted = self.legacy.and_then(|legacy| legacy.convert(name)).map(|name| title(&name));
+            let known = || {
+                self.columns
+                    .iter()
+                    .map(|column| &column.name)
+                    .chain(&self.ignored)
+                    .any(|known| is(known, &plain))
+            };
+            converted.filter(|_| !known()).unwrap_or(plain)
+        };
+        row.iter().map(named).collect()
+    }
+
+    /// Finds the columns in the header of a table, and applies the results of the survey.
+    ///
+    /// # Errors
+    /// If header and mapping do not have the same columns.
+    pub fn bind(&mut self, header: &Header, survey: &Survey) -> Result<(), Failure> {
+        let titles = self.titles(&header.titles);
+        let bound = self.find(&titles, header.line, survey).and_then(|()| self.learn(survey));
+        bound.map_err(|problem| Failure::Input(format!("{}: {problem}", self.file)))
+    }
+
+    fn find(&mut self, titles: &[String], line: u64, survey: &Survey) -> Result<(), String> {
+        let filled = |at: &usize| survey.columns.get(*at).is_some_and(|column| column.filled > 0);
+        let names: Vec<String> =
+            self.columns.iter().map(|column| &column.name).chain(&self.ignored).cloned().collect();
+        for column in &mut self.columns {
+            let mut found = places(titles, &column.name);
+            if found.iter().any(filled) {
+                found.retain(filled);
+            }
+            let second = format!("{} [", column.name);
+            if names.iter().any(|name| name.starts_with(&second)) {
+                found.truncate(1);
+            }
+            column.position = match found[..] {
+                [] => {
+                    let by = |legacy: &Legacy| {
+                        let mut converted = titles.iter().filter_map(|name| legacy.convert(name));
+                        converted.any(|name| is(&title(&name), &column.name))
+                    };
+                    if let Some(legacy) = Legacy::ALL.into_iter().find(by) {
+                        return Err(written_in(legacy));
+                    }
+                    return Err(format!(
+                        "the header of the file, its line {line}, has no column {:?}",
+                        column.name
+                    ));
+                }
+                [one] => one,
+                [_, _, ..] if column.name.is_empty() => {
+                    return Err("several columns without a title have content: give them titles".to_owned());
+                }
+                _ => {
+                    let name = &column.name;
+                    return Err(format!(
+                        "the header of the file names column {name:?} twice: the second one is \"{name} [2]\" here"
+                    ));
+                }
+            };
+        }
+        let mapped = |at: usize| self.columns.iter().any(|column| column.position == at);
+        let ignored: Vec<usize> = self.ignored.iter().flat_map(|name| places(titles, name)).collect();
+        let left = titles.iter().enumerate().filter(|(at, _)| !mapped(*at) && !ignored.contains(at));
+        let left: Vec<(usize, &String)> = left.filter(|(at, name)| !name.is_empty() || filled(at)).collect();
+        match left[..] {
+            [] => Ok(()),
+            [(at, name)] if name.is_empty() => Err(format!(
+                "column {} of the file has no title and is not empty: map it as \"\", or list \"\" as ignored",
+                at + 1
+            )),
+            [(_, name)] => Err(format!(
+                "the header of the file, its line {line}, has a column {name:?}: map it, or list it as ignored"
+            )),
+            _ => {
+                let names: Vec<String> = left.iter().map(|(_, name)| format!("{name:?}")).collect();
+                Err(format!(
+                    "the header of the file, its line {line}, has columns {}: map them, or list them as ignored",
+                    names.join(", ")
+                ))
+            }
+        }
+    }
+
+    /// Applies the survey of all rows to the columns.
+    fn learn(&mut self, survey: &Survey) -> Result<(), String> {
+        for column in &mut self.columns {
+            let Some(shown) = survey.columns.get(column.position) else { continue };
+            column.letters = shown.text;
+            let short = |digits: usize| shown.digits[digits] > 0;
+            let codes = Codes {
+                level: Codes::level_of(&column.name),
+                torn: short(1) || short(4),
+                bare: short(5) && shown.with_zero == 0,
+            };
+            column.reader.survey(codes);
+            let stated = column.reader.dates().into_iter().flatten().find_map(|pattern| Order::of(pattern));
+            if let (Some(stated), Some(found)) = (stated, shown.order())
+                && stated != found
+            {
+                let (first, pattern) = match found {
+                    Order::DayFirst => ("day", "dd/mm/yyyy"),
+                    Order::MonthFirst => ("month", "mm/dd/yyyy"),
+                };
+                let name = &column.name;
+                return Err(format!(
+                    "column {name:?}: its dates have the {first} first: say dates = [{pattern:?}]"
+                ));
+            }
+            if column.reader.dates().is_some() {
+                column.exchanged = self.exchanged_days == Some(true) && shown.may_be_exchanged();
+                if self.exchanged_days.is_none() && shown.has_exchanged_days() {
+                    return Err(format!("column {:?}: {EXCHANGED}", column.name));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The positions of a title. If several columns have the same title, `[2]` after it names the second one.
+fn places(titles: &[String], name: &str) -> Vec<usize> {
+    let all = |name: &str| -> Vec<usize> {
+        let same = |test: &dyn Fn(&String) -> bool| {
+            (0..titles.len()).filter(|at| test(&titles[*at])).collect::<Vec<_>>()
+        };
+        let exact = same(&|title| title == name);
+        if exact.is_empty() { same(&|title| is(title, name)) } else { exact }
+    };
+    let found = all(name);
+    if !found.is_empty() {
+        return found;
+    }
+    let numbered = || {
+        let (base, number) = name.strip_suffix(']')?.rsplit_once(" [")?;
+        all(base).get(number.parse::<usize>().ok()?.checked_sub(1)?).copied()
+    };
+    numbered().into_iter().collect()
+}
+
+/// Whether two titles are equal, ignoring case.
+fn is(one: &str, other: &str) -> bool {
+    one == other || one.to_lowercase() == other.to_lowercase()
+}

@@ -1,0 +1,210 @@
+//! One column: converts its cells to values, and puts them into a person.
+
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};
+use dancu_ui::json;
+use serde_json::Value;
+use unicode_normalization::UnicodeNormalization;
+
+use super::{Detailed, LOST_LETTERS, bind, written_in};
+use crate::import::legacy::{self, Evidence, Legacy};
+use crate::import::reading::cell::Cell;
+use crate::import::values::text::{bare, is_unknown};
+use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN, Options, Reader, dates};
+
+/// A column of a table, from the mapping.
+pub struct Column {
+    /// Its title.
+    pub name: String,
+    /// Its position in a row.
+    pub position: usize,
+    /// The fields that it contains: one, or two parts of a name.
+    pub places: Vec<FieldPath>,
+    /// Converts its cells.
+    pub reader: Reader,
+    /// Whether other columns may contain the same field, as with one tick box per gender.
+    pub marks: bool,
+    /// Evidence for the encoding of its text, from all rows.
+    pub letters: Evidence,
+    /// Whether a spreadsheet exchanged day and month in the dates that it stores as such.
+    pub exchanged: bool,
+    /// The value of the field where the column has any.
+    filled: Option<String>,
+}
+
+impl Column {
+    /// Makes a column from its entry in the mapping. The error explains an invalid entry.
+    pub fn new(
+        name: String,
+        entry: Detailed,
+        dates: Option<&Vec<String>>,
+        lost_zeros: bool,
+    ) -> Result<Self, String> {
+        let Detailed { mut field, dates: own, words, separator, filled } = entry;
+        // If the title says that a column of family names also contains the middle name, that overrides the mapping.
+        if field == "birth_name.family" && bind::has_middle_name(&name) {
+            field = FAMILY_AND_MIDDLE.to_owned();
+        }
+        let parts: &[&str] = match field.as_str() {
+            FAMILY_AND_MIDDLE => &["birth_name.family", "birth_name.middle"],
+            MIDDLE_AND_GIVEN => &["birth_name.middle", "birth_name.given"],
+            field => &[field],
+        };
+        let kind = json::kind_at(if parts.len() == 2 { "birth_name" } else { &field })
+            .ok_or_else(|| format!("a person has no field {field:?}"))?;
+        let of_file = || dates.filter(|_| kind == json::Kind::Date).cloned();
+        let marks = !words.is_empty() || filled.is_some();
+        let options = Options { dates: own.or_else(of_file), words, separator, lost_zeros };
+        let reader = Reader::new(&field, kind, options)?;
+        let places = parts.iter().map(|part| FieldPath::new(part)).collect();
+        let letters = Evidence::default();
+        Ok(Self { name, position: 0, places, reader, marks, letters, exchanged: false, filled })
+    }
+
+    /// The field that both columns contain although only one may: its name, and this column's.
+    pub fn contradicts(&self, other: &Self) -> Option<(String, String)> {
+        let both = other.places.iter().find(|place| self.places.iter().any(|own| own.meets(place)))?;
+        let marks = self.marks && other.marks && self.places[0].text() == both.text();
+        (!marks).then(|| (self.name.clone(), both.text().to_owned()))
+    }
+
+    /// The value of a cell; `None` if it is empty or unknown.
+    pub fn value(&self, cell: &Cell, asked: Option<Legacy>) -> Result<Option<Value>, Rejection> {
+        if let Some(filled) = &self.filled {
+            let is_empty =
+                matches!(cell, Cell::Text(text) if is_unknown(bare(text)) || bare(text).is_empty());
+            return Ok((!is_empty).then(|| Value::from(filled.as_str())));
+        }
+        let is_stored = || match cell {
+            Cell::Day(_) => true,
+            Cell::Text(text) => dates::day_behind_year(bare(text)).is_some(),
+            Cell::Refused(..) => false,
+        };
+        let value = self.read(cell, asked)?;
+        Ok(if self.exchanged && is_stored() { value.map(exchanged) } else { value })
+    }
+
+    fn read(&self, cell: &Cell, asked: Option<Legacy>) -> Result<Option<Value>, Rejection> {
+        match cell {
+            Cell::Text(text) if text.is_ascii() && !text.contains('?') => self.reader.value(text),
+            Cell::Text(text) => {
+                let text: String = text.nfc().collect();
+                match self.letters(&text, asked)? {
+                    Some(converted) => self.reader.value(&converted),
+                    None => self.reader.value(&text),
+                }
+            }
+            Cell::Day(day) => self.reader.day(*day),
+            Cell::Refused(reason, detail) => Err(rejection(*reason, "", *detail)),
+        }
+    }
+
+    /// The text in Unicode, if it must be converted. Text in an encoding that the mapping does not name is rejected.
+    fn letters(&self, text: &str, asked: Option<Legacy>) -> Result<Option<String>, Rejection> {
+        let refuse = |detail: String| Err(rejection(ErrorReason::NameCharset, "", detail));
+        if legacy::has_lost_letters(text) || (self.letters.lost() && text.contains('?')) {
+            return refuse(LOST_LETTERS.to_owned());
+        }
+        let in_most = self.letters.most().filter(|legacy| legacy.convert(text).is_some());
+        let found = Legacy::of(text).or(in_most);
+        match (asked, found) {
+            (Some(asked), _) if found == Some(asked) || !self.letters.is_unicode() => Ok(asked.convert(text)),
+            (_, Some(found)) => refuse(written_in(found)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Puts a value into the person.
+    pub fn put(&self, value: Value, tree: &mut Value) -> Result<(), Rejection> {
+        if let [place] = &self.places[..] {
+            let slot = place.slot(tree);
+            if self.marks && !slot.is_null() && *slot != value {
+                let detail = format!(
+                    "this column and another one say different things of {}: mark one of them",
+                    place.text()
+                );
+                return Err(rejection(ErrorReason::FieldInvalid, "", detail));
+            }
+            *slot = value;
+        } else {
+            for place in &self.places {
+                let part = place.text().rsplit('.').next().unwrap_or_default();
+                *place.slot(tree) = value[part].clone();
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A date with day and month exchanged, where that is a date.
+fn exchanged(value: Value) -> Value {
+    let date = value.as_str().and_then(|text| text.parse::<PartialDate>().ok());
+    match date {
+        Some(PartialDate { year, month, day }) if (1..=12).contains(&day) => {
+            Value::from(PartialDate { year, month: day, day: month }.to_string())
+        }
+        _ => value,
+    }
+}
+
+/// A path such as `relations[0].name`.
+pub struct FieldPath {
+    text: String,
+    steps: Vec<Step>,
+}
+
+enum Step {
+    Field(String),
+    Item(usize),
+}
+
+impl FieldPath {
+    /// Parses a well-formed path.
+    pub fn new(path: &str) -> Self {
+        let steps = path.split(['.', '[']).map(|step| match step.strip_suffix(']') {
+            Some(position) => Step::Item(position.parse().unwrap_or_default()),
+            None => Step::Field(step.to_owned()),
+        });
+        Self { text: path.to_owned(), steps: steps.collect() }
+    }
+
+    /// The path as text.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Whether the paths are equal, or one contains the other.
+    pub fn meets(&self, other: &Self) -> bool {
+        covers(&self.text, &other.text) || covers(&other.text, &self.text)
+    }
+
+    /// The value at the path, created if it is missing.
+    pub fn slot<'a>(&self, tree: &'a mut Value) -> &'a mut Value {
+        self.steps.iter().fold(tree, |at, step| match step {
+            Step::Field(name) => &mut at[name.as_str()],
+            Step::Item(position) => {
+                if !at.is_array() {
+                    *at = Value::Array(Vec::new());
+                }
+                let items = at.as_array_mut().expect("it was made one");
+                items.resize(items.len().max(position + 1), Value::Null);
+                &mut items[*position]
+            }
+        })
+    }
+
+    /// Whether the object that contains the field exists. A person always exists.
+    pub fn has_neighbour(&self, tree: &Value) -> bool {
+        let (_, around) = self.steps.split_last().expect("a path has a step");
+        let inside = around.iter().try_fold(tree, |at, step| match step {
+            Step::Field(name) => at.get(name),
+            Step::Item(position) => at.get(position),
+        });
+        inside.is_some_and(|value| !value.is_null())
+    }
+}
+
+/// Whether the second path equals the first or lies inside it.
+pub fn covers(outer: &str, inner: &str) -> bool {
+    inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+}

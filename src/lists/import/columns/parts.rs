@@ -1,0 +1,197 @@
+//! Derives values from several fields together: the unit of an address from its text, and the number of a card from the
+//! personal id.
+
+use dancu_domain::units::{self, ADDRESS_FIELDS, Named, Written};
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Rejection, UnitEdition};
+use dancu_ui::json::{named, word};
+use serde_json::{Value, json};
+
+use super::super::values::numbers;
+
+/// Cards whose number is the personal id: those since 2016 and since 2024 (decree 70/2024 for both).
+const CARDS: [&str; 2] = ["citizen_id_card", "identity_card"];
+
+/// The remark on an address whose commune is unknown.
+const COARSE: &str =
+    "names no known commune: only the province, or the district of before July 2025, is taken as its unit";
+/// The remark on an address with the code of another unit.
+const ANOTHER: &str = "names another unit than the code beside it, which is taken";
+/// The remark on a role without a household.
+const NO_HOUSEHOLD: &str = "a role without the number of the household: it is not taken";
+
+/// Completes a person in JSON before it is parsed. What is not taken as the row says is added to the remarks.
+///
+/// # Errors
+/// The invalid field.
+pub fn settle(tree: &mut Value, lost_zeros: bool, remarks: &mut Vec<Rejection>) -> Result<(), Rejection> {
+    if !text(tree, "household_role").is_empty() && text(tree, "residence_file_no").is_empty() {
+        tree.as_object_mut().and_then(|person| person.remove("household_role"));
+        remarks.push(rejection(ErrorReason::FieldInvalid, "household_role", NO_HOUSEHOLD));
+    }
+    for &field in ADDRESS_FIELDS {
+        if tree.get(field).is_some_and(Value::is_object) {
+            address(&mut tree[field], field, remarks)?;
+        }
+    }
+    for (place, residence) in items(tree, "temporary_residences") {
+        if residence.get("address").is_some_and(Value::is_object) {
+            address(&mut residence["address"], &format!("temporary_residences[{place}].address"), remarks)?;
+        }
+    }
+    let personal_id = tree.get("personal_id").cloned();
+    for (place, credential) in items(tree, "credentials") {
+        let kind = text(credential, "type").to_owned();
+        let number = text(credential, "number");
+        if !number.is_empty() {
+            let number = numbers::paper(&kind, number, lost_zeros).map_err(|detail| {
+                rejection(ErrorReason::FieldInvalid, format!("credentials[{place}].number"), detail)
+            })?;
+            credential["number"] = json!(number);
+        } else if let Some(id) = personal_id.as_ref().filter(|_| CARDS.contains(&kind.as_str())) {
+            credential["number"] = id.clone();
+        }
+    }
+    Ok(())
+}
+
+/// The existing items of a list, with their positions.
+fn items<'a>(tree: &'a mut Value, field: &str) -> impl Iterator<Item = (usize, &'a mut Value)> {
+    let items = tree.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();
+    items.enumerate().filter(|(_, item)| item.is_object())
+}
+
+fn text<'a>(part: &'a Value, field: &str) -> &'a str {
+    part.get(field).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Sets the unit that the text of an address names, and takes the names of units off the text.
+fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Result<(), Rejection> {
+    if !matches!(text(address, "country"), "" | "VN") {
+        return Ok(());
+    }
+    let (code, detail) = (text(address, "unit_code"), text(address, "detail"));
+    let edition = named(text(address, "unit_edition")).unwrap_or_default();
+    let read = |text: &str, edition| units::named(text, edition, Written::Once);
+    let mut remark = |part: &str, detail: &str| {
+        remarks.push(rejection(ErrorReason::FieldInvalid, format!("{field}.{part}"), detail));
+    };
+    let found = match code {
+        "" if detail.is_empty() => return Ok(()),
+        "" => {
+            // An edition that the mapping states for all rows may not be that of this one.
+            let stated = read(detail, edition).filter(|found| found.unit.code.len() == 5);
+            let found = stated.or_else(|| read(detail, UnitEdition::Unspecified)).ok_or_else(|| {
+                let detail = format!(
+                    "no province found at the end of this address: name its unit among the constants of the mapping, as \
+                     \"{field}.unit_code\" and \"{field}.unit_edition\""
+                );
+                rejection(ErrorReason::FieldInvalid, format!("{field}.detail"), detail)
+            })?;
+            if found.is_coarse() && (field.contains("residence") || found.leaves_a_unit()) {
+                remark("detail", COARSE);
+            }
+            found
+        }
+        _ if code.bytes().all(|byte| byte.is_ascii_digit()) => {
+            let Some(unit) = units::find(edition, code).filter(|_| !detail.is_empty()) else { return Ok(()) };
+            if read(detail, UnitEdition::Unspecified).is_some_and(|other| other.unit.is_apart(unit)) {
+                remark("detail", ANOTHER);
+            }
+            address["detail"] = json!(units::without(detail, unit));
+            return Ok(());
+        }
+        name => {
+            let found = read(name, edition).ok_or_else(|| {
+                let detail = "neither a code nor the name of a province in this edition";
+                rejection(ErrorReason::FieldInvalid, format!("{field}.unit_code"), detail)
+            })?;
+            if found.is_coarse() {
+                remark("unit_code", COARSE);
+            }
+            let rest = if detail.is_empty() { found.rest } else { units::without(detail, found.unit) };
+            Named { rest, ..found }
+        }
+    };
+    address["unit_code"] = json!(found.unit.code);
+    address["unit_edition"] = json!(word(found.unit.edition));
+    address["detail"] = json!(found.rest);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settled(tree: Value) -> Result<Value, Rejection> {
+        remarked(tree).map(|(tree, _)| tree)
+    }
+
+    fn remarked(mut tree: Value) -> Result<(Value, Vec<String>), Rejection> {
+        let mut remarks = Vec::new();
+        settle(&mut tree, true, &mut remarks)?;
+        Ok((tree, remarks.into_iter().map(|remark| remark.field).collect()))
+    }
+
+    #[test]
+    fn address_gets_the_unit_in_its_text() {
+        for (address, code, edition, detail) in [
+            (json!({"detail": "Số 151, tổ 30, Phường Bạch Mai, Hà Nội"}), "00292", "v34", "Số 151, tổ 30"),
+            (json!({"detail": "Số 1", "unit_code": "00004", "unit_edition": "v34"}), "00004", "v34", "Số 1"),
+            (
+                json!({"detail": "Số 1, Phường Ba Đình, Hà Nội", "unit_code": "00004", "unit_edition": "v34"}),
+                "00004",
+                "v34",
+                "Số 1",
+            ),
+            (json!({"unit_code": "Bắc Ninh", "unit_edition": "v63"}), "27", "v63", ""),
+            (json!({"unit_code": "Số 1, Phường Bạch Mai, Hà Nội"}), "00292", "v34", "Số 1"),
+            // The mapping names an edition for all rows.
+            (json!({"detail": "P. Phúc Xá, Q. Ba Đình, Hà Nội", "unit_edition": "v34"}), "00001", "v63", ""),
+        ] {
+            let (tree, remarks) = remarked(json!({"permanent_residence": address})).unwrap();
+            let home = &tree["permanent_residence"];
+            let found = [text(home, "unit_code"), text(home, "unit_edition"), text(home, "detail")];
+            assert_eq!(found, [code, edition, detail]);
+            assert!(remarks.is_empty(), "{tree}: {remarks:?}");
+        }
+        let lost = settled(json!({"permanent_residence": {"detail": "Tổ 2"}})).unwrap_err();
+        assert!(lost.field == "permanent_residence.detail" && lost.detail.contains("constants"), "{lost:?}");
+        let abroad = json!({"current_residence": {"country": "FR", "detail": "Paris"}});
+        assert_eq!(settled(abroad.clone()), Ok(abroad));
+    }
+
+    #[test]
+    fn what_is_taken_otherwise_is_remarked() {
+        for (tree, field) in [
+            (
+                json!({"permanent_residence": {"detail": "Tổ 2, Phường Suối Đá, Tỉnh Đồng Nai"}}),
+                "permanent_residence.detail",
+            ),
+            (json!({"place_of_origin": {"detail": "Xã Suối Đá, Đồng Nai"}}), "place_of_origin.detail"),
+            (
+                json!({"permanent_residence": {"detail": "Phường Bạch Mai, Hà Nội", "unit_code": "00004", "unit_edition": "v34"}}),
+                "permanent_residence.detail",
+            ),
+            (json!({"household_role": "head"}), "household_role"),
+        ] {
+            assert_eq!(remarked(tree.clone()).unwrap().1, [field], "{tree}");
+        }
+        // A hospital is no commune, and a role with its household is taken.
+        let hospital = json!({"birth_place": {"detail": "Bệnh viện Bạch Mai, Hà Nội"}, "household_role": "head", "residence_file_no": "1"});
+        let (tree, remarks) = remarked(hospital).unwrap();
+        assert!(remarks.is_empty() && text(&tree, "household_role") == "head", "{remarks:?}");
+    }
+
+    #[test]
+    fn card_number_is_the_personal_id() {
+        let person =
+            |credential: Value| json!({"personal_id": "001191000421", "credentials": [null, credential]});
+        let tree = settled(person(json!({"type": "citizen_id_card", "issued_on": "2021-05-10"}))).unwrap();
+        assert_eq!(tree["credentials"][1]["number"], "001191000421");
+        let tree = settled(person(json!({"type": "passport", "issued_on": "2021-05-10"}))).unwrap();
+        assert_eq!(tree["credentials"][1]["number"], Value::Null);
+        let tree = settled(person(json!({"type": "tax_code", "number": "101234567"}))).unwrap();
+        assert_eq!(tree["credentials"][1]["number"], "0101234567");
+    }
+}

@@ -1,0 +1,286 @@
+//! Generates a mapping from the usual titles of Vietnamese lists, for the user to review.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use dancu_domain::text;
+use dancu_domain::units::{self, Written};
+use dancu_proto::registry::UnitEdition;
+use dancu_ui::language::{fill, tr};
+
+use super::super::legacy::Legacy;
+use super::super::reading::header::Header;
+use super::super::reading::marks::Mark;
+use super::super::reading::survey::{Column, Survey};
+use super::super::values::dates::Order;
+use super::super::values::{text as cells, words};
+use super::title;
+use super::usual::{BESIDE, MARKS, TITLES};
+
+/// A recognised column.
+#[derive(serde::Serialize)]
+pub struct Understood {
+    /// Its title.
+    pub column: String,
+    /// The field; empty if the column is not imported.
+    pub field: String,
+    /// The format of its first cells.
+    pub written: String,
+    /// Why a column with a usual title is not imported.
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub why: &'static str,
+}
+
+/// A generated mapping and its columns.
+pub struct Guess {
+    /// The mapping file.
+    pub text: String,
+    pub columns: Vec<Understood>,
+}
+
+/// Fields that the user gives to columns, by their titles; an empty one leaves the column out.
+pub type Corrections = BTreeMap<String, String>;
+
+/// The fields that a title can name.
+pub fn fields_of_titles() -> impl Iterator<Item = &'static str> {
+    TITLES.iter().map(|(field, _)| *field)
+}
+
+/// What a table shows of its columns.
+pub struct Shown<'a> {
+    pub corrections: &'a Corrections,
+    pub header: &'a Header,
+    /// Its first rows.
+    pub rows: &'a [Vec<String>],
+    /// All rows.
+    pub survey: &'a Survey,
+    /// The marks of some rows.
+    pub marks: Vec<Mark>,
+}
+
+/// Why the role in a household is not imported.
+const NO_HOUSEHOLD: &str = "no column has the number of the household";
+
+/// Why an address is not imported.
+const NO_PROVINCE: &str = "some rows name no province: a constant of the mapping can say it for all";
+
+/// Whether a title is that of a name or a personal id.
+pub fn is_naming(name: &str) -> bool {
+    field_of(name).is_some_and(|field| field == "personal_id" || field.starts_with("birth_name"))
+}
+
+/// The number of usual titles in a row.
+pub fn known(row: &[String]) -> usize {
+    row.iter().filter(|name| field_of(name).is_some()).count()
+}
+
+/// The old encoding that turns the titles of a row into usual ones, if they are not usual as they are.
+pub fn encoding(row: &[String]) -> Option<Legacy> {
+    let converted = |legacy: Legacy| row.iter().filter_map(|name| legacy.convert(name)).collect::<Vec<_>>();
+    Legacy::ALL.into_iter().find(|legacy| known(&converted(*legacy)) > 0)
+}
+
+fn field_of(name: &str) -> Option<&'static str> {
+    let plain: String = text::plain(name).collect();
+    let own = || TITLES.iter().find(|(_, titles)| titles.split(',').any(|title| title == plain));
+    match plain.as_str() {
+        "nam" | "namsinhnam" | "ngaysinhnam" | "namnamsinh" | "nsnam" => Some("male"),
+        "nu" | "namsinhnu" | "ngaysinhnu" | "nunamsinh" | "nsnu" => Some("female"),
+        _ => own().map(|(field, _)| *field),
+    }
+}
+
+/// Generates a mapping from what a table shows. `file` is the table's name in the mapping.
+pub fn guess(file: &str, shown: &Shown<'_>, encoding: Option<Legacy>) -> Guess {
+    let Shown { header, rows, survey, .. } = shown;
+    let titles: Vec<String> = header.titles.iter().map(|name| title(name)).collect();
+    let (fields, reasons) = fields(&titles, shown, encoding);
+    let written = |at: usize| rows.iter().filter_map(|row| row.get(at)).find(|cell| !cell.trim().is_empty());
+    let columns =
+        titles.iter().enumerate().filter(|(at, name)| !name.is_empty() || survey.columns[*at].filled > 0);
+    let field = |at: usize| match fields[at] {
+        "male" | "female" if gives_years(&fields, survey, at) => "birth_date, gender",
+        "male" | "female" => "gender",
+        field => field,
+    };
+    let columns = columns.map(|(at, name)| Understood {
+        column: name.clone(),
+        field: field(at).to_owned(),
+        written: written(at).map(|cell| cells::form(cells::bare(cell))).unwrap_or_default(),
+        why: reasons[at],
+    });
+    Guess { columns: columns.collect(), text: mapping(file, &titles, &fields, shown, encoding) }
+}
+
+/// The field of each column, and why a usual one is left out; both empty for others.
+fn fields(
+    titles: &[String],
+    shown: &Shown<'_>,
+    encoding: Option<Legacy>,
+) -> (Vec<&'static str>, Vec<&'static str>) {
+    let Shown { rows, survey, corrections, .. } = shown;
+    let unicode =
+        |name: &String| encoding.and_then(|legacy| legacy.convert(name)).unwrap_or_else(|| name.clone());
+    let field = |name: &String| match corrections.get(name) {
+        Some(field) => fields_of_titles().find(|known| known == field),
+        // A field that was given to another column is that one's.
+        None => field_of(&unicode(name)).filter(|field| !corrections.values().any(|given| given == field)),
+    };
+    let mut fields: Vec<&str> = titles.iter().map(|name| field(name).unwrap_or_default()).collect();
+    let mut reasons = vec![""; fields.len()];
+    let whole = fields.contains(&"birth_name");
+    for (at, field) in fields.iter_mut().enumerate() {
+        let cells = || {
+            rows.iter()
+                .filter_map(|row| row.get(at))
+                .map(|cell| cells::bare(cell))
+                .filter(|cell| !cell.is_empty())
+        };
+        let known = |cell: &str| words::ethnicity(cell).is_ok() && cell.contains(char::is_alphabetic);
+        // The export of wards has no title above the ethnicities.
+        if titles[at].is_empty() && cells().next().is_some() && cells().all(known) {
+            *field = "ethnicity";
+        }
+    }
+    let pair = fields.contains(&"male") && fields.contains(&"female") && !fields.contains(&"gender");
+    let family = fields.iter().any(|field| field.starts_with("birth_name.f"));
+    let households = fields.contains(&"residence_file_no");
+    for at in 0..fields.len() {
+        let field = fields[at];
+        let cell = |row: &Vec<String>| row.get(at).map(&unicode).filter(|cell| !cell.trim().is_empty());
+        let named = |cell: String| {
+            units::named(cells::bare(&cell), UnitEdition::Unspecified, Written::Once).is_some()
+        };
+        let keeps = match field {
+            "male" | "female" => pair,
+            "birth_name.given" if !whole && !family => {
+                fields[at] = "birth_name";
+                true
+            }
+            "household_role" if !households => {
+                reasons[at] = NO_HOUSEHOLD;
+                false
+            }
+            _ if field.starts_with("birth_name.") => !whole,
+            _ if field.ends_with(".detail") && !rows.iter().filter_map(cell).all(named) => {
+                reasons[at] = NO_PROVINCE;
+                false
+            }
+            _ => true,
+        };
+        let is_empty = survey.columns.get(at).is_none_or(|column| column.filled == 0);
+        if !keeps || fields[..at].contains(&fields[at]) || is_empty {
+            fields[at] = "";
+        }
+    }
+    (fields, reasons)
+}
+
+/// Whether a column under "Nam" or "Nữ" has the year or date of birth, as lists of associations do, and no mark.
+fn gives_years(fields: &[&str], survey: &Survey, at: usize) -> bool {
+    let has_dates = survey.columns.get(at).is_some_and(|column| column.dates() * 2 > column.filled);
+    has_dates && !fields.contains(&"birth_date")
+}
+
+fn quoted(text: &str) -> String {
+    toml::Value::String(text.to_owned()).to_string()
+}
+
+/// The text of a mapping.
+fn mapping(
+    file: &str,
+    titles: &[String],
+    fields: &[&str],
+    shown: &Shown<'_>,
+    encoding: Option<Legacy>,
+) -> String {
+    let survey = shown.survey;
+    let about = fill(
+        "The columns of {}, recognised by their titles. Review and correct this file, then use it for the import.",
+        &[&file],
+    );
+    let more = tr("dancu import --help shows all that a mapping can say.");
+    let mut text = format!("# {about}\n# {more}\n\n");
+    text += &settings(fields, shown, encoding);
+    let mut add =
+        |line: std::fmt::Arguments<'_>| writeln!(text, "{line}").expect("writing to a string does not fail");
+    let mut ignored: Vec<String> = Vec::new();
+    for (at, name) in titles.iter().enumerate() {
+        let shows = !name.is_empty() || survey.columns.get(at).is_some_and(|column| column.filled > 0);
+        let name = quoted(&named(titles, at));
+        if fields[at].is_empty() && shows && !ignored.contains(&name) {
+            ignored.push(name);
+        }
+    }
+    let left = tr("Columns that are not imported.");
+    add(format_args!("# {left}\nignored = [{}]\n\n[columns]", ignored.join(", ")));
+    for (at, field) in fields.iter().enumerate().filter(|(_, field)| !field.is_empty()) {
+        let name = quoted(&named(titles, at));
+        match *field {
+            "male" | "female" if gives_years(fields, survey, at) => {
+                add(format_args!(
+                    "{name} = [\"birth_date\", {{ field = \"gender\", filled = {} }}]",
+                    quoted(field)
+                ));
+            }
+            "male" | "female" => {
+                let marks = MARKS.map(|mark| format!("{} = {}", quoted(mark), quoted(field)));
+                add(format_args!("{name} = {{ field = \"gender\", words = {{ {} }} }}", marks.join(", ")));
+            }
+            field => add(format_args!("{name} = {}", quoted(field))),
+        }
+    }
+    add(format_args!("\n# {}\n[constants]", tr("The same in every row that has something for it.")));
+    for (part, constant, value) in BESIDE {
+        if fields.iter().any(|field| field.starts_with(part)) {
+            add(format_args!("{} = {}", quoted(constant), quoted(value)));
+        }
+    }
+    text
+}
+
+/// The settings of a mapping above its columns.
+fn settings(fields: &[&str], shown: &Shown<'_>, encoding: Option<Legacy>) -> String {
+    let survey = shown.survey;
+    let of = |field: &str| fields.iter().position(|known| *known == field).map(|at| &survey.columns[at]);
+    let mut lines: Vec<String> = Vec::new();
+    let sheets = shown.header.sheets();
+    if sheets.len() > 1 {
+        let sheets: Vec<String> = sheets.iter().map(|sheet| quoted(sheet)).collect();
+        let all = "These sheets have the same columns. Take out those whose people are not to be imported.";
+        lines.push(format!("# {}", tr(all)));
+        lines.push(format!("sheets = [{}]", sheets.join(", ")));
+    }
+    let hidden = "Some rows are hidden in the sheet. To leave them out, take away the first sign here:";
+    let struck =
+        "Some rows are struck through in the sheet. To leave them out, take away the first sign here:";
+    let options = [(Mark::Hidden, hidden, "hidden_rows"), (Mark::StruckOut, struck, "struck_out_rows")];
+    for (_, remark, option) in options.iter().filter(|(mark, ..)| shown.marks.contains(mark)) {
+        lines.push(format!("# {}\n# {option} = false", tr(remark)));
+    }
+    if let Some(legacy) = encoding.or_else(|| survey.columns.iter().find_map(|column| column.text.most())) {
+        lines.push(format!("encoding = {}", quoted(legacy.word())));
+    }
+    let short =
+        |field, length, zeros| of(field).is_some_and(|column: &Column| column.lost_zeros(length, zeros));
+    if short("personal_id", 12, 2) || short("old_id_numbers", 9, 1) || short("phone_numbers", 10, 1) {
+        let zeros = tr("A spreadsheet removed the leading zeros of numbers: they are restored.");
+        lines.push(format!("# {zeros}\nlost_zeros = true"));
+    }
+    let born = of("birth_date");
+    let month_first = born.is_some_and(|column| column.order() == Some(Order::MonthFirst));
+    let first = if month_first { "\"mm/dd/yyyy\"" } else { "\"dd/mm/yyyy\"" };
+    let joined = if born.is_some_and(|column| column.digits[8] > 0) { ", \"ddmmyyyy\"" } else { "" };
+    lines.push(format!("dates = [{first}, \"mm/yyyy\", \"yyyy\", \"yyyy-mm-dd\"{joined}]\n"));
+    lines.join("\n")
+}
+
+/// The name of a column in a mapping. If several have the same title, later ones get a number.
+fn named(titles: &[String], at: usize) -> String {
+    let before = titles[..at].iter().filter(|name| **name == titles[at]).count();
+    if before == 0 || titles[at].is_empty() {
+        titles[at].clone()
+    } else {
+        format!("{} [{}]", titles[at], before + 1)
+    }
+}

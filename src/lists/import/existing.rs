@@ -1,0 +1,387 @@
+//! People who are registered already: how a file differs from their records, and which differences to write.
+//!
+//! A value that the file lacks is not a difference: most lists have only a few columns. Neither is one that says less than the
+//! record: a year instead of a day, a province instead of a commune.
+//!
+//! Their records are found by personal id, or by name, birth date and gender if either side has none.
+
+use dancu_client::{Client, ClientError};
+use dancu_domain::command::may_be_one;
+use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
+use dancu_proto::error::rejection;
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    Address, ChangeCredential, Credential, ErrorReason, FindPersonsRequest, PatchPerson, Person, PersonKey,
+    PersonResult, ReadOptions, Rejection, Write,
+};
+use dancu_ui::json::{self, Fields as _, fields};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use serde_json::{Map, Value, json};
+use tonic::Code;
+
+/// Which value wins if the register and the file differ.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+pub enum Policy {
+    /// The register's: people with differences are listed, and stay unchanged
+    Keep,
+    /// The register's, if it has a value: the file only fills empty fields
+    Fill,
+    /// The file's, for every value that it has; other fields stay
+    Replace,
+}
+
+/// A field that differs between two records.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Difference {
+    pub field: String,
+    /// The register's value; null if it has none.
+    pub before: Value,
+    /// The new value.
+    pub after: Value,
+}
+
+/// The fields in which the file differs from the record.
+pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
+    let (held, stated) = (fields(held), fields(stated));
+    let mut found = Vec::new();
+    for (field, value) in &stated {
+        // What has operations of its own, and what does not distinguish people.
+        let is_kept = Person::MESSAGE.fields.iter().any(|known| known.is_kept && known.name == field);
+        if is_kept || field == "provenance" {
+            continue;
+        }
+        let before = held.get(field).cloned().unwrap_or_default();
+        let after = match field.as_str() {
+            "relations" => relations(&before, value),
+            "old_id_numbers" | "other_names" | "extensions" | "cancelled_personal_ids" => {
+                united(&before, value)
+            }
+            // ALIVE is the default of a record without a status.
+            "physical_status" if before.is_null() => continue,
+            _ => finer(field, &before, value),
+        };
+        if after != before {
+            found.push(Difference { field: field.clone(), before, after });
+        }
+    }
+    found
+}
+
+/// Credentials that the record lacks, and credentials that differ from the record.
+pub fn papers(held: &Person, stated: &Person) -> (Vec<Credential>, Vec<Credential>) {
+    let (mut missing, mut other) = (Vec::new(), Vec::new());
+    for credential in &stated.credentials {
+        match held.credential(credential.r#type, &credential.number) {
+            None => missing.push(credential.clone()),
+            Some(held) => {
+                let merged = over(json!(held), &json!(credential));
+                match json::read_value::<Credential>(&merged) {
+                    Ok(merged) if merged != *held => other.push(merged),
+                    _ => {}
+                }
+            }
+        }
+    }
+    (missing, other)
+}
+
+/// The writes for a policy, with the fields that change.
+pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, Vec<Difference>) {
+    let mut found = differences(held, stated);
+    let (missing, mut other) = papers(held, stated);
+    match policy {
+        Policy::Keep => return (Vec::new(), Vec::new()),
+        Policy::Fill => {
+            found.retain(|difference| difference.before.is_null() || is_list_that_grows(difference));
+            other.clear();
+        }
+        Policy::Replace => {}
+    }
+    let mut writes = Vec::new();
+    if !found.is_empty() {
+        let after: Map<String, Value> =
+            found.iter().map(|found| (found.field.clone(), found.after.clone())).collect();
+        let person = json::read_value(&Value::Object(after)).unwrap_or_default();
+        let paths = found.iter().map(|found| found.field.clone()).collect();
+        writes.push(Kind::Patch(
+            PatchPerson {
+                key: Some(Key::PersonUid(held.uid).into()),
+                person: Some(person),
+                update_mask: Some(prost_types::FieldMask { paths }),
+                expected_record_revision: held.record_revision,
+            }
+            .into(),
+        ));
+    }
+    let issued = missing.into_iter().map(|paper| (json!(paper), Change::Issue(paper)));
+    let updated = other.into_iter().map(|paper| (json!(paper), Change::Update(paper)));
+    for (after, change) in issued.chain(updated) {
+        found.push(Difference { field: "credentials".to_owned(), before: Value::Null, after });
+        let key = Some(Key::PersonUid(held.uid).into());
+        writes.push(Kind::Credential(ChangeCredential { key, change: Some(change) }));
+    }
+    (writes.into_iter().map(|write| Write { write: Some(write) }).collect(), found)
+}
+
+fn is_list_that_grows(difference: &Difference) -> bool {
+    let (Value::Array(before), Value::Array(after)) = (&difference.before, &difference.after) else {
+        return false;
+    };
+    before.iter().all(|item| after.contains(item))
+}
+
+/// The union of two lists.
+fn united(before: &Value, more: &Value) -> Value {
+    let mut items = before.as_array().cloned().unwrap_or_default();
+    items.extend(
+        more.as_array()
+            .into_iter()
+            .flatten()
+            .filter(|item| !items.contains(item))
+            .cloned()
+            .collect::<Vec<_>>(),
+    );
+    Value::Array(items)
+}
+
+/// The relations of the record, updated from the file. A link to a record stays, because it says more than the name on
+/// a list.
+fn relations(before: &Value, stated: &Value) -> Value {
+    let mut items = before.as_array().cloned().unwrap_or_default();
+    for relation in stated.as_array().into_iter().flatten() {
+        let single = matches!(relation["kind"].as_str(), Some("father" | "mother" | "spouse"));
+        let same =
+            |item: &Value| item["kind"] == relation["kind"] && (single || item["name"] == relation["name"]);
+        match items.iter_mut().find(|item| same(item)) {
+            Some(held) if held.get("person_uid").is_none() => *held = over(held.clone(), relation),
+            Some(_) => {}
+            None => items.push(relation.clone()),
+        }
+    }
+    Value::Array(items)
+}
+
+/// An object with the fields of another one written over its own.
+fn over(mut under: Value, fields: &Value) -> Value {
+    for (name, value) in fields.as_object().into_iter().flatten() {
+        under[name.as_str()] = finer(name, &under[name.as_str()], value);
+    }
+    under
+}
+
+/// The value of the file, or that of the record where the file says less.
+fn finer(field: &str, held: &Value, stated: &Value) -> Value {
+    match field {
+        _ if json::kind_of(field) == Some(json::Kind::Date) => {
+            let (held_text, stated_text) =
+                (held.as_str().unwrap_or_default(), stated.as_str().unwrap_or_default());
+            let more = held_text.strip_prefix(stated_text).is_some_and(|more| more.starts_with('-'));
+            if more { held.clone() } else { stated.clone() }
+        }
+        _ if ADDRESS_FIELDS.contains(&field) => finer_address(held, stated).unwrap_or_else(|| stated.clone()),
+        _ => stated.clone(),
+    }
+}
+
+/// The address to keep, if the record has a smaller unit or the only detail of the same place.
+fn finer_address(held: &Value, stated: &Value) -> Option<Value> {
+    let read = |value: &Value| json::read_value::<Address>(value).ok();
+    let (known, new) = (read(held)?, read(stated)?);
+    let is_larger = new.unit_code.len() < known.unit_code.len();
+    if is_larger && covers(&new, &known) == Coverage::Covers {
+        return Some(held.clone());
+    }
+    if !new.detail.is_empty() || known.detail.is_empty() || covers(&known, &new) != Coverage::Covers {
+        return None;
+    }
+    let unit = units::find(new.unit_edition(), &new.unit_code)?;
+    let mut both = stated.clone();
+    both["detail"] = units::without(&known.detail, unit).into();
+    Some(both)
+}
+
+/// Concurrent searches by name.
+const SEARCHES: usize = 16;
+
+/// The most namesakes (same name and birth date) that are compared.
+const NAMESAKES: u32 = 200;
+
+/// The registry's record of a person in a file.
+pub enum Held {
+    /// There is none.
+    Nobody,
+    Record(Box<Person>),
+    /// There is one that cannot be compared, with the reason.
+    Refused(Rejection),
+}
+
+impl Held {
+    /// A person whose personal id is no longer the active one.
+    pub fn cancelled() -> Self {
+        let detail = "this number was cancelled, and the person has another one now";
+        Self::Refused(rejection(ErrorReason::IdentifierTaken, "person.personal_id", detail))
+    }
+
+    /// The record that may belong to this person, among people with the same name and birth date. If there are several,
+    /// the only one without any difference.
+    pub fn among(people: impl IntoIterator<Item = Person>, person: &Person) -> Self {
+        let may_be = |held: &Person| held.birth_date == person.birth_date && may_be_one(held, person);
+        let mut records: Vec<Person> = people.into_iter().filter(may_be).collect();
+        let says_the_same = |held: &Person| differences(held, person).is_empty();
+        if records.iter().filter(|held| says_the_same(held)).count() == 1 {
+            records.retain(says_the_same);
+        }
+        match records.len() {
+            0 => Self::Nobody,
+            1 => Self::Record(Box::new(records.remove(0))),
+            _ => {
+                let detail = "several registered people have this name, birth date and gender, and nothing distinguishes them: add \
+                              the personal id, or this person by dancu person create";
+                Self::Refused(rejection(ErrorReason::AmbiguousKey, "person.birth_name", detail))
+            }
+        }
+    }
+}
+
+/// The registry's record of each of these people, at most 1,000.
+///
+/// # Errors
+/// If they cannot be read.
+pub async fn held(client: &Client, people: &[Person]) -> Result<Vec<Held>, ClientError> {
+    let numbered = people.iter().filter(|person| !person.personal_id.is_empty());
+    let keys: Vec<PersonKey> = numbered.map(key).collect();
+    let mut results = if keys.is_empty() {
+        Vec::new()
+    } else {
+        client.batch_read(keys, ReadOptions::default()).await?.results
+    }
+    .into_iter();
+    let by_id = people.iter().map(|person| {
+        let result = if person.personal_id.is_empty() { None } else { results.next() };
+        (person, result.map_or(Held::Nobody, by_personal_id))
+    });
+    let by_id: Vec<(&Person, Held)> = by_id.collect();
+    let complete = stream::iter(by_id).map(|(person, held)| async move {
+        match held {
+            Held::Nobody => by_name(client, person).await,
+            held => Ok(held),
+        }
+    });
+    complete.buffered(SEARCHES).try_collect().await
+}
+
+fn key(person: &Person) -> PersonKey {
+    Key::PersonalId(person.personal_id.clone()).into()
+}
+
+fn by_personal_id(result: PersonResult) -> Held {
+    if result.resolution.is_some_and(|how| how.cancelled) {
+        return Held::cancelled();
+    }
+    match result.result {
+        Some(Found::Person(person)) => Held::Record(Box::new(person)),
+        Some(Found::Missing(why)) if why.reason() == ErrorReason::PersonNotFound => Held::Nobody,
+        Some(Found::Missing(why)) => Held::Refused(why),
+        None => Held::Refused(Rejection::default()),
+    }
+}
+
+/// Searches for the record that may be this person's.
+async fn by_name(client: &Client, person: &Person) -> Result<Held, ClientError> {
+    let request = FindPersonsRequest {
+        name: person.full_name(),
+        birth_date: person.birth_date,
+        options: Some(ReadOptions::default()),
+        limit: NAMESAKES,
+        ..FindPersonsRequest::default()
+    };
+    match client.find(request).await {
+        Ok(found) => Ok(Held::among(found.persons.into_iter().filter_map(|found| found.person), person)),
+        // An agency without permission to search can still add people, and the registry itself detects duplicates.
+        Err(error) if error.code() == Code::PermissionDenied => Ok(Held::Nobody),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn person(value: Value) -> Person {
+        json::read_value(&value).unwrap_or_else(|e| panic!("{e:?}"))
+    }
+
+    fn held() -> Person {
+        person(json!({
+            "uid": 7, "record_revision": 9, "personal_id": "079191001512", "birth_date": "1991-09-02", "gender": "female",
+            "birth_name": {"family": "Trần", "given": "Höông"}, "old_id_numbers": ["271450001"],
+            "physical_status": {"kind": "alive"},
+            "relations": [{"kind": "father", "person_uid": 3}, {"kind": "mother", "name": "Lê Thị A"}],
+        }))
+    }
+
+    #[test]
+    fn missing_values_are_no_differences() {
+        let list =
+            person(json!({"personal_id": "079191001512", "birth_date": "1991-09-02", "gender": "female"}));
+        assert_eq!(differences(&held(), &list), []);
+    }
+
+    #[test]
+    fn coarser_value_never_replaces_a_finer_one() {
+        let at =
+            |code: &str, detail: &str| json!({"unit_code": code, "unit_edition": "v34", "detail": detail});
+        let after = |held: Value, stated: Value| {
+            let record = |home: Value| person(json!({"permanent_residence": home}));
+            let found = differences(&record(held), &record(stated)).pop();
+            found.map(|found| (found.after["unit_code"].clone(), found.after["detail"].clone()))
+        };
+        let written = |code: &str, detail: &str| Some((json!(code), json!(detail)));
+        for (held, stated, expected) in [
+            (at("00292", "Số 151"), at("01", "Số 151, Phường Bạch Mai"), None),
+            (at("00292", "Số 151"), at("00292", ""), None),
+            (at("01", "Số 151"), at("00292", "Số 151"), written("00292", "Số 151")),
+            (at("01", "Số 151, Phường Bạch Mai, Hà Nội"), at("00292", ""), written("00292", "Số 151")),
+            (at("00292", "Số 151"), at("00070", "Số 2"), written("00070", "Số 2")),
+            // Another province is no larger unit around the commune.
+            (at("00292", "Số 151"), at("24", "Số 2"), written("24", "Số 2")),
+        ] {
+            assert_eq!(after(held.clone(), stated.clone()), expected, "{held} and {stated}");
+        }
+        let born = |date: &str| person(json!({"birth_date": date}));
+        assert_eq!(differences(&born("1990-05-17"), &born("1990")), []);
+        assert_eq!(differences(&born("1990-05-17"), &born("1991")).len(), 1);
+        assert_eq!(differences(&born("1990"), &born("1990-05-17")).len(), 1);
+    }
+
+    #[test]
+    fn each_policy_writes_the_winning_values() {
+        let list = person(json!({
+            "personal_id": "079191001512", "birth_name": {"family": "Trần", "given": "Hương"}, "phone_numbers": ["0912345678"],
+            "old_id_numbers": ["271450002"], "relations": [{"kind": "father", "name": "Trần Văn B"}, {"kind": "mother", "name": "Lê Thị B"}],
+            "credentials": [{"type": "citizen_id_card", "number": "079191001512", "issued_on": "2021-05-10"}],
+        }));
+        let changed = |policy| {
+            let (writes, found) = changes(&held(), &list, policy);
+            let mut fields: Vec<String> = found.into_iter().map(|found| found.field).collect();
+            fields.sort();
+            (writes.len(), fields.join(" "))
+        };
+        assert_eq!(changed(Policy::Keep), (0, String::new()));
+        assert_eq!(changed(Policy::Fill), (2, "credentials old_id_numbers phone_numbers".to_owned()));
+        let all = "birth_name credentials old_id_numbers phone_numbers relations".to_owned();
+        assert_eq!(changed(Policy::Replace), (2, all));
+        let (_, found) = changes(&held(), &list, Policy::Replace);
+        let relations = found.iter().find(|found| found.field == "relations").map(|found| &found.after);
+        let expected = json!([{"kind": "father", "person_uid": 3}, {"kind": "mother", "name": "Lê Thị B"}]);
+        assert_eq!(relations, Some(&expected));
+        // After the changes are written, there are none left.
+        let after: Map<String, Value> =
+            found.into_iter().filter(|f| f.field != "credentials").map(|f| (f.field, f.after)).collect();
+        let written = person(over(json!(held()), &Value::Object(after)));
+        assert_eq!(differences(&written, &list), []);
+    }
+}

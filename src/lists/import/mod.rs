@@ -1,0 +1,288 @@
+//! `dancu import`: adds the people of a file, in chunks, over one stream.
+//!
+//! ```text
+//! reading/  file -> rows of cells, or JSON objects        legacy/   text from before Unicode
+//! columns/  row -> fields of a person                     values/   cell -> value
+//! open      detects the kind of a file and the start of its table
+//! source    people -> chunks: the same chunks for the same file, run after run
+//! row       a row -> its person; rejects with the input's names
+//! session   chunks -> client's import session -> answers  existing    differences of file and record
+//! update    updates registered people from a file         unnumbered  people of a file without personal ids
+//! tally     counts, progress, FILE.rejects.ndjson         understand  generates a mapping for a table
+//! ```
+//!
+//! **An invalid row affects only itself.** It is listed with its line, the invalid field or column, the reason, and the
+//! format of the value; the import continues. Rules on a record alone are checked before anything is sent, by the
+//! registry's own code. Rules that depend on other records are checked by the registry.
+//!
+//! **What is not taken as the file says is shown first.** Communes that are not known, roles without a household and hidden rows are
+//! counted before anything is sent, and listed in FILE.remarks.ndjson.
+//!
+//! **Nothing is guessed.** Text in an old encoding, numbers without leading zeros, and dates with the month first are
+//! detected from the whole file. They are converted if the mapping says so; otherwise the message names the cause and
+//! the remedy.
+//!
+//! **Resumable.** The import's name is a hash of the file, the mapping and the chunk size, and each chunk is applied at
+//! most once under its name and number. A second run after an interruption sends all chunks again. Chunks that were
+//! applied before are answered from the request table; after their entries expire, their people count as existing.
+//!
+//! **Text is normalised to NFC** before it is sent: sources use both Unicode forms of Vietnamese, which are equivalent
+//! by definition, but the registry accepts only NFC. The number of affected people is reported.
+
+mod columns;
+mod existing;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzz;
+mod legacy;
+mod open;
+mod reading;
+mod row;
+mod session;
+mod source;
+mod tally;
+#[cfg(test)]
+mod tests;
+mod understand;
+mod unnumbered;
+mod update;
+mod values;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::slice;
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+pub use self::columns::titles::{Corrections, Understood, fields_of_titles};
+pub use self::columns::{FieldPath, Mapping};
+pub use self::existing::Held;
+use self::existing::Policy;
+pub use self::open::Input;
+pub use self::reading::archive::PACKED as LARGEST_WORKBOOK;
+pub use self::row::{Origin, Reader, Reject, Row};
+use self::session::Import;
+pub use self::session::{compared, is_known};
+pub use self::source::Source;
+pub use self::tally::{Tally, progress_bar};
+use self::understand::understand;
+pub use self::unnumbered::Unnumbered;
+use self::update::{How, Update};
+pub use self::values::typed::{address, typed};
+use dancu_client::{Client, request_id};
+pub use dancu_domain::units::is_called;
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
+use dancu_ui::json::joined;
+use dancu_ui::language::{self, tr};
+use dancu_ui::output::{Output, paragraphs};
+
+/// The example of a mapping, with comments.
+const MAPPING: &str = concat!("An example of a mapping:\n\n", include_str!("mapping.toml"));
+
+/// The example in English and in Vietnamese, each with the titles of such a list.
+pub const EXAMPLES: [&str; 2] = [include_str!("mapping.toml"), include_str!("mapping.vi.toml")];
+
+/// The exit code that shells use for a program ended by Ctrl-C.
+const INTERRUPTED: u8 = 130;
+
+/// Options of the import.
+#[derive(clap::Args)]
+#[command(after_long_help = MAPPING)]
+pub struct Args {
+    #[command(flatten)]
+    connect: Connect,
+    #[command(flatten)]
+    job: Job,
+    /// Only check the file, without a cluster: list invalid rows and send nothing. For a table without --mapping,
+    /// generate FILE.mapping.toml for review
+    #[arg(long)]
+    check: bool,
+    /// Which value wins if a person is registered already and the file differs; fill and replace only show the changes,
+    /// unless --apply is given
+    #[arg(long, value_enum, default_value_t = Policy::Keep)]
+    existing: Policy,
+    /// Write the changes that --existing fill or replace has shown
+    #[arg(long)]
+    apply: bool,
+}
+
+/// The most characters of an import's name.
+const NAME_CHARS: usize = 28;
+
+/// A name for an import that no other run continues.
+pub fn new_name() -> String {
+    let mut name = request_id();
+    name.truncate(NAME_CHARS);
+    name
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let printable = text.bytes().all(|b| b.is_ascii_graphic());
+    if (1..=NAME_CHARS).contains(&text.len()) && printable {
+        Ok(text.to_owned())
+    } else {
+        Err("expected 1 to 28 characters of printable ASCII without spaces".to_owned())
+    }
+}
+
+/// A file to import, with its options.
+#[derive(clap::Args)]
+pub struct Job {
+    /// People as JSON (one object per line, as written by `dancu generate`, or a list), or a table with --mapping: CSV,
+    /// text or an Excel workbook; - for standard input
+    pub file: PathBuf,
+    /// The file is a table; this TOML file maps its columns to fields. See the example at the end of --help. `dancu
+    /// import --check FILE` generates one from the titles of the columns
+    #[arg(long)]
+    pub mapping: Option<PathBuf>,
+    /// People in a chunk
+    #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u64).range(1..=1000))]
+    pub chunk: u64,
+    /// Name of the import, at most 28 characters: a second run with the same name, file, mapping and --chunk continues
+    /// the first [default: a hash of these; for standard input a new name each time]
+    #[arg(long, value_parser = name)]
+    pub name: Option<String>,
+    /// File for rejected rows, as NDJSON with line, field, reason, detail and form [default: FILE.rejects.ndjson, for
+    /// standard input import.rejects.ndjson]
+    #[arg(long)]
+    pub rejects: Option<PathBuf>,
+}
+
+impl Job {
+    /// Opens the file.
+    ///
+    /// # Errors
+    /// If it cannot be read, or the list of rejects would overwrite it.
+    pub fn source(&self) -> Result<Source, Failure> {
+        let real = |path: &PathBuf| std::fs::canonicalize(path).ok();
+        let read = [Some(&self.file), self.mapping.as_ref()];
+        if let Some(rejects) = self.rejects.as_ref().and_then(real)
+            && read.into_iter().flatten().filter_map(real).any(|read| read == rejects)
+        {
+            let text = "--rejects names a file that is read: its content would be lost; name another";
+            return Err(Failure::Input(text.to_owned()));
+        }
+        let chunk = usize::try_from(self.chunk).expect("at most 1000");
+        let mapping = self.mapping.as_deref().map(Mapping::load).transpose()?;
+        Source::open(&self.file, mapping, chunk)
+    }
+
+    fn open(&self) -> Result<(Source, Tally), Failure> {
+        let source = self.source()?;
+        let mut tally = Tally::new(&self.file, self.rejects.clone(), source.length());
+        source.remarks(|remark| tally.remark(remark))?;
+        Ok((source, tally))
+    }
+}
+
+/// Imports or checks the file; 0 if the registry agrees with the file for all people, 1 if some were rejected.
+///
+/// # Errors
+/// See [`Failure`]. Acknowledged people stay registered after a failure; the same command continues.
+pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
+    let Args { connect, mut job, check: only_check, existing, apply } = args;
+    if apply && existing == Policy::Keep {
+        let text = "--apply writes what --existing fill or --existing replace has shown: say which";
+        return Err(Failure::Input(text.to_owned()));
+    }
+    let mut understood = Value::Null;
+    let mut shown = String::new();
+    let (name, tally) = if only_check {
+        if job.mapping.is_none() {
+            (understood, shown) = understand(&mut job)?;
+        }
+        check(&job)?
+    } else if existing == Policy::Keep {
+        import(&connect.client()?, job, &interrupted()).await?
+    } else {
+        let how = How { policy: existing, apply };
+        let (name, tally, changes, text) = update(&connect.client()?, &job, how, &interrupted()).await?;
+        (understood, shown) = (changes, text);
+        (name, tally)
+    };
+    // If changes are only shown, no created people can be counted.
+    let only_shown = existing != Policy::Keep && !apply && !only_check && tally.rejected() == 0;
+    let counts = if only_shown { String::new() } else { tally.text() };
+    // An import has shown them before it sent anything.
+    let remarks = if only_check { tally.remarks() } else { String::new() };
+    let text = paragraphs(&[shown, remarks, counts, tally.causes()]);
+    output.result(|| joined(tally.json(&name), understood), || language::told(&text).into_owned())?;
+    let code = if tally.stopped { INTERRUPTED } else { u8::from(tally.rejected() != 0) };
+    Ok(ExitCode::from(code))
+}
+
+/// A token that the first Ctrl-C cancels.
+fn interrupted() -> CancellationToken {
+    let stop = CancellationToken::new();
+    let told = stop.clone();
+    tokio::spawn(async move {
+        if tokio::signal::ctrl_c().await.is_ok() {
+            told.cancel();
+            eprintln!("dancu: {}", tr("stopping after the answers to sent people"));
+        }
+    });
+    stop
+}
+
+/// Reads the whole file without sending anything.
+fn check(job: &Job) -> Result<(String, Tally), Failure> {
+    let (mut source, mut tally) = job.open()?;
+    while let Some(chunk) = tally.next_chunk(&mut source, &CancellationToken::new())? {
+        tally.counts.checked += chunk.persons.len() as u64;
+    }
+    tally.finish(slice::from_ref(&source))?;
+    Ok((source.name()?, tally))
+}
+
+/// Shows what is not taken as the file says, before anything is sent.
+fn warn(tally: &Tally) {
+    let remarks = tally.remarks();
+    if !remarks.is_empty() {
+        eprintln!("dancu: {}", language::told(remarks.trim_end()));
+    }
+}
+
+/// Imports the file, with a progress bar on a terminal, and returns the import's name and its counts.
+/// It ends early when the token is cancelled.
+///
+/// # Errors
+/// As [`run`].
+pub async fn import(client: &Client, job: Job, stop: &CancellationToken) -> Result<(String, Tally), Failure> {
+    let (mut source, mut tally) = job.open()?;
+    warn(&tally);
+    let name = match job.name {
+        Some(name) => name,
+        None => source.name()?,
+    };
+    let mut context = client.context();
+    context.request_id.clone_from(&name);
+    let done = match Import::new(client, &mut source, &mut tally).await {
+        Ok(import) => import.run(client.import(context), stop).await,
+        Err(error) => Err(error.into()),
+    };
+    if let Err(failure) = done {
+        return Err(tally.interrupted(failure));
+    }
+    tally.finish(slice::from_ref(&source))?;
+    Ok((name, tally))
+}
+
+/// Shows or writes the differences of registered people, and adds the others.
+async fn update(
+    client: &Client,
+    job: &Job,
+    how: How,
+    stop: &CancellationToken,
+) -> Result<(String, Tally, Value, String), Failure> {
+    let (mut source, mut tally) = job.open()?;
+    warn(&tally);
+    let mut update = Update::new(client, &mut source, &mut tally, &job.file, how);
+    let done = update.run(stop).await;
+    let (changes, text) = (update.json(), update.text());
+    if let Err(failure) = done {
+        return Err(tally.interrupted(failure));
+    }
+    tally.finish(slice::from_ref(&source))?;
+    Ok((source.name()?, tally, changes, text))
+}

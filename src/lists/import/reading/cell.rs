@@ -1,0 +1,57 @@
+//! A cell of a table, from a text file or a workbook.
+
+use std::borrow::Cow;
+
+use dancu_proto::registry::{ErrorReason, PartialDate as Date};
+
+use super::super::values::text::narrow;
+use super::lines::Numbered;
+
+/// The content of a cell.
+#[derive(Clone, PartialEq)]
+#[cfg_attr(test, derive(Debug))]
+pub enum Cell {
+    /// Text, including numbers.
+    Text(String),
+    /// A date, if the workbook marks the cell as one.
+    Day(Date),
+    /// An invalid value, with the reason.
+    Refused(ErrorReason, &'static str),
+}
+
+impl Cell {
+    /// Its text; empty for other content.
+    pub fn text(&self) -> &str {
+        match self {
+            Self::Text(text) => text,
+            _ => "",
+        }
+    }
+
+    /// Its content as people see it.
+    pub fn shown(&self) -> String {
+        match self {
+            Self::Text(text) => text.clone(),
+            Self::Day(Date { year, month, day }) => format!("{day:02}/{month:02}/{year}"),
+            Self::Refused(..) => "#".to_owned(),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        matches!(self, Self::Text(text) if text.trim().is_empty())
+    }
+
+    /// Its text with digits and signs of the usual width.
+    pub(super) fn narrowed(self) -> Self {
+        match self {
+            Self::Text(text) => match narrow(&text) {
+                Cow::Borrowed(_) => Self::Text(text),
+                Cow::Owned(narrow) => Self::Text(narrow),
+            },
+            other => other,
+        }
+    }
+}
+
+/// A row by its first line.
+pub type Row = Numbered<Vec<Cell>>;

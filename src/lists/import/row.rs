@@ -1,0 +1,339 @@
+//! Converts one row of an input to a person; shared by all readers of files, on any thread.
+
+use std::borrow::Cow;
+
+use dancu_domain::{credential, date};
+use dancu_proto::error::{reason_name, rejection};
+use dancu_proto::registry::{ErrorReason, PartialDate, Person, Rejection};
+use dancu_ui::json::{self, Texts as _};
+use dancu_ui::time;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::columns::{Absent, LOST_LETTERS, Mapping, written_in};
+use super::legacy::{Legacy, has_lost_letters};
+use super::reading::cell::Cell;
+use super::reading::lines::Numbered;
+use super::reading::table::place_of;
+use super::values::text::{self, is_no_number};
+
+/// Rows are kept until the registry has answered, and five thousand may wait. Cells of longer rows, in bytes, are
+/// dropped.
+const KEPT_ROW: usize = 4 << 10;
+
+/// A rejected row.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Reject {
+    /// Its first line, from 1.
+    pub line: u64,
+    /// The invalid field or column, with its name in the input; empty if there is no single one.
+    pub field: String,
+    /// The name of the reason in the API.
+    pub reason: String,
+    /// The expected value, and the remedy.
+    pub detail: String,
+    /// The format of the invalid value without its content: a 9 for each digit, and one letter for a run of letters.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub written: String,
+    /// The line of an earlier person who cannot be distinguished from this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_line: Option<u64>,
+    /// The sheet of the line, if the table has several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sheet: String,
+    /// The sheet of the earlier line, if it is another one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub earlier_sheet: String,
+    /// The file of the row, if there are several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub file: String,
+    /// The file of the earlier line, if there are several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub earlier_file: String,
+}
+
+impl Reject {
+    /// A rejected row, by its line and the reason.
+    pub fn new(line: u64, why: Rejection) -> Self {
+        let reason = reason_name(why.reason()).to_owned();
+        Self { line, field: why.field, reason, detail: why.detail, ..Self::default() }
+    }
+}
+
+/// The position of a person in the input.
+pub struct Origin {
+    /// The first line of the row, from 1.
+    pub line: u64,
+    /// The list items that the row omitted.
+    absent: Absent,
+    /// Its cells, from which a reject describes the format of a value; empty for a long row.
+    row: Vec<Cell>,
+}
+
+impl Origin {
+    /// A row of which only the line is known.
+    pub fn of_line(line: u64) -> Self {
+        Self { line, absent: Absent::new(), row: Vec::new() }
+    }
+
+    /// Drops the cells of a long row.
+    pub fn shorten(&mut self) {
+        if self.row.iter().map(|cell| cell.text().len()).sum::<usize>() > KEPT_ROW {
+            self.row = Vec::new();
+        }
+    }
+}
+
+/// A row of the input.
+pub struct Row {
+    line: u64,
+    content: Result<Content, Rejection>,
+}
+
+enum Content {
+    Object(Vec<u8>),
+    Cells(Vec<Cell>),
+}
+
+impl Row {
+    /// A JSON object, or the rejection of its line.
+    pub fn of_object((line, object): Numbered<Vec<u8>>) -> Self {
+        Self { line, content: object.map(Content::Object) }
+    }
+
+    /// A row of a table.
+    pub fn of_cells((line, row): Numbered<Vec<Cell>>) -> Self {
+        Self { line, content: row.map(Content::Cells) }
+    }
+
+    /// The texts of its cells; none for JSON.
+    pub fn texts(&self) -> Vec<String> {
+        match &self.content {
+            Ok(Content::Cells(cells)) => cells.iter().map(Cell::shown).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Its JSON object; null for another one.
+    pub fn object(&self) -> Value {
+        match &self.content {
+            Ok(Content::Object(object)) => serde_json::from_slice(object).unwrap_or_default(),
+            _ => Value::Null,
+        }
+    }
+
+    /// Its first line, from 1.
+    pub fn line(&self) -> u64 {
+        self.line
+    }
+
+    /// Its approximate size in memory, in bytes.
+    pub fn bytes(&self) -> usize {
+        match &self.content {
+            Ok(Content::Object(object)) => object.len(),
+            Ok(Content::Cells(cells)) => {
+                cells.iter().map(|cell| size_of::<Cell>() + cell.text().len()).sum::<usize>()
+            }
+            Err(_) => 0,
+        }
+    }
+}
+
+/// The person of a row.
+pub struct Read {
+    /// The position of the row.
+    pub origin: Origin,
+    /// The person, unchecked.
+    pub person: Person,
+    /// Whether text was normalised to NFC.
+    pub normalised: bool,
+    /// What was not taken as the row says, by column.
+    pub remarks: Vec<Rejection>,
+}
+
+/// Converts the rows of an input.
+pub struct Reader {
+    /// The mapping, for a table.
+    mapping: Option<Mapping>,
+    /// The sheets of the table, if there are several.
+    sheets: Vec<String>,
+    /// Today, in Viet Nam.
+    today: PartialDate,
+}
+
+impl Reader {
+    /// A reader for a table with its mapping and its sheets if there are several, or for JSON.
+    pub fn new(mapping: Option<Mapping>, sheets: Vec<String>) -> Self {
+        Self { mapping, sheets, today: time::today() }
+    }
+
+    /// The sheet of a row, empty if there is only one, and its line there.
+    pub fn place(&self, line: u64) -> (String, u64) {
+        let (sheet, line) = place_of(line);
+        (self.sheets.get(sheet).cloned().unwrap_or_default(), line)
+    }
+
+    /// The mapping of a table.
+    pub fn mapping(&self) -> Option<&Mapping> {
+        self.mapping.as_ref()
+    }
+
+    /// The person of a row.
+    ///
+    /// # Errors
+    /// Why the row is not a valid person.
+    pub fn person(&self, row: Row) -> Result<Read, Box<Reject>> {
+        let Row { line, content } = row;
+        let mut remarks = Vec::new();
+        let (person, row) = match (content, &self.mapping) {
+            (Ok(Content::Cells(row)), Some(mapping)) => (mapping.person(&row, &mut remarks), row),
+            (Ok(Content::Object(object)), _) => {
+                let person = json::read(&object).and_then(in_unicode);
+                (person.map(|person| (person, Absent::new())), Vec::new())
+            }
+            (Ok(Content::Cells(_)), None) => unreachable!("a table has a mapping"),
+            (Err(rejection), _) => (Err(rejection), Vec::new()),
+        };
+        match person {
+            Ok((mut person, absent)) => {
+                let normalised = json::normalise(&mut person);
+                let origin = Origin { line, absent, row };
+                match plausible(&person, &self.today) {
+                    Ok(()) => Ok(Read { origin, person, normalised, remarks }),
+                    Err(rejection) => Err(self.reject(&origin, rejection).into()),
+                }
+            }
+            Err(rejection) => Err(self.described(Reject::new(line, rejection), &row).into()),
+        }
+    }
+
+    /// A reject for a row whose person was rejected, with the names of the input.
+    pub fn reject(&self, origin: &Origin, rejection: Rejection) -> Reject {
+        let field = rejection.field.strip_prefix("person.").unwrap_or(&rejection.field);
+        let field = match &self.mapping {
+            Some(mapping) => mapping.column(field, &origin.absent),
+            None => field.to_owned(),
+        };
+        self.described(Reject::new(origin.line, Rejection { field, ..rejection }), &origin.row)
+    }
+
+    /// The same for a row that cannot be distinguished from the one at an earlier line.
+    pub fn reject_after(&self, origin: &Origin, rejection: Rejection, earlier: Option<u64>) -> Reject {
+        let reject = self.reject(origin, rejection);
+        let Some((sheet, line)) = earlier.map(|line| self.place(line)) else { return reject };
+        let earlier_sheet = if sheet == reject.sheet { String::new() } else { sheet };
+        Reject { earlier_line: Some(line), earlier_sheet, ..reject }
+    }
+
+    /// Adds the sheet, and the format of the value, which helps to find the error.
+    fn described(&self, reject: Reject, row: &[Cell]) -> Reject {
+        let written = self.mapping.as_ref().and_then(|mapping| mapping.form(&reject.field, row));
+        let (sheet, line) = self.place(reject.line);
+        Reject { line, sheet, written: written.unwrap_or_default(), ..reject }
+    }
+}
+
+/// Replaces unusual spaces, as in tables. Rejects text in an old encoding and text with lost letters, which the rules
+/// of a record do not detect.
+fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
+    let wrong = |text: &str| match Legacy::of(text) {
+        Some(legacy) => Some(written_in(legacy)),
+        None => has_lost_letters(text).then(|| LOST_LETTERS.to_owned()),
+    };
+    let mut found = None;
+    person.texts(&mut |text| {
+        if text.bytes().all(|byte| byte == b' ' || byte.is_ascii_alphanumeric()) {
+            return;
+        }
+        for plain in [text::narrow, text::free] {
+            if let Cow::Owned(plain) = plain(text) {
+                *text = plain;
+            }
+        }
+        found = found.take().or_else(|| wrong(text).map(|why| (text.clone(), why)));
+    });
+    let Some((text, why)) = found else { return Ok(person) };
+    let field = path_of(&serde_json::json!(person), &text).unwrap_or_default();
+    Err(rejection(ErrorReason::NameCharset, field, why))
+}
+
+/// The path of a text within a value.
+fn path_of(value: &Value, text: &str) -> Option<String> {
+    match value {
+        Value::String(found) => (found == text).then(String::new),
+        Value::Array(items) => items
+            .iter()
+            .enumerate()
+            .find_map(|(at, item)| path_of(item, text).map(|rest| within(&format!("[{at}]"), &rest))),
+        Value::Object(fields) => {
+            fields.iter().find_map(|(name, value)| path_of(value, text).map(|rest| within(name, &rest)))
+        }
+        _ => None,
+    }
+}
+
+/// Joins a path and its rest.
+fn within(outer: &str, rest: &str) -> String {
+    let dot = if rest.is_empty() || rest.starts_with('[') { "" } else { "." };
+    format!("{outer}{dot}{rest}")
+}
+
+/// Checks a person at this day: what no record should have, although each value is valid, and files from other systems do.
+///
+/// # Errors
+/// The field at fault.
+fn plausible(person: &Person, today: &PartialDate) -> Result<(), Rejection> {
+    let placeholder = |field: String| {
+        let detail = "stands for a number that the person does not have: leave it out";
+        Err(rejection(ErrorReason::FieldInvalid, field, detail))
+    };
+    if !person.residence_file_no.is_empty() && is_no_number(&person.residence_file_no) {
+        return placeholder("residence_file_no".to_owned());
+    }
+    for (place, paper) in person.credentials.iter().enumerate() {
+        if !paper.number.is_empty() && is_no_number(&paper.number) {
+            return placeholder(format!("credentials[{place}].number"));
+        }
+        let is_later = paper.issued_on.is_some_and(|issued| date::surely_before(today, &issued));
+        let issued = credential::issued_after(paper, person.birth_date.as_ref());
+        if let Err(detail) = if is_later { Err("must not lie in the future") } else { issued } {
+            let field = format!("credentials[{place}].issued_on");
+            return Err(rejection(ErrorReason::DateInvalid, field, detail));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::Credential;
+
+    use super::*;
+
+    fn checked(file: &str, number: &str, issued: [u32; 3]) -> Result<(), String> {
+        let day = |[year, month, day]: [u32; 3]| PartialDate { year, month, day };
+        let paper =
+            Credential { number: number.into(), issued_on: Some(day(issued)), ..Credential::default() };
+        let (birth_date, credentials) = (Some(day([1990, 5, 17])), vec![paper]);
+        let person = Person { residence_file_no: file.into(), birth_date, credentials, ..Person::default() };
+        plausible(&person, &day([2026, 1, 31])).map_err(|why| why.field)
+    }
+
+    #[test]
+    fn placeholders_and_papers_of_another_time_are_refused() {
+        for (file, number, issued, field) in [
+            ("", "C1", [1990, 5, 17], None),
+            ("HS010", "C1", [1990, 0, 0], None),
+            ("000000", "C1", [2020, 1, 1], Some("residence_file_no")),
+            ("KHONG", "C1", [2020, 1, 1], Some("residence_file_no")),
+            ("", "0", [2020, 1, 1], Some("credentials[0].number")),
+            ("", "C1", [1983, 5, 10], Some("credentials[0].issued_on")),
+            ("", "C1", [1990, 5, 16], Some("credentials[0].issued_on")),
+            ("", "C1", [2026, 2, 1], Some("credentials[0].issued_on")),
+            ("", "C1", [2031, 0, 0], Some("credentials[0].issued_on")),
+        ] {
+            let expected = field.map_or(Ok(()), |field| Err(field.to_owned()));
+            assert_eq!(checked(file, number, issued), expected, "{file} {number} {issued:?}");
+        }
+    }
+}

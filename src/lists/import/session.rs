@@ -1,0 +1,140 @@
+//! Sends the people of a file, and evaluates the answers.
+//!
+//! The request table answers a chunk from an earlier run with the old result "created". By the registry's revision at
+//! the start, people created before this run are counted as existing.
+
+use std::collections::VecDeque;
+
+use dancu_client::{Client, ClientError, ImportSession};
+use dancu_proto::registry::{ErrorReason, ExplainRequest, ImportResponse, Person, Rejection};
+use dancu_ui::Failure;
+use tokio_util::sync::CancellationToken;
+
+use super::existing::{Held, differences, held};
+use super::row::{Origin, Reject};
+use super::source::Source;
+use super::tally::Tally;
+
+/// A running import.
+pub struct Import<'a> {
+    client: &'a Client,
+    source: &'a mut Source,
+    tally: &'a mut Tally,
+    /// The people of chunks without an answer yet.
+    pending: VecDeque<(Vec<Origin>, Vec<Person>)>,
+    /// The registry's revision before the first chunk was sent.
+    begun_at: u64,
+}
+
+impl<'a> Import<'a> {
+    /// Prepares an import of this file.
+    ///
+    /// # Errors
+    /// When no node answers.
+    pub async fn new(
+        client: &'a Client,
+        source: &'a mut Source,
+        tally: &'a mut Tally,
+    ) -> Result<Self, ClientError> {
+        let begun_at = revision(client).await?;
+        tally.sends(true);
+        Ok(Self { client, source, tally, pending: VecDeque::new(), begun_at })
+    }
+
+    /// Sends chunks until the end of the file or until `stop`, and waits for all answers.
+    ///
+    /// # Errors
+    /// See [`Failure`]. Earlier answers are counted.
+    pub async fn run(mut self, mut session: ImportSession, stop: &CancellationToken) -> Result<(), Failure> {
+        while let Some(chunk) = self.tally.next_chunk(self.source, stop)? {
+            if !chunk.persons.is_empty() {
+                self.pending.push_back((chunk.origins, chunk.persons.clone()));
+                for answer in session.send(chunk.persons).await? {
+                    self.answered(&answer).await?;
+                }
+            }
+        }
+        while let Some(answer) = session.answer().await? {
+            self.answered(&answer).await?;
+        }
+        Ok(())
+    }
+
+    /// Processes the answer to the oldest chunk without one.
+    async fn answered(&mut self, answer: &ImportResponse) -> Result<(), Failure> {
+        let (origins, people) = self.pending.pop_front().unwrap_or_default();
+        let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
+        let (created, existing) = (u64::from(answer.created), u64::from(answer.existing));
+        let (created, existing) =
+            if revision <= self.begun_at { (0, created + existing) } else { (created, existing) };
+        self.tally.answered(created, existing, revision);
+        let mut taken = Vec::new();
+        for reject in &answer.rejects {
+            let why = reject.rejection.clone().unwrap_or_default();
+            let place = usize::try_from(reject.position).ok().filter(|place| *place < origins.len());
+            match place {
+                Some(place) if is_known(&why) => taken.push((place, why)),
+                Some(place) => self.tally.reject(&self.source.reject(&origins[place], why))?,
+                None => self.tally.reject(&Reject::new(0, why))?,
+            }
+        }
+        if taken.is_empty() {
+            return Ok(());
+        }
+        let people: Vec<Person> = taken.iter().map(|(place, _)| people[*place].clone()).collect();
+        // An agency that may add people may lack permission to read them. Then the registry's own message is kept.
+        let found = held(self.client, &people).await.unwrap_or_default();
+        let mut found = found.into_iter();
+        for ((place, why), person) in taken.into_iter().zip(&people) {
+            match compared(found.next(), person, why) {
+                Some(why) => self.tally.reject(&self.source.reject(&origins[place], why))?,
+                None => self.tally.answered(0, 1, 0),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The current revision of the registry; 0 if the agency may not read it, so that nothing is known of earlier runs.
+async fn revision(client: &Client) -> Result<u64, ClientError> {
+    use tonic::Code;
+    let request = ExplainRequest { context: Some(client.context()), ..ExplainRequest::default() };
+    match client.explain(request).await {
+        Ok(answer) => Ok(answer.meta.map_or(0, |meta| meta.revision)),
+        Err(error) if matches!(error.code(), Code::Unavailable | Code::DeadlineExceeded) => Err(error),
+        Err(_) => Ok(0),
+    }
+}
+
+/// Whether a person was rejected because of an existing person who may be the same.
+pub fn is_known(why: &Rejection) -> bool {
+    why.reason() == ErrorReason::IdentifierTaken
+        && matches!(why.field.as_str(), "person.personal_id" | "person.birth_name")
+}
+
+/// Why the existing record of a person differs from the file; `None` if it does not.
+pub fn compared(held: Option<Held>, person: &Person, why: Rejection) -> Option<Rejection> {
+    let held = match held {
+        Some(Held::Record(held)) => held,
+        Some(Held::Refused(why)) => return Some(why),
+        Some(Held::Nobody) | None if why.field == "person.personal_id" => {
+            let detail =
+                "this person is registered already, with other particulars that cannot be shown".to_owned();
+            return Some(Rejection { detail, ..why });
+        }
+        Some(Held::Nobody) | None => return Some(why),
+    };
+    let fields: Vec<String> = differences(&held, person).into_iter().map(|found| found.field).collect();
+    if fields.is_empty() {
+        return None;
+    }
+    let fields = fields.join(", ");
+    let mut detail = format!(
+        "this person is registered already, with another {fields}: --existing fill or replace updates the record, and shows it \
+         first"
+    );
+    if why.field == "person.birth_name" {
+        detail += "; if it is another person of this name, birth date and gender, add this one by dancu person create";
+    }
+    Some(Rejection { detail, ..why })
+}

@@ -1,0 +1,291 @@
+//! Reads the people of a file in chunks. The same file always gives the same chunks.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use dancu_domain::validate;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{CreatePerson, ErrorReason, Person, Rejection, Write};
+use dancu_sha256::{Sha256, hex};
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
+use dancu_ui::language::tr;
+use prost::Message;
+
+use super::columns::Mapping;
+use super::open::{Input, Opened};
+use super::reading::lines::Lines;
+use super::reading::objects;
+use super::reading::table::Table;
+use super::row::{Origin, Read, Reader, Reject, Row};
+use super::unnumbered::Unnumbered;
+
+/// The maximum size of a chunk: the registry accepts 1 MiB, which includes the rest of the message.
+pub(super) const MAX_CHUNK_BYTES: usize = 960 << 10;
+
+/// A chunk ends after this many rejected rows, because they are kept in memory until then.
+const MAX_REJECTS: usize = 1000;
+
+/// The version of the reading code. Another version may divide a file into other chunks, and so needs another import
+/// name.
+const READING: &[u8] = b"3";
+
+/// The remark on a sheet that is not read.
+const UNREAD: &str =
+    "a sheet that seems to hold people too, and is not read: its columns differ, or the mapping names others";
+
+/// An open input.
+pub struct Source {
+    path: PathBuf,
+    length: Option<u64>,
+    rows: Rows,
+    reader: Arc<Reader>,
+    /// The table, to be read once more.
+    opened: Option<Opened>,
+    chunk: usize,
+    /// A person who did not fit into the previous chunk.
+    waiting: Option<(Origin, Person)>,
+    unnumbered: Unnumbered,
+}
+
+/// The source of the rows.
+enum Rows {
+    Objects(Lines),
+    Table(Box<Table>),
+}
+
+/// People to send in one message.
+#[derive(Default)]
+pub struct Chunk {
+    /// The people.
+    pub persons: Vec<Person>,
+    /// Their positions in the input.
+    pub origins: Vec<Origin>,
+    /// Rejected rows between them.
+    pub rejects: Vec<Reject>,
+    /// The number of people whose text was normalised to NFC.
+    pub normalised: u64,
+}
+
+impl Source {
+    /// Opens the file, `-` for standard input, in chunks of `chunk` people. With a mapping it is a table, without one
+    /// JSON.
+    ///
+    /// # Errors
+    /// When it cannot be opened, or the mapping is wrong or does not fit the file's header.
+    pub fn open(path: &Path, mapping: Option<Mapping>, chunk: usize) -> Result<Self, Failure> {
+        let (rows, mapping, opened) = match (Input::open(path, mapping.is_some())?, mapping) {
+            (Input::Objects(lines), _) => (Rows::Objects(lines), None, None),
+            (Input::Table(file), Some(mut mapping)) => {
+                let opened = file.table(&mut mapping)?;
+                (Rows::Table(Box::new(opened.rows()?)), Some(mapping), Some(opened))
+            }
+            (Input::Table(_), None) => {
+                let path = path.display();
+                return Err(Failure::Input(format!(
+                    "{path} is a table: say with --mapping what its columns are; dancu import --check {path} writes a mapping to \
+                     look over"
+                )));
+            }
+        };
+        let length = std::fs::metadata(path).ok().filter(std::fs::Metadata::is_file).map(|about| about.len());
+        Ok(Self {
+            path: path.to_path_buf(),
+            length,
+            rows,
+            reader: Arc::new(Reader::new(mapping, opened.as_ref().map(Opened::sheets).unwrap_or_default())),
+            opened,
+            chunk,
+            waiting: None,
+            unnumbered: Unnumbered::default(),
+        })
+    }
+
+    /// Goes back to the first row.
+    ///
+    /// # Errors
+    /// When the file cannot be opened again.
+    pub fn rewind(&mut self) -> Result<(), Failure> {
+        self.rows = match &self.opened {
+            Some(opened) => Rows::Table(Box::new(opened.rows()?)),
+            None => match Input::open(&self.path, false)? {
+                Input::Objects(lines) => Rows::Objects(lines),
+                Input::Table(_) => {
+                    let changed = "the list has changed meanwhile: run the command again";
+                    return Err(Failure::Input(tr(changed).to_owned()));
+                }
+            },
+        };
+        Ok(())
+    }
+
+    /// The titles of the columns; none for JSON.
+    pub fn titles(&self) -> &[String] {
+        self.opened.as_ref().map(Opened::titles).unwrap_or_default()
+    }
+
+    /// Length in bytes, if it is known.
+    pub fn length(&self) -> Option<u64> {
+        self.length
+    }
+
+    /// Bytes read so far.
+    pub fn position(&self) -> u64 {
+        match &self.rows {
+            Rows::Objects(lines) => lines.position(),
+            Rows::Table(table) => table.position(),
+        }
+    }
+
+    /// The numbers of rows passed over and left out so far: see [`Table`].
+    pub fn skipped(&self) -> (u64, u64) {
+        match &self.rows {
+            Rows::Objects(_) => (0, 0),
+            Rows::Table(table) => (table.passed_over, table.left_out),
+        }
+    }
+
+    /// Reads the whole table, and tells what the import will take otherwise than the file says: communes that are not known,
+    /// hidden rows.
+    ///
+    /// # Errors
+    /// When the input cannot be read, or the visitor fails.
+    pub fn remarks(&self, mut tell: impl FnMut(&Reject) -> Result<(), Failure>) -> Result<(), Failure> {
+        let Some(opened) = &self.opened else { return Ok(()) };
+        for sheet in &opened.unread {
+            let unread = Reject::new(0, rejection(ErrorReason::FieldInvalid, "", UNREAD));
+            tell(&Reject { sheet: sheet.clone(), ..unread })?;
+        }
+        if opened.marks().is_empty() && !self.reader.mapping().is_some_and(Mapping::may_remark) {
+            return Ok(());
+        }
+        let mut rows = opened.rows()?;
+        while let Some(row) = rows.next()? {
+            if let Some(mark) = opened.marks().get(&row.0) {
+                let why = rejection(ErrorReason::FieldInvalid, "", mark.told());
+                tell(&self.reader.reject(&Origin::of_line(row.0), why))?;
+            }
+            let Ok(Read { origin, remarks, .. }) = self.reader.person(Row::of_cells(row)) else { continue };
+            remarks.into_iter().try_for_each(|remark| tell(&self.reader.reject(&origin, remark)))?;
+        }
+        Ok(())
+    }
+
+    /// The name of an import of this content with this mapping and chunk size. If the input cannot be read twice, each
+    /// call returns a new name.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn name(&self) -> Result<String, Failure> {
+        if self.length().is_none() {
+            return Ok(super::new_name());
+        }
+        let mut hash = Sha256::new();
+        hash.update((self.chunk as u64).to_be_bytes());
+        hash.update(READING);
+        if let Some(mapping) = self.reader.mapping() {
+            hash.update((mapping.text.len() as u64).to_be_bytes());
+            hash.update(&mapping.text);
+        }
+        let copied = File::open(&self.path).and_then(|mut file| io::copy(&mut file, &mut hash));
+        copied.map_err(|e| file_failure("read", &self.path, &e))?;
+        Ok(format!("file-{}", hex(&hash.finalize()[..11])))
+    }
+
+    /// The next chunk; `None` at the end.
+    ///
+    /// # Errors
+    /// When the input cannot be read.
+    pub fn next_chunk(&mut self) -> Result<Option<Chunk>, Failure> {
+        let mut chunk = Chunk::default();
+        let mut bytes = 0;
+        if let Some((origin, person)) = self.waiting.take() {
+            bytes = person.encoded_len();
+            chunk.origins.push(origin);
+            chunk.persons.push(person);
+        }
+        while chunk.persons.len() < self.chunk && chunk.rejects.len() < MAX_REJECTS {
+            let Some(row) = self.next_row()? else { break };
+            let Read { mut origin, person, normalised, .. } = match self.reader.person(row) {
+                Ok(read) => read,
+                Err(reject) => {
+                    chunk.rejects.push(*reject);
+                    continue;
+                }
+            };
+            let person = match check(person) {
+                Ok(person) => person,
+                Err(rejection) => {
+                    chunk.rejects.push(self.reject(&origin, rejection));
+                    continue;
+                }
+            };
+            if let Err((rejection, earlier_line)) = self.unnumbered.add(&person, origin.line) {
+                chunk.rejects.push(self.reader.reject_after(&origin, rejection, earlier_line));
+                continue;
+            }
+            origin.shorten();
+            chunk.normalised += u64::from(normalised);
+            bytes += person.encoded_len();
+            if bytes > MAX_CHUNK_BYTES {
+                self.waiting = Some((origin, person));
+                break;
+            }
+            chunk.origins.push(origin);
+            chunk.persons.push(person);
+        }
+        let empty = chunk.persons.is_empty() && chunk.rejects.is_empty();
+        Ok((!empty).then_some(chunk))
+    }
+
+    /// A reject for a row whose person was rejected, with the names of the input.
+    pub fn reject(&self, origin: &Origin, rejection: Rejection) -> Reject {
+        self.reader.reject(origin, rejection)
+    }
+
+    /// The position of the row at a line, with its cells. Passes over all rows before it.
+    ///
+    /// # Errors
+    /// When the input cannot be read.
+    pub fn origin(&mut self, line: u64) -> Result<Origin, Failure> {
+        while let Some(row) = self.next_row()? {
+            if row.line() == line {
+                return Ok(self
+                    .reader
+                    .person(row)
+                    .map_or_else(|_| Origin::of_line(line), |read| read.origin));
+            }
+        }
+        Ok(Origin::of_line(line))
+    }
+
+    /// The converter for rows of this input, usable on other threads.
+    pub fn reader(&self) -> Arc<Reader> {
+        self.reader.clone()
+    }
+
+    /// The next row; `None` at the end.
+    ///
+    /// # Errors
+    /// When the input cannot be read.
+    pub fn next_row(&mut self) -> Result<Option<Row>, Failure> {
+        Ok(match &mut self.rows {
+            Rows::Objects(lines) => objects::next(lines)?.map(Row::of_object),
+            Rows::Table(table) => table.next()?.map(Row::of_cells),
+        })
+    }
+}
+
+/// Applies the rules on a single record early. The registry checks them again.
+fn check(person: Person) -> Result<Person, Rejection> {
+    let create = CreatePerson { person: Some(person), accept_existing: true };
+    let write = Write { write: Some(Kind::Create(create.into())) };
+    validate::write(&write)?;
+    match write.write {
+        Some(Kind::Create(create)) => Ok(create.person.unwrap_or_default()),
+        _ => unreachable!("it was made above"),
+    }
+}

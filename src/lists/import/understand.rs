@@ -1,0 +1,102 @@
+//! Generates a mapping for a table without one, and saves it beside the table for review.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use dancu_ui::Failure;
+use dancu_ui::failure::file_failure;
+use dancu_ui::language::{fill, tr};
+use dancu_ui::output::table;
+use serde_json::{Value, json};
+
+use super::Job;
+use super::columns::titles::{Corrections, Understood};
+use super::open::Input;
+use super::tally::beside;
+
+/// Uses the mapping file beside the table. If there is none, generates it from the titles.
+///
+/// # Errors
+/// If the file cannot be read or has no usual titles, or the mapping cannot be written.
+pub fn understand(job: &mut Job) -> Result<(Value, String), Failure> {
+    if job.file == Path::new("-") {
+        return Ok((Value::Null, String::new()));
+    }
+    let Input::Table(file) = Input::open(&job.file, false)? else { return Ok((Value::Null, String::new())) };
+    let mut path = beside(&job.file, ".mapping.toml");
+    let next = |path: &Path| format!("dancu import --mapping {} {}", path.display(), job.file.display());
+    if path.exists() {
+        let (shown, next) = (path.display().to_string(), next(&path));
+        job.mapping = Some(path);
+        return Ok((
+            json!({ "mapping": shown }),
+            format!("By {shown}, which was there; import it with: {next}"),
+        ));
+    }
+    let guess = file.guess(&[], &Corrections::new())?;
+    if let Err(error) = std::fs::write(&path, &guess.text) {
+        // The table lies on a share that is read only, for example.
+        path = elsewhere(&path, &guess.text).map_err(|_| file_failure("write", &path, &error))?;
+    }
+    let (shown, next) = (path.display().to_string(), next(&path));
+    job.mapping = Some(path);
+    let row = |column: &Understood| {
+        let field = match (column.field.as_str(), column.why) {
+            ("", "") => tr("(not imported)").to_owned(),
+            ("", why) => fill("(not imported: {})", &[&tr(why)]),
+            (field, _) => field.to_owned(),
+        };
+        vec![column.column.clone(), field, column.written.clone()]
+    };
+    let rows = guess.columns.iter().map(row).collect();
+    let text = format!(
+        "{}\n\n{shown} says so: look it over and correct it. Then import the file with: {next}\n",
+        table(&["COLUMN", "IS", "WRITTEN AS"], rows)
+    );
+    Ok((json!({ "mapping": shown, "columns": guess.columns }), text))
+}
+
+/// Writes a file of this name into a new folder for temporary files.
+fn elsewhere(path: &Path, text: &str) -> io::Result<PathBuf> {
+    let folder = tempfile::Builder::new().prefix("dancu-").tempdir()?.keep();
+    let path = folder.join(path.file_name().unwrap_or_default());
+    std::fs::write(&path, text)?;
+    Ok(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    /// Links without a target stand for a share that is read only: the tests may run as a user who can write everywhere.
+    #[test]
+    fn table_on_a_read_only_share_is_checked_all_the_same() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("people.csv");
+        let text = "Số định danh,Họ và tên,Ngày sinh,Giới tính,Số HSCT,Quan hệ với chủ hộ\n001190240201,Lê Thị Một,21/02/1990,Nữ,12,Chủ hộ\n\
+            001190240202,Lê Thị Hai,31/02/1990,Nữ,12,Con\n001190240203,Lê Thị Ba,21/02/1990,Nữ,,Vợ\n";
+        std::fs::write(&file, text).unwrap();
+        for name in ["people.csv.mapping.toml", "people.csv.rejects.ndjson", "people.csv.remarks.ndjson"] {
+            symlink(folder.path().join("missing/file"), folder.path().join(name)).unwrap();
+        }
+        let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
+        let (_, shown) = understand(&mut job).unwrap();
+        let mapping = job.mapping.clone().unwrap();
+        assert!(
+            !mapping.starts_with(folder.path()) && shown.contains(&mapping.display().to_string()),
+            "{shown}"
+        );
+        let (_, tally) = super::super::check(&job).unwrap();
+        assert_eq!(tally.rejected(), 1);
+        let told = tally.text();
+        assert!(
+            told.contains("1 REJECTED, not listed (cannot write ") && told.contains("--rejects"),
+            "{told}"
+        );
+        let told = tally.remarks();
+        assert!(told.contains("To be checked, 1 times, not listed (cannot write "), "{told}");
+        std::fs::remove_dir_all(mapping.parent().unwrap()).unwrap();
+    }
+}

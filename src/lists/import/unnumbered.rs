@@ -1,0 +1,54 @@
+//! Detects repeated people without a personal id in a file. They are identified by name, birth date, gender and
+//! parents, so if these are equal, the second one may be the same person or another.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+
+use dancu_domain::text;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
+
+/// The most people without a personal id in one file, which take about 30 MB.
+const MOST: usize = 1_000_000;
+
+/// The people without a personal id so far.
+#[derive(Default)]
+pub struct Unnumbered {
+    /// The line of each person, by a hash of the identifying fields.
+    lines: HashMap<u64, u64>,
+}
+
+impl Unnumbered {
+    /// Adds a person without a personal id.
+    ///
+    /// # Errors
+    /// If an earlier line has an equal person, with its number; or if there are too many.
+    pub fn add(&mut self, person: &Person, line: u64) -> Result<(), (Rejection, Option<u64>)> {
+        if !person.personal_id.is_empty() {
+            return Ok(());
+        }
+        if self.lines.len() == MOST {
+            let detail = format!("an import takes {MOST} people without a personal id: divide the file");
+            return Err((rejection(ErrorReason::TooLarge, "person.personal_id", detail), None));
+        }
+        let name = person.full_name().to_lowercase();
+        let born = person.birth_date.map(|date| (date.year, date.month, date.day));
+        let parents = [RelationKind::Father, RelationKind::Mother].map(|kind| {
+            person.relations.iter().find(|relation| relation.kind() == kind).map(|it| text::folded(&it.name))
+        });
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        match self.lines.entry(hasher.hash_one((name, born, person.gender, parents))) {
+            Entry::Vacant(place) => {
+                place.insert(line);
+                Ok(())
+            }
+            Entry::Occupied(first) => {
+                let detail = "an earlier line has a person with the same name, birth date and gender, and neither has a personal \
+                              id: add the ids, or this person by dancu person create";
+                let why = rejection(ErrorReason::IdentifierTaken, "person.personal_id", detail);
+                Err((why, Some(*first.get())))
+            }
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Updates registered people from a file: first shows the changes, then writes them.
+//!
+//! ```text
+//! chunk -> read existing records -> changes by the policy -> FILE.changes.ndjson
+//!                                       |  with --apply
+//!                                       v
+//!                              one batch: new people, and changes based on the revision that was read
+//! ```
+//!
+//! A change is based on the revision that was read. If the record has changed since, the row is rejected, and another
+//! run compares it again. So each batch has a new request id, and an interrupted import is run again from the start.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+
+use dancu_client::Client;
+use dancu_domain::validate::BATCH_ITEMS;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{Atomicity, CreatePerson, Person, Write, WriteOutcome};
+use dancu_ui::Failure;
+use dancu_ui::failure::{create_private, file_failure};
+use dancu_ui::output::grouped;
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use super::existing::{Difference, Held, Policy, changes, held};
+use super::row::Origin;
+use super::source::Source;
+use super::tally::{Tally, beside};
+
+/// How to treat existing people.
+#[derive(Clone, Copy)]
+pub struct How {
+    /// Which value wins.
+    pub policy: Policy,
+    /// Whether changes are written, not only shown.
+    pub apply: bool,
+}
+
+/// A running update.
+pub struct Update<'a> {
+    client: &'a Client,
+    source: &'a mut Source,
+    tally: &'a mut Tally,
+    how: How,
+    list: PathBuf,
+    changes: Option<BufWriter<File>>,
+    /// The number of records that change, by field.
+    fields: BTreeMap<String, u64>,
+    /// The numbers of new, equal and differing people.
+    people: [u64; 3],
+}
+
+/// The writes for one person.
+struct Work {
+    origin: Origin,
+    writes: Vec<Write>,
+    is_new: bool,
+}
+
+impl<'a> Update<'a> {
+    /// An update from this file. The list of changes is saved beside it.
+    pub fn new(
+        client: &'a Client,
+        source: &'a mut Source,
+        tally: &'a mut Tally,
+        file: &Path,
+        how: How,
+    ) -> Self {
+        tally.sends(how.apply);
+        let list = beside(file, ".changes.ndjson");
+        Self { client, source, tally, how, list, changes: None, fields: BTreeMap::new(), people: [0; 3] }
+    }
+
+    /// Compares people until the end of the file or until `stop`, and writes the changes.
+    ///
+    /// # Errors
+    /// See [`Failure`].
+    pub async fn run(&mut self, stop: &CancellationToken) -> Result<(), Failure> {
+        while let Some(chunk) = self.tally.next_chunk(self.source, stop)? {
+            let held = held(self.client, &chunk.persons).await?;
+            let mut work = Vec::new();
+            for ((origin, person), held) in chunk.origins.into_iter().zip(chunk.persons).zip(held) {
+                work.extend(self.compare(origin, person, held)?);
+            }
+            if self.how.apply {
+                self.write(work).await?;
+            }
+        }
+        match &mut self.changes {
+            Some(list) => list.flush().map_err(|e| file_failure("write", &self.list, &e)),
+            None => Ok(()),
+        }
+    }
+
+    /// The writes for a person, if there are any.
+    fn compare(&mut self, origin: Origin, person: Person, held: Held) -> Result<Option<Work>, Failure> {
+        match held {
+            Held::Record(held) => {
+                let (writes, found) = changes(&held, &person, self.how.policy);
+                if writes.is_empty() {
+                    self.people[1] += 1;
+                    self.tally.answered(0, 1, 0);
+                    return Ok(None);
+                }
+                self.people[2] += 1;
+                let (sheet, line) = self.source.reader().place(origin.line);
+                self.list(&sheet, line, &found)?;
+                Ok(Some(Work { origin, writes, is_new: false }))
+            }
+            Held::Nobody => {
+                self.people[0] += 1;
+                let create = CreatePerson { person: Some(person), accept_existing: true };
+                let writes = vec![Write { write: Some(Kind::Create(create.into())) }];
+                Ok(Some(Work { origin, writes, is_new: true }))
+            }
+            Held::Refused(why) => self.tally.reject(&self.source.reject(&origin, why)).map(|()| None),
+        }
+    }
+
+    /// Lists a change with its values. Only the owner can read the file, because it has personal data.
+    fn list(&mut self, sheet: &str, line: u64, found: &[Difference]) -> Result<(), Failure> {
+        let failed = |e: io::Error| file_failure("write", &self.list, &e);
+        let mut named: Vec<&str> = found.iter().map(|found| found.field.as_str()).collect();
+        named.dedup();
+        named.into_iter().for_each(|field| *self.fields.entry(field.to_owned()).or_default() += 1);
+        let list = match &mut self.changes {
+            Some(list) => list,
+            none => none.insert(BufWriter::new(create_private(&self.list).map_err(failed)?)),
+        };
+        for Difference { field, before, after } in found {
+            let mut row = json!({ "line": line, "field": field, "before": before, "after": after });
+            if !sheet.is_empty() {
+                row["sheet"] = sheet.into();
+            }
+            writeln!(list, "{row}").map_err(failed)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the changes of a chunk, in as many batches as necessary.
+    async fn write(&mut self, mut work: Vec<Work>) -> Result<(), Failure> {
+        while !work.is_empty() {
+            let mut writes = 0;
+            let fit = work.iter().take_while(|work| {
+                writes += work.writes.len();
+                writes <= BATCH_ITEMS
+            });
+            let fit = fit.count().max(1);
+            let rest = work.split_off(fit);
+            let batch = work.iter().flat_map(|work| work.writes.iter().cloned()).collect();
+            let answer = self.client.commit_batch(self.client.context(), batch, Atomicity::Each).await?;
+            let mut outcomes = answer.outcomes.into_iter();
+            let revision = answer.meta.map_or(0, |meta| meta.revision);
+            for work in work {
+                let outcomes: Vec<_> = outcomes.by_ref().take(work.writes.len()).collect();
+                match outcomes.iter().find_map(WriteOutcome::rejection) {
+                    Some(why) => self.tally.reject(&self.source.reject(&work.origin, why.clone()))?,
+                    None if work.is_new => self.tally.answered(1, 0, revision),
+                    None => {
+                        self.tally.counts.changed += 1;
+                        self.tally.answered(0, 0, revision);
+                    }
+                }
+            }
+            work = rest;
+        }
+        Ok(())
+    }
+
+    /// The changes as JSON.
+    pub fn json(&self) -> Value {
+        let [new, same, other] = self.people;
+        let list = self.changes.is_some().then(|| self.list.display().to_string());
+        json!({ "applied": self.how.apply, "new": new, "same": same, "other": other, "fields": self.fields, "changes_file": list })
+    }
+
+    /// The changes as text.
+    pub fn text(&self) -> String {
+        let [new, same, other] = self.people.map(grouped);
+        let fields: Vec<String> =
+            self.fields.iter().map(|(field, count)| format!("{field} {}", grouped(*count))).collect();
+        let fields = if fields.is_empty() { String::new() } else { format!(" ({})", fields.join(", ")) };
+        let list = if self.changes.is_some() {
+            format!("; each change is in {}", self.list.display())
+        } else {
+            String::new()
+        };
+        if self.how.apply {
+            return format!("{new} people new, {other} changed{fields}, {same} left as they are{list}");
+        }
+        format!(
+            "{new} people are new, {other} would change{fields}, {same} would stay as they are{list}. Nothing was written: \
+             run it again with --apply to write it"
+        )
+    }
+}

@@ -1,0 +1,305 @@
+//! Converts cells to values of the JSON form.
+//!
+//! ```text
+//! cell -> bare -> a word of the mapping, or a usual one   -> value
+//!              -> "not known"                             -> none
+//!              -> by the type of the field               -> value, or the reason for its rejection
+//! ```
+//!
+//! * `text.rs`: cleans text, and recognises cells without a value.
+//! * `dates.rs`, `numbers.rs`, `words.rs`: one type of field each.
+//! * `typed.rs`: the same for values on the command line.
+
+pub mod dates;
+pub mod numbers;
+#[cfg(test)]
+mod tests;
+pub mod text;
+pub mod typed;
+pub mod words;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};
+use dancu_ui::json::Kind;
+use serde_json::{Value, json};
+use unicode_normalization::UnicodeNormalization;
+
+use self::numbers::Codes;
+
+/// Mapping fields that combine two parts of a name.
+pub const FAMILY_AND_MIDDLE: &str = "birth_name.family_and_middle";
+/// See [`FAMILY_AND_MIDDLE`].
+pub const MIDDLE_AND_GIVEN: &str = "birth_name.middle_and_given";
+
+/// Converts the cells of a column.
+pub struct Reader {
+    what: What,
+    /// Texts of the mapping and their meanings, normalised by [`plain`].
+    words: BTreeMap<String, String>,
+    /// The usual texts of this field and their meanings.
+    usual: Vec<(&'static str, &'static str)>,
+    /// Whether to restore leading zeros that a spreadsheet removed.
+    lost_zeros: bool,
+}
+
+/// The type of a column.
+enum What {
+    One(Item),
+    Number,
+    Flag,
+    Date(Vec<String>),
+    List(Item, Option<String>),
+    WholeName,
+    FamilyAndMiddle,
+    MiddleAndGiven,
+}
+
+/// The type of a single text.
+#[derive(Clone, Copy)]
+enum Item {
+    Free,
+    Name,
+    Word,
+    PersonalId,
+    OldId,
+    Phone,
+    Unit(Codes),
+    Ethnicity,
+    TwoDigits,
+    Household,
+    Compact,
+}
+
+impl Item {
+    /// The type of the field at a path.
+    fn at(path: &str, kind: Kind) -> Self {
+        let field = path.rsplit('.').next().unwrap_or_default();
+        let field = field.split('[').next().unwrap_or_default();
+        match field {
+            "personal_id" | "cancelled_personal_ids" => Self::PersonalId,
+            "old_id_number" | "old_id_numbers" => Self::OldId,
+            "phone_numbers" => Self::Phone,
+            "unit_code" => Self::Unit(Codes::default()),
+            "ethnicity" => Self::Ethnicity,
+            "religion" => Self::TwoDigits,
+            "residence_file_no" => Self::Household,
+            "number" => Self::Compact,
+            "family" | "middle" | "given" | "other_names" | "ethnicity_name" => Self::Name,
+            "name" if path.starts_with("relations") => Self::Name,
+            _ if kind == Kind::Word => Self::Word,
+            _ => Self::Free,
+        }
+    }
+
+    /// Whether it is a number by which something is found, so that a placeholder would join those who have none.
+    fn is_number(self) -> bool {
+        matches!(self, Self::PersonalId | Self::OldId | Self::Phone | Self::Household | Self::Compact)
+    }
+}
+
+/// The options of a column in a mapping.
+#[derive(Default)]
+pub struct Options {
+    /// Patterns of dates.
+    pub dates: Option<Vec<String>>,
+    /// Texts and their meanings.
+    pub words: BTreeMap<String, String>,
+    /// The separator of list items.
+    pub separator: Option<String>,
+    /// Whether to restore leading zeros that a spreadsheet removed.
+    pub lost_zeros: bool,
+}
+
+impl Reader {
+    /// A reader for the field at `path` of type `kind`. The error names an option that does not apply to it.
+    pub fn new(path: &str, kind: Kind, options: Options) -> Result<Self, String> {
+        if options.dates.is_some() && kind != Kind::Date {
+            return Err("dates are for fields that hold a date".to_owned());
+        }
+        if options.separator.is_some() && kind != Kind::List {
+            return Err("a separator is for fields that hold a list".to_owned());
+        }
+        let item = Item::at(path, kind);
+        let what = match kind {
+            _ if path == FAMILY_AND_MIDDLE => What::FamilyAndMiddle,
+            _ if path == MIDDLE_AND_GIVEN => What::MiddleAndGiven,
+            Kind::Text | Kind::Word => What::One(item),
+            Kind::Number => What::Number,
+            Kind::Flag => What::Flag,
+            Kind::Date => What::Date(dates::patterns(options.dates)?),
+            Kind::List => What::List(item, options.separator.filter(|separator| !separator.is_empty())),
+            Kind::Part if path == "birth_name" => What::WholeName,
+            Kind::Part => return Err(format!("{path} has fields of its own: name one of them")),
+        };
+        let words = options.words.into_iter().map(|(text, word)| (plain(&text), word)).collect();
+        Ok(Self { what, words, usual: words::usual(path), lost_zeros: options.lost_zeros })
+    }
+
+    /// Uses only the texts of the mapping.
+    pub fn forget_usual_words(&mut self) {
+        self.usual.clear();
+    }
+
+    /// The meaning of a text.
+    fn word(&self, text: &str) -> Option<&str> {
+        if self.words.is_empty() && self.usual.is_empty() {
+            return None;
+        }
+        let text = plain(text);
+        let bare = text.trim_end_matches('.');
+        let usual = || self.usual.iter().find(|(known, _)| *known == bare).map(|(_, word)| *word);
+        self.words.get(&text).map(String::as_str).or_else(usual)
+    }
+
+    /// Applies the survey of the column, if it contains codes of units.
+    pub fn survey(&mut self, codes: Codes) {
+        if let What::One(Item::Unit(known)) = &mut self.what {
+            *known = codes;
+        }
+    }
+
+    /// The date patterns, if the column contains dates.
+    pub fn dates(&self) -> Option<&[String]> {
+        match &self.what {
+            What::Date(patterns) => Some(patterns),
+            _ => None,
+        }
+    }
+
+    /// The value of a cell; `None` if it is empty or unknown.
+    pub fn value(&self, cell: &str) -> Result<Option<Value>, Rejection> {
+        let cell = text::bare(cell);
+        if cell.is_empty() {
+            return Ok(None);
+        }
+        let invalid = |detail: &str| rejection(ErrorReason::FieldInvalid, "", detail);
+        if let What::List(item, separator) = &self.what {
+            return self.list(*item, separator.as_deref(), cell);
+        }
+        if let Some(word) = self.word(cell).filter(|_| !matches!(self.what, What::Date(_))) {
+            return self.own_word(word);
+        }
+        if text::is_unknown(cell) {
+            return Ok(None);
+        }
+        text::check_value(cell).map_err(invalid)?;
+        let value = match &self.what {
+            What::One(item) => return Ok(self.item(*item, cell)?.map(Value::String)),
+            What::Number => match cell.parse::<i64>() {
+                Ok(number) => json!(number),
+                Err(_) => return Err(invalid("expected a whole number")),
+            },
+            What::Flag => match cell.to_lowercase().as_str() {
+                "true" => json!(true),
+                "false" => json!(false),
+                _ => return Err(invalid("expected true or false")),
+            },
+            What::Date(patterns) => {
+                let date = dates::read(patterns, cell);
+                json!(date.map_err(|detail| rejection(ErrorReason::DateInvalid, "", detail))?.to_string())
+            }
+            What::WholeName => whole_name(&text::name(cell)),
+            What::FamilyAndMiddle => {
+                let name = text::name(cell);
+                let (family, middle) = name.split_once(' ').unwrap_or((&name, ""));
+                json!({"family": family, "middle": middle})
+            }
+            What::MiddleAndGiven => {
+                let name = text::name(cell);
+                let (middle, given) = name.rsplit_once(' ').unwrap_or(("", &name));
+                json!({"middle": middle, "given": given})
+            }
+            What::List(..) => unreachable!("it was read above"),
+        };
+        Ok(Some(value))
+    }
+
+    /// The value of a cell that a workbook stores as a date.
+    pub fn day(&self, day: PartialDate) -> Result<Option<Value>, Rejection> {
+        match &self.what {
+            What::Date(_) => Ok(Some(json!(day.to_string()))),
+            _ => {
+                let detail = "a spreadsheet took this for a date: give the column the format of text at its source, and save again";
+                Err(rejection(ErrorReason::FieldInvalid, "", detail))
+            }
+        }
+    }
+
+    /// The value of a text that the mapping defines; an empty definition means no value.
+    fn own_word(&self, word: &str) -> Result<Option<Value>, Rejection> {
+        match &self.what {
+            _ if word.is_empty() => Ok(None),
+            What::Number => Ok(word.parse::<i64>().ok().map(|number| json!(number))),
+            What::Flag => Ok(Some(json!(word == "true"))),
+            What::WholeName => Ok(Some(whole_name(word))),
+            _ => Ok(Some(json!(word))),
+        }
+    }
+
+    fn list(&self, item: Item, separator: Option<&str>, cell: &str) -> Result<Option<Value>, Rejection> {
+        let items: Vec<&str> = match (separator, item) {
+            (Some(separator), _) => cell.split(separator).collect(),
+            (None, Item::Phone) => cell.split([';', '/', ',', '\n']).collect(),
+            (None, _) => vec![cell],
+        };
+        let mut values = Vec::new();
+        for item_text in items.into_iter().map(text::bare).filter(|text| !text.is_empty()) {
+            let value = match self.word(item_text) {
+                Some(word) => Some(word.to_owned()).filter(|word| !word.is_empty()),
+                None if text::is_unknown(item_text) => None,
+                None => self.item(item, item_text)?,
+            };
+            values.extend(value.map(Value::String));
+        }
+        Ok((!values.is_empty()).then_some(Value::Array(values)))
+    }
+
+    /// The value of one text by its type; `None` if it is unknown.
+    fn item(&self, item: Item, text: &str) -> Result<Option<String>, Rejection> {
+        if item.is_number() && text::is_no_number(text) {
+            return Ok(None);
+        }
+        let read = match item {
+            Item::Free => Ok(text::free(text)),
+            Item::Name => Ok(text::name(text)),
+            Item::Word => Ok(text.into()),
+            Item::PersonalId => numbers::PERSONAL_ID.read(text, self.lost_zeros),
+            Item::OldId => numbers::OLD_ID.read(text, self.lost_zeros),
+            Item::Phone => numbers::phone(text, self.lost_zeros),
+            Item::Unit(codes) => codes.read(text, self.lost_zeros),
+            Item::Ethnicity => {
+                let invalid = |detail| rejection(ErrorReason::FieldInvalid, "", detail);
+                return words::ethnicity(text).map_err(invalid);
+            }
+            Item::TwoDigits => Ok(numbers::two_digits(text)),
+            Item::Household if !text.contains(|c: char| c.is_ascii_digit()) => {
+                Err("the number of a household has digits: leave the cell empty if there is none".to_owned())
+            }
+            Item::Household | Item::Compact => numbers::compact(text).map(Cow::Owned),
+        };
+        let reason = match item {
+            Item::PersonalId | Item::OldId => ErrorReason::IdStructureInvalid,
+            _ => ErrorReason::FieldInvalid,
+        };
+        let read = read.map_err(|detail| rejection(reason, "", detail))?;
+        Ok(Some(read.into_owned()))
+    }
+}
+
+/// Normalises text for comparison: one Unicode form, without case.
+fn plain(text: &str) -> String {
+    text.nfc().collect::<String>().to_lowercase()
+}
+
+/// Splits a whole name: the first word is the family name, the last the given name, and the rest the middle name. A
+/// single word is a given name: many people of the highlands have only that.
+fn whole_name(text: &str) -> Value {
+    let words: Vec<_> = text.split(' ').filter(|word| !word.is_empty()).collect();
+    match words.as_slice() {
+        [family, middle @ .., given] => json!({"family": family, "middle": middle.join(" "), "given": given}),
+        words => json!({"given": words.concat()}),
+    }
+}

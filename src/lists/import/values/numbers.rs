@@ -1,0 +1,304 @@
+//! Restores identifiers and codes of units that a spreadsheet treated as numbers.
+//!
+//! | in the file | cause | result |
+//! |---|---|---|
+//! | `75310000071` | leading zeros were removed | 075310000071, if the mapping has `lost_zeros = true` |
+//! | `75310000078.0` | stored as a floating-point number | the same |
+//! | `7.5310000078E+10` | scientific notation with all digits | the same |
+//! | `7.5E+10` | scientific notation without all digits | rejected: digits are lost |
+//! | `075 310 000 074`, `075.310.000.074` | grouped digits | 075310000074 |
+//!
+//! Digits are never invented: a number is accepted only if it has exactly one interpretation. Otherwise it is rejected
+//! with the cause.
+
+use std::borrow::Cow;
+
+use dancu_domain::identifier::{OLD_ID_DIGITS, PERSONAL_ID_DIGITS};
+use dancu_domain::{text, units};
+use dancu_proto::registry::UnitEdition;
+
+/// Separators of digit groups.
+const BETWEEN: [char; 5] = [' ', '.', ',', '-', '\u{00A0}'];
+
+const LOST_DIGITS: &str = "a spreadsheet showed the number in short, and its last digits are lost: give the column the format of text at its source, \
+     and save again";
+
+/// A kind of number with a fixed length.
+pub struct Digits {
+    /// Its name.
+    what: &'static str,
+    /// The number of its digits.
+    count: usize,
+    /// The most leading zeros that it may have.
+    zeros: usize,
+}
+
+/// 12 digits. The first three are a province before 2025, 001 to 096, or a country.
+pub const PERSONAL_ID: Digits = Digits { what: "a personal id", count: PERSONAL_ID_DIGITS, zeros: 2 };
+/// 9 digits.
+pub const OLD_ID: Digits = Digits { what: "a CMND number", count: OLD_ID_DIGITS, zeros: 1 };
+
+/// Credentials whose numbers have a fixed length.
+const PAPERS: [(&str, Digits); 6] = [
+    ("identity_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
+    ("citizen_id_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
+    ("cmnd12", Digits { what: "the card's number", count: 12, zeros: 2 }),
+    ("driving_licence", Digits { what: "a driving licence's number", count: 12, zeros: 1 }),
+    ("social_insurance", Digits { what: "a social insurance number", count: 10, zeros: 2 }),
+    ("tax_code", Digits { what: "a tax code", count: 10, zeros: 1 }),
+];
+
+impl Digits {
+    /// The number in a cell. Other text stays unchanged, and the rules of the record report the error.
+    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, String> {
+        let digits = plain(text)?;
+        if digits.len() > self.count {
+            return unshortened(text);
+        }
+        let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+        let missing = self.count.saturating_sub(digits.len());
+        if !is_number || missing == 0 || missing > self.zeros || digits.starts_with('0') {
+            return Ok(digits);
+        }
+        if !lost_zeros {
+            return Err(format!(
+                "{} has {} digits and this one {}: {}",
+                self.what,
+                self.count,
+                digits.len(),
+                lost()
+            ));
+        }
+        let whole = "0".repeat(missing) + &digits;
+        if self.count == PERSONAL_ID_DIGITS
+            && self.zeros == 2
+            && units::find(UnitEdition::V63, &whole[1..3]).is_none()
+        {
+            return Err(format!(
+                "{} has {} digits and this one {}: no province begins so",
+                self.what,
+                self.count,
+                digits.len()
+            ));
+        }
+        Ok(Cow::Owned(whole))
+    }
+}
+
+/// The number of a credential of this type. A number that is not all digits stays unchanged.
+pub fn paper(kind: &str, text: &str, lost_zeros: bool) -> Result<String, String> {
+    let text = compact(text)?;
+    match PAPERS.iter().find(|(known, _)| *known == kind) {
+        Some((_, digits)) => digits.read(&text, lost_zeros).map(Cow::into_owned),
+        None => Ok(text),
+    }
+}
+
+/// A number with letters: in capitals, without spaces.
+pub fn compact(text: &str) -> Result<String, String> {
+    Ok(unshortened(text)?.split_whitespace().collect::<String>().to_uppercase())
+}
+
+/// A telephone number. Without its leading zero, a mobile number has 9 digits and a landline number 10.
+pub fn phone(text: &str, lost_zeros: bool) -> Result<Cow<'_, str>, String> {
+    let text = unshortened(text)?;
+    let (plus, digits) = text.strip_prefix('+').map_or((false, &*text), |digits| (true, digits));
+    let digits: String = digits.chars().filter(|c| !BETWEEN.contains(c) && !matches!(c, '(' | ')')).collect();
+    if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(text);
+    }
+    if plus {
+        return Ok(Cow::Owned(format!("+{digits}")));
+    }
+    let short = match digits.len() {
+        9 => digits.starts_with(['3', '5', '7', '8', '9']),
+        10 => digits.starts_with(['1', '2']),
+        _ => false,
+    };
+    match (short, lost_zeros) {
+        (false, _) => Ok(Cow::Owned(digits)),
+        (true, true) => Ok(Cow::Owned(format!("0{digits}"))),
+        (true, false) => Err(format!("a telephone number begins with 0 or +: {}", lost())),
+    }
+}
+
+/// A code of two digits, of which a spreadsheet may have removed a leading zero: 1 can only mean 01.
+pub fn two_digits(text: &str) -> Cow<'_, str> {
+    match text.as_bytes() {
+        [digit] if digit.is_ascii_digit() => Cow::Owned(format!("0{text}")),
+        _ => Cow::Borrowed(text),
+    }
+}
+
+/// Why digits are missing, and the two remedies.
+pub fn lost() -> &'static str {
+    "leading zeros are missing, because a spreadsheet treated the column as numbers; add lost_zeros = true to the mapping, \
+     or give the column the format of text and save again"
+}
+
+/// Removes separators and trailing signs from digits; other text stays unchanged.
+fn plain(text: &str) -> Result<Cow<'_, str>, String> {
+    let text = unshortened(text)?;
+    let groups =
+        text.split(BETWEEN).all(|group| !group.is_empty() && group.bytes().all(|byte| byte.is_ascii_digit()));
+    Ok(if groups && text.contains(BETWEEN) { Cow::Owned(text.replace(BETWEEN, "")) } else { text })
+}
+
+/// Expands a number with a fraction or exponent; other text stays unchanged.
+fn unshortened(text: &str) -> Result<Cow<'_, str>, String> {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    if let Some((number, exponent)) = text.split_once(['E', 'e']) {
+        let exponent = exponent.strip_prefix('+').unwrap_or(exponent);
+        let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
+        let parts = is_digits(whole) && whole.len() == 1 && (fraction.is_empty() || is_digits(fraction));
+        if parts && is_digits(exponent) {
+            let complete = exponent.parse::<usize>().is_ok_and(|places| places == fraction.len());
+            return if complete {
+                Ok(Cow::Owned([whole, fraction].concat()))
+            } else {
+                Err(LOST_DIGITS.to_owned())
+            };
+        }
+    }
+    let whole =
+        text.rsplit_once(['.', ',']).filter(|(whole, rest)| is_digits(whole) && matches!(*rest, "0" | "00"));
+    Ok(whole.map_or(Cow::Borrowed(text), |(whole, _)| Cow::Borrowed(whole)))
+}
+
+/// Properties of a column of unit codes, from its title and all rows.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Codes {
+    /// The length of the codes, if the title names the level: 2, 3 or 5 digits.
+    pub level: Option<usize>,
+    /// Whether some codes are incomplete: no unit has that many digits.
+    pub torn: bool,
+    /// Whether some codes have five digits, and none begins with 0.
+    pub bare: bool,
+}
+
+impl Codes {
+    /// The level that a title names.
+    pub fn level_of(title: &str) -> Option<usize> {
+        let title = text::plain(title).collect::<String>();
+        let names = |words: &[&str]| words.iter().any(|word| title.contains(word));
+        match () {
+            () if names(&["maxa", "phuong", "commune", "ward"]) || title.ends_with("xa") => Some(5),
+            () if names(&["huyen", "maquan", "district"]) => Some(3),
+            () if names(&["tinh", "thanhpho", "province"]) => Some(2),
+            () => None,
+        }
+    }
+
+    /// The code in a cell. It is never mistaken for that of another unit.
+    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, String> {
+        let text = text.strip_suffix(".0").unwrap_or(text);
+        let whole =
+            !text.bytes().all(|byte| byte.is_ascii_digit()) || text.starts_with('0') || text.len() >= 5;
+        let doubtful = match self.level {
+            Some(level) => level != text.len(),
+            None => self.torn || self.bare || matches!(text.len(), 1 | 4),
+        };
+        if whole || !doubtful {
+            return Ok(Cow::Borrowed(text));
+        }
+        match self.level {
+            Some(level) if lost_zeros && text.len() <= level => Ok(Cow::Owned(format!("{text:0>level$}"))),
+            Some(_) if !lost_zeros => Err(lost().to_owned()),
+            _ => Err("leading zeros are missing, and more than one unit may be meant: give the column the format of text at its \
+                      source, and save again"
+                .to_owned()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unambiguous_identifiers_are_restored() {
+        // The text in the file, and the results without and with lost_zeros; "!" if it is rejected.
+        #[rustfmt::skip]
+        let cases = [
+            ("075310000074", "075310000074", "075310000074"), ("75310000071", "!", "075310000071"),
+            ("1090000073", "!", "001090000073"), ("75310000078.0", "!", "075310000078"), ("75310000078,00", "!", "075310000078"),
+            ("7.5310000078E+10", "!", "075310000078"), ("7,5310000078e10", "!", "075310000078"), ("7.531E+10", "!", "!"),
+            ("075 310 000 074", "075310000074", "075310000074"), ("075.310.000.074", "075310000074", "075310000074"),
+            ("075-310-000-074", "075310000074", "075310000074"),
+            // A digit is missing elsewhere, province 99 does not exist, or it is a number of another kind.
+            ("07531000007", "07531000007", "07531000007"), ("99310000071", "!", "!"), ("271450001", "271450001", "271450001"),
+            ("B1234567", "B1234567", "B1234567"), ("", "", ""),
+        ];
+        for (text, strict, lenient) in cases {
+            for (lost_zeros, expected) in [(false, strict), (true, lenient)] {
+                let read = PERSONAL_ID.read(text, lost_zeros);
+                assert_eq!(read.as_deref().unwrap_or("!"), expected, "{text}, {lost_zeros}");
+            }
+        }
+        assert_eq!(OLD_ID.read("12345678", true).as_deref(), Ok("012345678"));
+        assert!(OLD_ID.read("12345678", false).is_err_and(|why| why.contains("lost_zeros = true")));
+    }
+
+    #[test]
+    fn telephone_numbers_keep_their_leading_zero() {
+        for (text, expected) in [
+            ("912345678", "!"),
+            ("0912345678", "0912345678"),
+            ("0912.345.678", "0912345678"),
+            ("(028) 3829 7643", "02838297643"),
+            ("+84 912 345 678", "+84912345678"),
+            ("84912345678", "84912345678"),
+            ("2838297643", "!"),
+            ("không", "không"),
+        ] {
+            assert_eq!(phone(text, false).as_deref().unwrap_or("!"), expected, "{text}");
+        }
+        assert_eq!(phone("912345678", true).as_deref(), Ok("0912345678"));
+    }
+
+    #[test]
+    fn credential_numbers_have_the_length_of_their_type() {
+        for (kind, text, expected) in [
+            ("social_insurance", "123456789", "0123456789"),
+            ("tax_code", "101234567", "0101234567"),
+            ("tax_code", "0101234567-001", "0101234567-001"),
+            ("tax_code", "001191000421", "001191000421"),
+            ("driving_licence", "10123456789", "010123456789"),
+            ("passport", "b 1234567", "B1234567"),
+            ("health_insurance", "GD 4 79 7912345678", "GD4797912345678"),
+        ] {
+            assert_eq!(paper(kind, text, true).as_deref(), Ok(expected), "{kind}");
+        }
+        assert!(paper("tax_code", "101234567", false).is_err());
+    }
+
+    #[test]
+    fn code_without_leading_zeros_is_never_mistaken() {
+        let communes = Codes { level: Codes::level_of("Mã xã"), ..Codes::default() };
+        let unnamed = Codes { torn: true, ..Codes::default() };
+        for (codes, text, strict, lenient) in [
+            (communes, "97", "!", "00097"),
+            (communes, "1", "!", "00001"),
+            (communes, "25", "!", "00025"),
+            (communes, "619", "!", "00619"),
+            (communes, "01", "01", "01"),
+            (communes, "26113", "26113", "26113"),
+            (unnamed, "25", "!", "!"),
+            (Codes::default(), "25", "25", "25"),
+            (Codes::default(), "4", "!", "!"),
+            (Codes::default(), "Bắc Ninh", "Bắc Ninh", "Bắc Ninh"),
+        ] {
+            for (lost_zeros, expected) in [(false, strict), (true, lenient)] {
+                assert_eq!(
+                    codes.read(text, lost_zeros).as_deref().unwrap_or("!"),
+                    expected,
+                    "{text}, {lost_zeros}"
+                );
+            }
+        }
+        assert_eq!(
+            ["Mã phường/xã", "Mã tỉnh", "Mã quận huyện", "Mã ĐVHC"].map(Codes::level_of),
+            [Some(5), Some(2), Some(3), None]
+        );
+    }
+}

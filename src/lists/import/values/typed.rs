@@ -1,0 +1,119 @@
+//! Values that a clerk types on the command line, by the rules for cells of tables: `17/05/1990`, `nữ`, `chủ hộ`, a whole
+//! name; and addresses by the names of their units.
+
+use dancu_domain::units::{self, Unit};
+use dancu_proto::registry::{Address, UnitEdition};
+use dancu_ui::json::{Kind, kind_at};
+use dancu_ui::language::fill;
+use dancu_ui::words::{code_and_edition, described};
+use serde_json::Value;
+
+use super::text::narrow;
+use super::{Options, Reader};
+
+/// How dates are written in Viet Nam, besides the usual form 1990-05-17.
+const DATES: [&str; 4] = ["dd/mm/yyyy", "dd-mm-yyyy", "mm/yyyy", "yyyy"];
+
+const UNKNOWN: &str = "no commune has this name: write it with its province, as in phường Hoàn Kiếm, Hà Nội, or its code, as in 00070@v34; \
+     `dancu unit NAME` finds both";
+
+/// Candidates in the message about an ambiguous name.
+const SHOWN: usize = 5;
+
+/// The value of the field of a person at this path, in the JSON form.
+///
+/// # Errors
+/// The expected form.
+pub fn typed(path: &str, text: &str) -> Result<Value, String> {
+    let kind = kind_at(path).ok_or("a person has no such field")?;
+    let dates = (kind == Kind::Date).then(|| DATES.map(str::to_owned).into());
+    let read = Reader::new(path, kind, Options { dates, ..Options::default() })?.value(&narrow(text));
+    read.map_err(|refused| refused.detail)?.ok_or_else(|| "expected a value".to_owned())
+}
+
+/// The address in a text: `Số 12, phường Hoàn Kiếm, Hà Nội`, or `00070@v34` with or without a detail before it. Units of today
+/// take precedence over those before July 2025. The text before the first unit is the detail.
+///
+/// # Errors
+/// When no commune or more than one has this name.
+pub fn address(text: &str) -> Result<Address, String> {
+    let (detail, last) = text.rsplit_once(',').unwrap_or(("", text));
+    if last.contains('@') {
+        return Ok(at(by_code(last.trim())?, detail.trim().to_owned()));
+    }
+    match units::addressed(text, UnitEdition::Unspecified) {
+        Ok(found) => Ok(at(found.unit, found.rest)),
+        Err(several) if several.is_empty() => Err(UNKNOWN.to_owned()),
+        Err(several) => {
+            let shown = several.iter().take(SHOWN).map(|unit| described(unit)).collect::<Vec<_>>();
+            Err(fill("several units have this name: {}", &[&shown.join("; ")]))
+        }
+    }
+}
+
+fn at(unit: &Unit, detail: String) -> Address {
+    let (unit_code, unit_edition) = (unit.code.to_owned(), unit.edition.into());
+    Address { unit_code, unit_edition, detail, ..Address::default() }
+}
+
+/// The unit with a code and its edition, as in 00070@v34.
+fn by_code(text: &str) -> Result<&'static Unit, String> {
+    let (code, edition) = code_and_edition(text).ok_or("expected CODE@v34 or CODE@v63")?;
+    let unknown = "this edition has no unit with this code: `dancu unit NAME` finds it";
+    units::find(edition, code).ok_or_else(|| unknown.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn values_are_read_as_clerks_write_them() {
+        for (path, text, value) in [
+            ("birth_date", "17/05/1990", json!("1990-05-17")),
+            ("birth_date", "1990-05-17", json!("1990-05-17")),
+            ("birth_date", "05/1990", json!("1990-05")),
+            ("birth_date", "１７／０５／１９９０", json!("1990-05-17")),
+            ("gender", "Nữ", json!("female")),
+            ("gender", "male", json!("male")),
+            ("household_role", "chủ hộ", json!("head")),
+            (
+                "birth_name",
+                "Nguyễn Thị Thanh Hoa",
+                json!({ "family": "Nguyễn", "middle": "Thị Thanh", "given": "Hoa" }),
+            ),
+        ] {
+            assert_eq!(typed(path, text), Ok(value), "{text}");
+        }
+        assert!(typed("birth_date", "17/13/1990").is_err() && typed("birth_date", " ").is_err());
+    }
+
+    #[test]
+    fn addresses_are_found_by_the_names_of_their_units() {
+        let found = |text: &str| {
+            let found = address(text)?;
+            Ok::<_, String>((found.unit_edition().as_str_name(), found.unit_code, found.detail))
+        };
+        let (v34, v63) = ("UNIT_EDITION_V34", "UNIT_EDITION_V63");
+        for (text, code, edition, detail) in [
+            ("phường Hoàn Kiếm, Hà Nội", "00070", v34, ""),
+            ("Số 12, ngõ 3, P. Hoàn Kiếm, TP. Hà Nội", "00070", v34, "Số 12, ngõ 3"),
+            ("Hoan Kiem, Ha Noi", "00070", v34, ""),
+            ("Số 5, 00070@v34", "00070", v34, "Số 5"),
+            // Abolished in 2025.
+            ("phường Phúc Xá, quận Ba Đình, Hà Nội", "00001", v63, ""),
+            ("phường Long Thành, Đồng Nai", "26368", v34, ""),
+            ("Bắc Ninh", "24", v34, ""),
+        ] {
+            assert_eq!(found(text), Ok((edition, code.to_owned(), detail.to_owned())), "{text}");
+        }
+        for wrong in ["", "phường Hoàn Kiếmm, Hà Nội", "Số 5, Hà Nội", "00070", "99999@v34", "00070@v35"]
+        {
+            assert!(found(wrong).is_err(), "{wrong}");
+        }
+        let several = found("xã Tân Tiến").unwrap_err();
+        assert!(several.starts_with("several units") && several.contains("@v34"), "{several}");
+    }
+}

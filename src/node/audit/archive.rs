@@ -1,0 +1,436 @@
+//! The other nodes' audit logs on a central node, and the index over all logs.
+//!
+//! A copy is a log like the original: the same records at the same positions, so the same tree. Each request starts at the end
+//! of the copy, so every record arrives exactly once, whichever node fails in between. The copy must match the checkpoints that
+//! the original node signed.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use dancu_proto::registry::Checkpoint;
+use dancu_runtime::machine::now_ms;
+use parking_lot::Mutex;
+
+use super::checkpoint::{self, Kept};
+use super::error::AuditError;
+use super::log::disk::Disk;
+use super::log::segments::Segments;
+use super::log::{Owner, frame};
+use super::merkle::Frontier;
+use super::record::Outline;
+use super::{Unopened, folder, record};
+pub use crate::storage::audit_index::RecordPosition;
+use crate::storage::audit_index::{AuditIndex, Rows};
+use crate::storage::error::StorageError;
+
+/// The folder of the index.
+const INDEX: &str = "seen";
+/// Folders of the index in earlier versions, which used other formats.
+const EARLIER: [&str; 2] = ["index", "places"];
+
+/// Bytes of records indexed at once.
+const STEP_BYTES: usize = 1 << 20;
+
+/// A copy, or the reason why it is unusable.
+type Opened = Result<Arc<Mutex<Carried>>, Unopened>;
+
+/// The copies and the index on this node.
+pub struct Archive {
+    data: PathBuf,
+    owner: Owner,
+    segment_bytes: u64,
+    /// The copies by node.
+    copies: Mutex<BTreeMap<u64, Opened>>,
+    /// Opened on first use: a provincial node has none.
+    index: Mutex<Option<Arc<AuditIndex>>>,
+    /// True once nothing may be opened any more.
+    ended: AtomicBool,
+}
+
+/// How much of a node's log is here.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// Number of records here.
+    pub held: u64,
+    /// Number of records on its own node at the last request.
+    pub known: u64,
+    /// The time of that request by this node's clock; 0 when there was none.
+    pub asked_at_ms: u64,
+}
+
+/// A copy of a node's log.
+struct Carried {
+    disk: Disk,
+    kept: Kept,
+    known: u64,
+    asked_at_ms: u64,
+    /// The reason why no more records are accepted.
+    bad: Option<Unopened>,
+}
+
+impl Archive {
+    /// The archive of the node `owner`.
+    pub fn new(data: PathBuf, owner: Owner, segment_bytes: u64) -> Self {
+        Self {
+            data,
+            owner,
+            segment_bytes,
+            copies: Mutex::default(),
+            index: Mutex::default(),
+            ended: AtomicBool::new(false),
+        }
+    }
+
+    /// The copy of a node's log, created if necessary.
+    fn copy(&self, node_id: u64) -> Result<Arc<Mutex<Carried>>, AuditError> {
+        let mut copies = self.copies.lock();
+        if self.ended.load(Ordering::Acquire) {
+            return Err(AuditError::Closed("this node is stopping".to_owned()));
+        }
+        let copy = copies.entry(node_id).or_insert_with(|| {
+            self.open(node_id).map_err(|error| {
+                tracing::error!(node_id, %error, "the copy of a node's audit log is unusable");
+                Unopened::from(error)
+            })
+        });
+        copy.clone().map_err(|unopened| AuditError::Closed(unopened.reason))
+    }
+
+    /// True if a copy is closed because the disk was full.
+    pub(super) fn is_full(&self) -> bool {
+        let is_full = |opened: &Opened| match opened {
+            Ok(copy) => copy.lock().bad.as_ref().is_some_and(|bad| bad.is_full),
+            Err(unopened) => unopened.is_full,
+        };
+        self.copies.lock().values().any(is_full)
+    }
+
+    /// Reopens the copies that were closed because the disk was full. Blocks.
+    pub(super) fn reopen(&self) {
+        let mut copies = self.copies.lock();
+        if self.ended.load(Ordering::Acquire) {
+            return;
+        }
+        // A removed copy is opened at its next use.
+        copies.retain(|_, opened| !opened.as_ref().is_err_and(|unopened| unopened.is_full));
+        for (node_id, copy) in
+            copies.iter().filter_map(|(node_id, opened)| Some((node_id, opened.as_ref().ok()?)))
+        {
+            let mut copy = copy.lock();
+            if copy.bad.as_ref().is_some_and(|bad| bad.is_full) {
+                match copy.disk.end().map_err(AuditError::from).and_then(|()| self.carried(*node_id)) {
+                    Ok(again) => *copy = again,
+                    Err(error) => {
+                        tracing::debug!(node_id, %error, "reopening the copy of an audit log failed");
+                    }
+                }
+            }
+        }
+    }
+
+    fn open(&self, node_id: u64) -> Result<Arc<Mutex<Carried>>, AuditError> {
+        Ok(Arc::new(Mutex::new(self.carried(node_id)?)))
+    }
+
+    fn carried(&self, node_id: u64) -> Result<Carried, AuditError> {
+        let folder = folder(&self.data, node_id);
+        let owner = Owner { node_id, ..self.owner.clone() };
+        let disk = Disk::open(&folder, &owner, self.segment_bytes)?;
+        let kept = Kept::open(&folder)?;
+        Ok(Carried { disk, kept, known: 0, asked_at_ms: 0, bad: None })
+    }
+
+    /// The nodes with a copy here, without this node itself.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn nodes(&self) -> Result<Vec<u64>, StorageError> {
+        let path = self.data.join("audit");
+        let mut nodes = Vec::new();
+        for entry in std::fs::read_dir(&path).map_err(StorageError::io("read", &path))? {
+            let name = entry.map_err(StorageError::io("read", &path))?.file_name();
+            nodes.extend(name.to_str().and_then(|name| name.parse::<u64>().ok()));
+        }
+        nodes.retain(|node| *node != self.owner.node_id);
+        nodes.sort_unstable();
+        Ok(nodes)
+    }
+
+    /// The local records of a node's log; `None` when there is no copy.
+    ///
+    /// # Errors
+    /// When the copy cannot be opened.
+    pub fn segments(&self, node_id: u64) -> Result<Option<Arc<Segments>>, AuditError> {
+        if !folder(&self.data, node_id).exists() {
+            return Ok(None);
+        }
+        let copy = self.copy(node_id)?;
+        let segments = copy.lock().disk.segments().clone();
+        Ok(Some(segments))
+    }
+
+    /// How much of a node's log is here.
+    ///
+    /// # Errors
+    /// When the copy cannot be opened.
+    pub fn coverage(&self, node_id: u64) -> Result<Coverage, AuditError> {
+        let copy = self.copy(node_id)?;
+        let copy = copy.lock();
+        let held = copy.disk.segments().size();
+        Ok(Coverage { held, known: copy.known, asked_at_ms: copy.asked_at_ms })
+    }
+
+    /// Appends frames of records from a node's log, starting at `from`. The node's log has `known` records, and `last` is its
+    /// newest checkpoint. Indexes the records unless the index is further behind. Returns the number of records here. Blocks.
+    ///
+    /// # Errors
+    /// When the records do not continue the copy or do not match the checkpoint. Nothing more is accepted from that node until
+    /// the next start. Disk failures.
+    pub fn take(
+        &self,
+        node_id: u64,
+        from: u64,
+        frames: &[u8],
+        known: u64,
+        last: Option<&Checkpoint>,
+    ) -> Result<u64, AuditError> {
+        let copy = self.copy(node_id)?;
+        let mut copy = copy.lock();
+        if let Some(why) = &copy.bad {
+            return Err(AuditError::Closed(why.reason.clone()));
+        }
+        let taken = copy.take(node_id, from, frames, last);
+        let (held, rows) = taken.inspect_err(|error| {
+            let until = if error.is_full() { "there is room" } else { "the next start" };
+            tracing::error!(node_id, %error, "fetching the audit log of a node is suspended until {until}");
+            copy.bad = Some(Unopened { reason: error.to_string(), is_full: error.is_full() });
+        })?;
+        (copy.known, copy.asked_at_ms) = (known, now_ms());
+        drop(copy);
+        let index = self.index()?;
+        if !rows.is_empty() && index.next(node_id)? == from {
+            index.add(node_id, &rows, held)?;
+        }
+        Ok(held)
+    }
+
+    /// Starts the empty copy of a node's log after records that the node itself has deleted. The next checkpoint shows whether
+    /// the given hashes are correct. Blocks.
+    ///
+    /// # Errors
+    /// A description, when the number of hashes does not fit the position; disk failures.
+    pub fn begin_after(&self, node_id: u64, first: u64, hashes: &[Bytes]) -> Result<(), AuditError> {
+        let before = Frontier::read(first, hashes)
+            .ok_or_else(|| AuditError::Closed("the number of its hashes is wrong".to_owned()))?;
+        let copy = self.copy(node_id)?;
+        copy.lock().disk.begin_after(&before)
+    }
+
+    /// Deletes old files of the copies: see [`super::Audit::retain`].
+    pub fn forget(&self, node_id: u64, position: u64) -> Result<u64, AuditError> {
+        let copy = self.copy(node_id)?;
+        let gone = copy.lock().disk.forget(position)?;
+        Ok(gone)
+    }
+
+    /// Drops index entries older than `retention`, if there is an index.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn forget_places(&self, retention: Duration) -> Result<(), StorageError> {
+        if !self.data.join("audit").join(INDEX).exists() {
+            return Ok(());
+        }
+        let retention_ms = u64::try_from(retention.as_millis()).unwrap_or(u64::MAX);
+        self.index()?.forget(now_ms().saturating_sub(retention_ms))
+    }
+
+    /// The index, opened on first use.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn index(&self) -> Result<Arc<AuditIndex>, StorageError> {
+        let mut index = self.index.lock();
+        if self.ended.load(Ordering::Acquire) {
+            return Err(StorageError::stopped("this node is stopping"));
+        }
+        if let Some(index) = &*index {
+            return Ok(index.clone());
+        }
+        let audit = self.data.join("audit");
+        for earlier in EARLIER {
+            // Everything in it can be indexed again from the logs.
+            let _ = std::fs::remove_dir_all(audit.join(earlier));
+        }
+        let opened = Arc::new(AuditIndex::open(&audit.join(INDEX))?);
+        *index = Some(opened.clone());
+        Ok(opened)
+    }
+
+    /// Indexes the new records of a log. Blocks.
+    ///
+    /// # Errors
+    /// `Damaged` for a damaged record; disk failures.
+    pub fn index_new_records(&self, node_id: u64, segments: &Segments) -> Result<(), AuditError> {
+        let index = self.index()?;
+        loop {
+            let from = index.next(node_id)?;
+            let (mut rows, mut next) = (Rows::default(), from);
+            segments.visit(from, STEP_BYTES, |position, bytes| {
+                if let Ok(outline) = record::outline(bytes, node_id, position) {
+                    add(&mut rows, &outline, node_id, position);
+                }
+                next = position + 1;
+            })?;
+            if next == from {
+                return Ok(());
+            }
+            index.add(node_id, &rows, next)?;
+        }
+    }
+
+    /// Closes the archive; all accepted records are durable.
+    pub fn close(&self) {
+        self.ended.store(true, Ordering::Release);
+        self.copies.lock().clear();
+        self.index.lock().take();
+    }
+}
+
+/// Adds the index rows of a record.
+fn add(rows: &mut Rows, outline: &Outline, node_id: u64, position: u64) {
+    rows.add(RecordPosition { time_ms: outline.time_ms, node_id, position }, outline.uids());
+}
+
+impl Carried {
+    /// Returns the number of records here, and the index rows of the new ones.
+    fn take(
+        &mut self,
+        node_id: u64,
+        from: u64,
+        frames: &[u8],
+        last: Option<&Checkpoint>,
+    ) -> Result<(u64, Rows), AuditError> {
+        let held = self.disk.segments().size();
+        let mut rows = Rows::default();
+        if !frames.is_empty() {
+            if from != held {
+                // The response to a repeated request.
+                return Ok((held, rows));
+            }
+            for (position, frame) in (from..).zip(frame::split(frames)) {
+                let whole = frame.check().map_err(str::to_owned);
+                let outline = whole.and_then(|record| record::outline(record, node_id, position)).map_err(
+                    |detail| AuditError::Closed(format!("record {position} is invalid: {detail}")),
+                )?;
+                add(&mut rows, &outline, node_id, position);
+            }
+            self.disk.append(frames)?;
+        }
+        let size = self.disk.segments().size();
+        if let Some(last) = last.filter(|last| self.kept.covered() < last.size && last.size <= size) {
+            let root = self.disk.segments().tree.frontier(last.size)?.root();
+            if checkpoint::root(last) != Some(root) || !checkpoint::is_signed(last) {
+                let what = format!("the first {} records differ from those that it signed", last.size);
+                return Err(AuditError::Closed(what));
+            }
+            self.kept.add(last)?;
+        }
+        Ok((size, rows))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{AccessRecord, AccessedPerson};
+
+    use super::*;
+    use crate::audit::checkpoint::Key;
+    use crate::audit::merkle;
+    use crate::storage::codec;
+
+    fn numbered(position: u64, uid: u64) -> Vec<u8> {
+        let persons = vec![AccessedPerson { uid, merged_from: 99, ..AccessedPerson::default() }];
+        codec::encode(&AccessRecord { node_id: 2, position, time_ms: 5, persons, ..AccessRecord::default() })
+    }
+
+    #[test]
+    fn index_of_an_earlier_version_is_replaced() {
+        let data = tempfile::tempdir().unwrap();
+        let audit = data.path().join("audit");
+        EARLIER.iter().for_each(|earlier| std::fs::create_dir_all(audit.join(earlier)).unwrap());
+        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
+        Archive::new(data.path().to_owned(), owner, 1_000).index().unwrap();
+        let left: Vec<_> =
+            std::fs::read_dir(&audit).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        assert_eq!(left, [INDEX]);
+    }
+
+    #[test]
+    fn copy_accepts_only_records_of_its_original() {
+        let data = tempfile::tempdir().unwrap();
+        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
+        let open = || Archive::new(data.path().to_owned(), owner.clone(), 1_000);
+        let again = |archive: Archive| {
+            archive.close();
+            open()
+        };
+        let key = Key::open(data.path(), true).unwrap();
+        let records: Vec<_> = (0..50).map(|position| numbered(position, position % 3 + 1)).collect();
+        let mut tree = Frontier::default();
+        records.iter().for_each(|bytes| tree.push(merkle::leaf(bytes), |_| ()));
+        let signed = key.sign(&Owner { node_id: 2, ..owner.clone() }, &tree, 1);
+
+        let archive = open();
+        assert!(archive.segments(2).unwrap().is_none() && !data.path().join("audit").exists());
+        assert_eq!(archive.take(2, 0, &frame::join(&records[..20]), 50, Some(&signed)).unwrap(), 20);
+        let covered = archive.coverage(2).unwrap();
+        assert_eq!((covered.held, covered.known), (20, 50));
+        let archive = again(archive);
+        assert_eq!(archive.take(2, 20, &frame::join(&records[20..]), 50, Some(&signed)).unwrap(), 50);
+        assert_eq!(checkpoint::kept(&folder(data.path(), 2)).unwrap(), std::slice::from_ref(&signed));
+        assert_eq!(archive.nodes().unwrap(), [2]);
+
+        let segments = archive.segments(2).unwrap().unwrap();
+        for _again in 0..2 {
+            archive.index_new_records(2, &segments).unwrap();
+            let of = |uid| archive.index().unwrap().of_persons(&[uid], None, 100).unwrap().len();
+            assert_eq!((of(1), of(2), of(3), of(99), of(4)), (17, 17, 16, 50, 0));
+        }
+
+        // Another central node that starts when no node has the first records any more.
+        let late = tempfile::tempdir().unwrap();
+        let archive_of_late = Archive::new(late.path().to_owned(), owner.clone(), 1_000);
+        assert!(archive_of_late.begin_after(2, 23, &[]).is_err());
+        let before = segments.tree.frontier(23).unwrap();
+        let hashes = before.to_bytes();
+        archive_of_late.begin_after(2, 23, &hashes).unwrap();
+        assert_eq!(archive_of_late.coverage(2).unwrap().held, 23);
+        assert_eq!(archive_of_late.take(2, 23, &frame::join(&records[23..]), 50, Some(&signed)).unwrap(), 50);
+        let held = archive_of_late.segments(2).unwrap().unwrap();
+        assert_eq!((held.first(), held.read(0, usize::MAX).unwrap().len()), (23, 27));
+        assert!(held.tree.subtree(3, 1).is_err(), "the copy has no hashes of records that it never had");
+        archive_of_late.index_new_records(2, &held).unwrap();
+        assert_eq!(archive_of_late.index().unwrap().of_persons(&[99], None, 100).unwrap().len(), 27);
+
+        // Repeated records are stored once. Records that leave a gap or do not match a signed checkpoint are refused.
+        assert_eq!(archive.take(2, 20, &frame::join(&records[20..]), 50, None).unwrap(), 50);
+        let mut damaged = frame::join(&[numbered(50, 1)]);
+        *damaged.last_mut().unwrap() ^= 1;
+        assert!(archive.take(2, 50, &damaged, 51, None).unwrap_err().to_string().contains("checksum"));
+        let archive = again(archive);
+        assert!(archive.take(2, 50, &frame::join(&[numbered(51, 1)]), 51, None).is_err());
+        assert!(archive.take(2, 50, &frame::join(&[numbered(50, 1)]), 51, None).is_err(), "it stays closed");
+        assert_eq!(archive.coverage(2).unwrap().held, 50);
+        let archive = again(archive);
+        archive.take(2, 50, &frame::join(&[numbered(50, 1)]), 51, None).unwrap();
+        tree.push(merkle::leaf(b"another record"), |_| ());
+        let forged = key.sign(&Owner { node_id: 2, ..owner.clone() }, &tree, 1);
+        let error = archive.take(2, 51, &[], 51, Some(&forged)).unwrap_err();
+        assert!(error.to_string().contains("differ from those that it signed"), "{error}");
+    }
+}

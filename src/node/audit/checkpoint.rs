@@ -1,0 +1,248 @@
+//! Checkpoints: signed hashes of a node's audit log.
+//!
+//! ```text
+//! dancu.audit.checkpoint/1
+//! CLUSTER-ID
+//! NODE-ID
+//! SIZE
+//! ROOT (hex)
+//! TIME (ms)
+//! ```
+//!
+//! The node's Ed25519 key signs this text, each line with its line feed; for public witnesses it signs a second text
+//! ([`note`]). The key is generated at the first start and never leaves the node's folder (`key`). The cluster stores its
+//! public half with the node's last checkpoint and accepts no other. A copy of each checkpoint is stored next to the log
+//! (`checkpoints`), so that the folder can be verified without the cluster.
+
+use std::fs::{File, OpenOptions};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use dancu_proto::registry::Checkpoint;
+use dancu_sha256::hex;
+use ring::rand::SystemRandom;
+use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
+
+use super::error::AuditError;
+use super::log::Owner;
+use super::log::frame::{self, Found, Frames};
+use super::merkle::{Frontier, Hash};
+use super::note;
+use crate::storage::codec;
+use crate::storage::error::StorageError;
+use crate::storage::files::write_atomically;
+
+const KEY: &str = "key";
+const FILE: &str = "checkpoints";
+
+/// A node's signing key.
+pub struct Key(Ed25519KeyPair);
+
+impl Key {
+    /// Reads the key in a folder. Generates it only if `may_make`: a log with records has probably been signed with the missing
+    /// key.
+    ///
+    /// # Errors
+    /// When it is missing or damaged, and disk failures.
+    pub fn open(folder: &Path, may_make: bool) -> Result<Self, AuditError> {
+        let path = folder.join(KEY);
+        let what = path.display().to_string();
+        if !path.exists() {
+            if !may_make {
+                Err(StorageError::corrupt(&what, "it is missing although the log has records"))?;
+            }
+            let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
+            let made =
+                made.map_err(|_| AuditError::Closed("the system provides no random numbers".to_owned()))?;
+            write_atomically(&path, &codec::seal(made.as_ref()))?;
+        }
+        let sealed = std::fs::read(&path).map_err(StorageError::io("read", &path))?;
+        let pair = Ed25519KeyPair::from_pkcs8(codec::unseal(&what, &sealed)?);
+        Ok(Self(pair.map_err(|_| StorageError::corrupt(what, "it is not an Ed25519 key"))?))
+    }
+
+    /// Signs the current content of `owner`'s log.
+    pub fn sign(&self, owner: &Owner, tree: &Frontier, time_ms: u64) -> Checkpoint {
+        let mut checkpoint = Checkpoint {
+            cluster_id: owner.cluster_id.clone(),
+            node_id: owner.node_id,
+            size: tree.size(),
+            root: tree.root().to_vec().into(),
+            time_ms,
+            public_key: self.0.public_key().as_ref().to_vec().into(),
+            signature: bytes::Bytes::new(),
+            note_signature: bytes::Bytes::new(),
+        };
+        let sign = |text: String| self.0.sign(text.as_bytes()).as_ref().to_vec().into();
+        checkpoint.signature = sign(text(&checkpoint));
+        checkpoint.note_signature = sign(note::text(&checkpoint));
+        checkpoint
+    }
+}
+
+/// The signed text.
+fn text(checkpoint: &Checkpoint) -> String {
+    let Checkpoint { cluster_id, node_id, size, root, time_ms, .. } = checkpoint;
+    format!("dancu.audit.checkpoint/1\n{cluster_id}\n{node_id}\n{size}\n{}\n{time_ms}\n", hex(root))
+}
+
+/// True if the key in a checkpoint signed it, and also the text for witnesses if there is a signature of it.
+pub fn is_signed(checkpoint: &Checkpoint) -> bool {
+    let Checkpoint { public_key, signature, note_signature, .. } = checkpoint;
+    let key = UnparsedPublicKey::new(&ED25519, public_key);
+    key.verify(text(checkpoint).as_bytes(), signature).is_ok()
+        && (note_signature.is_empty()
+            || key.verify(note::text(checkpoint).as_bytes(), note_signature).is_ok())
+}
+
+pub fn root(checkpoint: &Checkpoint) -> Option<Hash> {
+    Hash::try_from(&checkpoint.root[..]).ok()
+}
+
+/// Size of the file from which every second checkpoint is deleted. Their records are covered by the next remaining one.
+const ENOUGH: u64 = 16 << 20;
+
+/// The checkpoints stored next to a log, for its writer.
+pub struct Kept {
+    path: PathBuf,
+    covered: u64,
+}
+
+impl Kept {
+    /// Opens the checkpoints of a log. Removes a checkpoint torn by a crash, because it would hide all later ones.
+    ///
+    /// # Errors
+    /// Disk failures; a format unknown to this version.
+    pub fn open(folder: &Path) -> Result<Self, StorageError> {
+        let path = folder.join(FILE);
+        let (all, length) = read(&path)?;
+        if path.exists() {
+            let file = OpenOptions::new().write(true).open(&path);
+            file.and_then(|file| file.set_len(length)).map_err(StorageError::io("cut", &path))?;
+        }
+        Ok(Self { path, covered: all.last().map_or(0, |last| last.size) })
+    }
+
+    /// Number of records covered by the last one.
+    pub fn covered(&self) -> u64 {
+        self.covered
+    }
+
+    /// Appends a checkpoint. Not synced, because the cluster has it too.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn add(&mut self, checkpoint: &Checkpoint) -> Result<(), StorageError> {
+        let mut bytes = Vec::new();
+        put(&mut bytes, checkpoint);
+        let opened = OpenOptions::new().create(true).append(true).mode(0o600).open(&self.path);
+        let added = opened.and_then(|mut file| {
+            file.write_all(&bytes)?;
+            file.metadata()
+        });
+        let length = added.map_err(StorageError::io("write", &self.path))?.len();
+        self.covered = checkpoint.size;
+        if length > ENOUGH { self.thin_out() } else { Ok(()) }
+    }
+
+    /// Deletes every second checkpoint, but not the last.
+    fn thin_out(&self) -> Result<(), StorageError> {
+        let (all, _) = read(&self.path)?;
+        let mut bytes = Vec::new();
+        all.iter().rev().step_by(2).rev().for_each(|checkpoint| put(&mut bytes, checkpoint));
+        write_atomically(&self.path, &bytes)
+    }
+}
+
+fn put(bytes: &mut Vec<u8>, checkpoint: &Checkpoint) {
+    frame::put(bytes, |bytes| codec::encode_onto(bytes, checkpoint));
+}
+
+/// The checkpoints stored next to the log in a folder, in order.
+///
+/// # Errors
+/// As [`Kept::open`].
+pub fn kept(folder: &Path) -> Result<Vec<Checkpoint>, StorageError> {
+    read(&folder.join(FILE)).map(|(all, _)| all)
+}
+
+/// All intact checkpoints, and the offset after them.
+fn read(path: &Path) -> Result<(Vec<Checkpoint>, u64), StorageError> {
+    let failed = || StorageError::io("read", path);
+    let file = match File::open(path) {
+        Ok(file) => file,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok((Vec::new(), 0)),
+        Err(error) => return Err(failed()(error)),
+    };
+    let mut frames = Frames::from(&file, 0);
+    let mut all = Vec::new();
+    while let Found::Record(bytes) = frames.advance().map_err(failed())? {
+        all.push(codec::decode(&path.display().to_string(), bytes)?);
+    }
+    Ok((all, frames.offset))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::merkle;
+
+    #[test]
+    fn signature_covers_every_field_and_the_key_is_reused() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(Key::open(folder.path(), false).is_err(), "records without a key");
+        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 3 };
+        let mut tree = Frontier::default();
+        tree.push(merkle::leaf(b"a record"), |_| ());
+        let signed = Key::open(folder.path(), true).unwrap().sign(&owner, &tree, 17);
+        let again = Key::open(folder.path(), false).unwrap().sign(&owner, &tree, 17);
+        assert_eq!(signed, again);
+        assert!(is_signed(&signed));
+        assert_eq!(root(&signed), Some(tree.root()));
+        for edited in [
+            Checkpoint { cluster_id: "another".to_owned(), ..signed.clone() },
+            Checkpoint { node_id: 4, ..signed.clone() },
+            Checkpoint { size: 2, ..signed.clone() },
+            Checkpoint { root: vec![0; 32].into(), ..signed.clone() },
+            Checkpoint { time_ms: 18, ..signed.clone() },
+            Checkpoint { public_key: vec![7; 32].into(), ..signed.clone() },
+            Checkpoint { signature: vec![0; 64].into(), ..signed.clone() },
+        ] {
+            assert!(!is_signed(&edited), "{edited:?}");
+        }
+    }
+
+    fn of_size(size: u64) -> Checkpoint {
+        Checkpoint { size, signature: vec![7; 64].into(), ..Checkpoint::default() }
+    }
+
+    #[test]
+    fn torn_checkpoint_does_not_hide_later_ones() {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(kept(folder.path()).unwrap(), []);
+        let file = folder.path().join(FILE);
+        // Possible remains of the second one after a power cut: its first bytes, or zeros.
+        for torn in [&[0, 0, 0, 99, 1, 2][..], &[0; 80]] {
+            let _ = std::fs::remove_file(&file);
+            let mut open = Kept::open(folder.path()).unwrap();
+            open.add(&of_size(1)).unwrap();
+            let whole = std::fs::read(&file).unwrap();
+            std::fs::write(&file, [&whole, torn].concat()).unwrap();
+            let mut open = Kept::open(folder.path()).unwrap();
+            assert_eq!(open.covered(), 1);
+            open.add(&of_size(3)).unwrap();
+            assert_eq!(kept(folder.path()).unwrap(), [of_size(1), of_size(3)]);
+        }
+    }
+
+    #[test]
+    fn old_checkpoints_are_thinned_out_and_the_last_stays() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut open = Kept::open(folder.path()).unwrap();
+        (1..=6).for_each(|size| open.add(&of_size(size)).unwrap());
+        open.thin_out().unwrap();
+        open.add(&of_size(7)).unwrap();
+        assert_eq!(kept(folder.path()).unwrap(), [2, 4, 6, 7].map(of_size));
+    }
+}

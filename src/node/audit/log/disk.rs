@@ -1,0 +1,306 @@
+//! Writing a log: opens it, appends records, starts new files.
+//!
+//! ```text
+//! append:       frames -> last file, sync -> hashes -> tree -> mark -> published
+//! a full file:  tree, sync -> new file complete with its head, sync, rename -> append continues there
+//! ```
+//!
+//! After the last record the file has up to a megabyte of zeros, because syncing overwritten data takes two thirds of the time
+//! of syncing a growing file. The zeros are removed when the log is closed, or reopened after a crash. Bypassing the page cache
+//! (`O_DIRECT`) would save some 10 us of processor time per sync, which many answers share.
+
+use std::fs::{File, OpenOptions};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use dancu_proto::store::AuditSegment;
+
+use super::Owner;
+use super::frame::{self, Found, Frames};
+use super::mark::{Mark, Records};
+use super::segments::{self, Head, Segment, Segments};
+use super::tree::Tree;
+use crate::audit::error::AuditError;
+use crate::audit::merkle::{self, Frontier};
+use crate::storage::codec;
+use crate::storage::error::StorageError;
+use crate::storage::files::{create_dir, fsync_dir, write_atomically};
+
+/// Bytes of zeros written ahead, in a file that may grow that large.
+const AHEAD: u64 = 1 << 20;
+
+/// The zeros are written in pieces. Otherwise a megabyte of memory would be allocated and freed for each megabyte of records.
+static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
+
+/// A log open for writing.
+pub struct Disk {
+    folder: PathBuf,
+    owner: Owner,
+    segment_bytes: u64,
+    segments: Arc<Segments>,
+    last: Arc<Segment>,
+    /// The open last file.
+    file: File,
+    /// The offset after the last record.
+    length: u64,
+    /// The length of the file.
+    written: u64,
+    frontier: Frontier,
+    mark: Mark,
+    /// Set once another value may write to the file.
+    ended: bool,
+}
+
+impl Disk {
+    /// Opens or creates the log in a folder. Removes a torn tail that was never acknowledged.
+    ///
+    /// # Errors
+    /// `Damaged` or `Behind` when acknowledged records are damaged or missing, `Foreign` for another node's log, disk failures.
+    pub fn open(folder: &Path, owner: &Owner, segment_bytes: u64) -> Result<Self, AuditError> {
+        create_dir(folder)?;
+        let mut firsts = segments::list(folder)?;
+        let mark = match Mark::open(folder)? {
+            Some(mark) => mark,
+            None if firsts.is_empty() => Mark::create(folder)?,
+            None => {
+                let what = folder.display().to_string();
+                Err(StorageError::corrupt(what, "the mark is missing although there are records"))?
+            }
+        };
+        if firsts.is_empty() {
+            if mark.promise().0 > 0 {
+                let (folder, acknowledged) = (folder.to_owned(), mark.promise().0);
+                return Err(AuditError::Behind { folder, found: 0, acknowledged });
+            }
+            begin(folder, owner, &Frontier::default())?;
+            firsts.push(0);
+        }
+        let files = firsts.iter().map(|first| Arc::new(Segment::new(folder, *first))).collect();
+        Self::over(folder, owner, segment_bytes, mark, files)
+    }
+
+    fn over(
+        folder: &Path,
+        owner: &Owner,
+        segment_bytes: u64,
+        mark: Mark,
+        files: Vec<Arc<Segment>>,
+    ) -> Result<Self, AuditError> {
+        let last: Arc<Segment> = files.last().expect("there is one file at least").clone();
+        let Head { owner: found, before } = last.head()?;
+        if found != *owner {
+            let Owner { cluster_id, node_id } = found;
+            return Err(AuditError::Foreign { folder: folder.to_owned(), node_id, cluster_id });
+        }
+        let tree = Tree::open(folder)?;
+        let whole = tree.frontier(last.first).ok().filter(|kept| *kept == before);
+        if whole.is_none() {
+            let what = folder.join("tree").display().to_string();
+            Err(StorageError::corrupt(what, "it does not match the head of the last file"))?;
+        }
+        let file = to_append(&last)?;
+        let (frontier, length, hashes) = scan((&last, &file), before, &mark, folder)?;
+        tree.write(last.first, &hashes)?;
+        let size = frontier.size();
+        let segments = Arc::new(Segments::new(files, tree, size));
+        let mut disk = Self {
+            folder: folder.to_owned(),
+            owner: owner.clone(),
+            segment_bytes,
+            segments,
+            last,
+            file,
+            length,
+            written: length,
+            frontier,
+            mark,
+            ended: false,
+        };
+        if disk.mark.promise().0 < size {
+            // These records may have been synced, so they count as acknowledged from now on.
+            disk.file.sync_all().map_err(StorageError::io("sync", &disk.last.path))?;
+            disk.mark.raise(Records(size))?;
+        }
+        Ok(disk)
+    }
+
+    /// Makes this empty log start after records that no node has any more.
+    ///
+    /// # Errors
+    /// Disk failures. A log with records stays unchanged.
+    pub fn begin_after(&mut self, before: &Frontier) -> Result<(), AuditError> {
+        if self.frontier.size() > 0 {
+            return Ok(());
+        }
+        // If the machine stops in between, the remaining files are an empty log.
+        std::fs::remove_file(&self.last.path).map_err(StorageError::io("remove", &self.last.path))?;
+        self.segments.tree.begin_after(before)?;
+        begin(&self.folder, &self.owner, before)?;
+        *self = Self::open(&self.folder, &self.owner, self.segment_bytes)?;
+        Ok(())
+    }
+
+    /// The durable part, for readers.
+    pub fn segments(&self) -> &Arc<Segments> {
+        &self.segments
+    }
+
+    /// Appends records in the form of frames; on return they are durable and readable. Returns the duration of the write and
+    /// the sync.
+    ///
+    /// # Errors
+    /// Disk failures. Do not retry, and do not write to the log any more.
+    pub fn append(&mut self, frames: &[u8]) -> Result<Duration, StorageError> {
+        if self.length > self.segment_bytes && self.frontier.size() > self.last.first {
+            self.roll()?;
+        }
+        let started = Instant::now();
+        let before = self.frontier.size();
+        let mut end = self.length;
+        // Each record adds two hashes of 32 bytes, and has some hundred bytes itself.
+        let mut hashes = Vec::with_capacity(frames.len());
+        for record in frame::split(frames).map(|frame| frame.record()) {
+            self.last.note(self.frontier.size(), end);
+            self.frontier.push(merkle::leaf(record), |hash| hashes.extend_from_slice(hash));
+            end += (frame::HEAD + record.len()) as u64;
+        }
+        let path = &self.last.path;
+        // A copy of another node's log grows in large pieces with few syncs.
+        let ahead = AHEAD.min(self.segment_bytes);
+        if end > self.written && (frames.len() as u64) < ahead / 4 {
+            self.written = end;
+            while self.written < end + ahead {
+                let left = usize::try_from(end + ahead - self.written).unwrap_or(usize::MAX);
+                let piece = &ZEROS[..left.min(ZEROS.len())];
+                self.file.write_all_at(piece, self.written).map_err(StorageError::io("write", path))?;
+                self.written += piece.len() as u64;
+            }
+        }
+        self.file.write_all_at(frames, self.length).map_err(StorageError::io("write", path))?;
+        self.file.sync_data().map_err(StorageError::io("sync", path))?;
+        let elapsed = started.elapsed();
+        self.segments.tree.write(before, &hashes)?;
+        self.mark.raise(Records(self.frontier.size()))?;
+        // Last, because `end` removes everything that was not acknowledged.
+        (self.length, self.written) = (end, self.written.max(end));
+        self.segments.publish(self.frontier.size());
+        Ok(elapsed)
+    }
+
+    /// Starts the next file.
+    fn roll(&mut self) -> Result<(), StorageError> {
+        self.segments.tree.sync()?;
+        self.trim().map_err(StorageError::io("cut", &self.last.path))?;
+        begin(&self.folder, &self.owner, &self.frontier)?;
+        let next = Arc::new(Segment::new(&self.folder, self.frontier.size()));
+        self.file = to_append(&next)?;
+        self.length = self.file.metadata().map_err(StorageError::io("look at", &next.path))?.len();
+        self.written = self.length;
+        self.segments.add(next.clone());
+        self.last = next;
+        Ok(())
+    }
+
+    /// Removes the zeros written ahead.
+    fn trim(&mut self) -> std::io::Result<()> {
+        self.written = self.length;
+        self.file.set_len(self.length)
+    }
+
+    /// Ends the use of the log after an append failed because the disk was full. Removes everything that was not acknowledged,
+    /// so that the log can be reopened.
+    ///
+    /// # Errors
+    /// Disk failures: the log must not be reopened yet.
+    pub fn end(&mut self) -> Result<(), StorageError> {
+        let cut = self.trim().and_then(|()| self.file.sync_all());
+        cut.map_err(StorageError::io("cut", &self.last.path))?;
+        self.ended = true;
+        Ok(())
+    }
+
+    /// Deletes the files with only records before `position`, except for the last file.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn forget(&mut self, position: u64) -> Result<u64, StorageError> {
+        let mut gone = 0;
+        while self.segments.files().get(1).is_some_and(|second| second.first <= position) {
+            let Some(file) = self.segments.remove_first() else { break };
+            std::fs::remove_file(&file.path).map_err(StorageError::io("remove", &file.path))?;
+            gone += 1;
+        }
+        if gone > 0 {
+            fsync_dir(&self.folder)?;
+        }
+        Ok(gone)
+    }
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        if !self.ended {
+            // The next start removes the rest.
+            let _ = self.trim();
+        }
+    }
+}
+
+/// Creates the file that continues after `frontier`, durable on return.
+fn begin(folder: &Path, owner: &Owner, frontier: &Frontier) -> Result<(), StorageError> {
+    let head = AuditSegment {
+        cluster_id: owner.cluster_id.clone(),
+        node_id: owner.node_id,
+        first: frontier.size(),
+        frontier: frontier.to_bytes(),
+    };
+    let mut bytes = Vec::new();
+    frame::put(&mut bytes, |bytes| codec::encode_onto(bytes, &head));
+    write_atomically(&folder.join(segments::name(frontier.size())), &bytes)
+}
+
+/// Opens a file for appending.
+fn to_append(segment: &Segment) -> Result<File, StorageError> {
+    let opened = OpenOptions::new().read(true).write(true).open(&segment.path);
+    opened.map_err(StorageError::io("open", &segment.path))
+}
+
+/// Reads the last file: the frontier after it, its length, and its hashes.
+fn scan(
+    (last, file): (&Segment, &File),
+    before: Frontier,
+    mark: &Mark,
+    folder: &Path,
+) -> Result<(Frontier, u64, Vec<u8>), AuditError> {
+    let (mut frontier, mut hashes) = (before, Vec::new());
+    let mut frames = Frames::from(file, 0);
+    frames.advance().map_err(StorageError::io("read", &last.path))?;
+    let end = loop {
+        let (position, offset) = (frontier.size(), frames.offset);
+        match frames.advance().map_err(StorageError::io("read", &last.path))? {
+            Found::Record(record) => {
+                last.note(position, offset);
+                frontier.push(merkle::leaf(record), |hash| hashes.extend_from_slice(hash));
+            }
+            Found::End if position < mark.promise().0 => {
+                let (folder, acknowledged) = (folder.to_owned(), mark.promise().0);
+                return Err(AuditError::Behind { folder, found: position, acknowledged });
+            }
+            Found::Bad(detail) if position < mark.promise().0 => {
+                let (file, detail) = (last.path.clone(), detail.to_owned());
+                return Err(AuditError::Damaged { position, file, offset, detail });
+            }
+            Found::End => break offset,
+            Found::Bad(_) => {
+                tracing::warn!(position, "the audit log had a torn, unacknowledged end: it was removed");
+                break offset;
+            }
+        }
+    };
+    // After the zeros there may be parts of a torn write, which must never end up directly after a record.
+    let cut = file.set_len(end).and_then(|()| file.sync_all());
+    cut.map_err(StorageError::io("cut", &last.path))?;
+    Ok((frontier, end, hashes))
+}

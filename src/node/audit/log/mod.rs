@@ -1,0 +1,335 @@
+//! A log of records on disk: a folder of files. Many callers share each write and sync.
+//!
+//! ```text
+//! append ─> n     ─┐                                                     ┌─> the caller that waits for n + 1 records
+//! append ─> n + 1 ─┼─> buffer ─> one write, one fdatasync for all ─> mark┤
+//! append ─> n + 2 ─┘                                                     └─> the caller that waits for n + 3 records
+//! ```
+//!
+//! A batch collects records while the previous one is written, and then until the running lookups, counted by
+//! [`Log::announce`], have ended. If more lookups have started by then than records have arrived, it waits for those too, which
+//! delays fewer callers than it speeds up. A single lookup does not wait for others. Callers that send their next request right
+//! after a response soon fall into step, so that twice as many share a sync. The first record of a batch starts the task that
+//! writes it. The first failure closes the log permanently; a sync is never retried. If the disk was full, another [`Log`]
+//! replaces this one once there is space (`Audit::reopen`), because a caller waiting for a record of this log must not be told
+//! that it is durable.
+//!
+//! **The task blocks a runtime thread during the sync**; the runtime has at least two. A sync usually takes a fraction of a
+//! millisecond, and only one such task runs at a time. A separate thread per batch would cost two more wake-ups and leave that
+//! thread's processor idle under load. Moving this thread's other tasks elsewhere during the sync (`block_in_place`), or
+//! running them first, costs more than it gains.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `frame` | a record in a file |
+//! | `segments` | the files, for readers |
+//! | `disk` | opening, appending, starting new files |
+//! | `tree` | the hashes of the Merkle tree |
+//! | `mark` | the number of acknowledged records |
+
+pub mod disk;
+pub mod frame;
+pub mod mark;
+pub mod segments;
+#[cfg(test)]
+mod tests;
+pub mod tree;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::registry::AccessRecord;
+use dancu_runtime::background::Caller;
+use dancu_runtime::metrics::Metrics;
+use futures::executor::block_on;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::task::coop::unconstrained;
+use tokio::task::yield_now;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use self::disk::Disk;
+use self::segments::Segments;
+use super::error::AuditError;
+use crate::storage::codec;
+
+/// The reason for closing an intact log.
+const STOPPING: &str = "this node is stopping";
+
+/// Maximum time that a batch waits for announced records. Each is waited for by only one batch.
+const GATHERING: Duration = Duration::from_millis(8);
+
+/// The node and cluster of a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Owner {
+    pub cluster_id: String,
+    /// The node that wrote the log.
+    pub node_id: u64,
+}
+
+/// This node's own audit log.
+pub struct Log {
+    writer: Arc<Writer>,
+    segments: Arc<Segments>,
+}
+
+/// The state shared by writing tasks.
+struct Writer {
+    waiting: Mutex<Waiting>,
+    /// Locked during a write; `None` once the log is closed.
+    disk: tokio::sync::Mutex<Option<Disk>>,
+    progress: watch::Sender<Progress>,
+    metrics: Arc<Metrics>,
+}
+
+/// The durable part of the log.
+#[derive(Default)]
+struct Progress {
+    /// Number of durable records.
+    records: u64,
+    /// The reason why no more records will become durable, once that is so.
+    ended: Option<Arc<str>>,
+}
+
+/// Records that wait for the disk.
+#[derive(Default)]
+struct Waiting {
+    /// The position of the next record.
+    next: u64,
+    /// The records before that, in their file format.
+    frames: Vec<u8>,
+    /// Lookups that may append a record, started since the last batch was collected.
+    announced: TaskTracker,
+    /// The reason why no more records are accepted, once that is so.
+    closed: Option<Arc<str>>,
+    /// True if the log was closed because the disk was full.
+    is_full: bool,
+}
+
+impl Writer {
+    /// Waits for the disk, and blocks. It is unconstrained because a task that has used up its budget would wait for its own next
+    /// turn, which never comes while it blocks.
+    fn blocking_disk(&self) -> tokio::sync::MutexGuard<'_, Option<Disk>> {
+        block_on(unconstrained(self.disk.lock()))
+    }
+
+    /// Writes the next batch.
+    async fn write_next(self: Arc<Self>) {
+        // The answers wait for their records.
+        let _callers = Caller::waits();
+        // Waits for the previous batch. The lock is released, so that closing the log need not wait for future records.
+        drop(self.disk.lock().await);
+        let latest = Instant::now() + GATHERING;
+        loop {
+            let announced = std::mem::take(&mut self.waiting.lock().announced);
+            announced.close();
+            // Slower lookups share a later sync.
+            let in_time = timeout_at(latest, announced.wait()).await.is_ok();
+            if !in_time || !self.has_more_to_come() {
+                break;
+            }
+        }
+        // This thread is about to block on the disk, so tasks that are ready run first.
+        yield_now().await;
+        if let Some(disk) = &mut *self.disk.lock().await {
+            self.write(disk);
+        }
+    }
+
+    /// True if more records are announced than waiting.
+    fn has_more_to_come(&self) -> bool {
+        let waiting = self.waiting.lock();
+        waiting.announced.len() as u64 > waiting.next - self.progress.borrow().records
+    }
+
+    /// Writes the waiting records, and notifies their callers.
+    fn write(&self, disk: &mut Disk) {
+        let frames = {
+            let mut waiting = self.waiting.lock();
+            // The next batch will probably have a similar size.
+            let room = Vec::with_capacity(waiting.frames.len());
+            std::mem::replace(&mut waiting.frames, room)
+        };
+        if frames.is_empty() {
+            return;
+        }
+        let before = disk.segments().size();
+        match disk.append(&frames) {
+            Ok(elapsed) => {
+                let size = disk.segments().size();
+                let records = size - before;
+                let bytes = frames.len() as u64 - records * frame::HEAD as u64;
+                self.metrics.observe_audit(elapsed, records, bytes, size);
+                self.progress.send_modify(|progress| progress.records = size);
+            }
+            Err(error) => {
+                self.metrics.audit_closed.set(1);
+                tracing::error!(%error, "the audit log cannot be written: this node no longer answers lookups");
+                let reason = error.to_string();
+                self.end(&reason, AuditError::from(error).is_full());
+            }
+        }
+    }
+
+    /// Closes the log: neither waiting nor future records become durable.
+    fn end(&self, reason: &str, is_full: bool) {
+        {
+            let mut waiting = self.waiting.lock();
+            waiting.closed.get_or_insert_with(|| reason.into());
+            // Set before callers learn of the failure, because they may reopen the log at once.
+            waiting.is_full |= is_full;
+            waiting.frames.clear();
+        }
+        self.progress.send_modify(|progress| {
+            progress.ended.get_or_insert_with(|| reason.into());
+        });
+    }
+}
+
+impl Log {
+    /// Opens or creates the log of `owner` in a folder.
+    ///
+    /// # Errors
+    /// See [`Disk::open`].
+    pub fn open(
+        folder: &Path,
+        owner: &Owner,
+        segment_bytes: u64,
+        metrics: Arc<Metrics>,
+    ) -> Result<Self, AuditError> {
+        let disk = Disk::open(folder, owner, segment_bytes)?;
+        let segments = disk.segments().clone();
+        let size = segments.size();
+        metrics.audit_position.set(size);
+        let waiting = Mutex::new(Waiting { next: size, ..Waiting::default() });
+        let progress = watch::Sender::new(Progress { records: size, ended: None });
+        Ok(Self {
+            writer: Arc::new(Writer { waiting, disk: Some(disk).into(), progress, metrics }),
+            segments,
+        })
+    }
+
+    /// Announces a record: the next sync waits briefly for it, until the returned token is dropped.
+    ///
+    /// # Errors
+    /// `Closed`.
+    pub fn announce(&self) -> Result<TaskTrackerToken, AuditError> {
+        let waiting = self.writer.waiting.lock();
+        match &waiting.closed {
+            Some(reason) => Err(AuditError::Closed(reason.to_string())),
+            None => Ok(waiting.announced.token()),
+        }
+    }
+
+    /// Number of announced records that the next sync waits for.
+    #[cfg(test)]
+    pub fn announced(&self) -> usize {
+        self.writer.waiting.lock().announced.len()
+    }
+
+    /// Appends a record, and returns its position. It is not durable yet: see [`Log::durable`]. Call it within a runtime.
+    ///
+    /// # Errors
+    /// `Closed`; `TooLarge` for a record that could not be read back.
+    pub fn append(&self, mut record: AccessRecord) -> Result<u64, AuditError> {
+        let is_first = {
+            let mut waiting = self.writer.waiting.lock();
+            if let Some(reason) = &waiting.closed {
+                return Err(AuditError::Closed(reason.to_string()));
+            }
+            record.position = waiting.next;
+            let before = waiting.frames.len();
+            // Under the lock, because it is short, and a buffer per record would cost more.
+            frame::put(&mut waiting.frames, |frames| codec::encode_onto(frames, &record));
+            if waiting.frames.len() - before > frame::HEAD + frame::MAX {
+                waiting.frames.truncate(before);
+                return Err(AuditError::TooLarge);
+            }
+            waiting.next += 1;
+            before == 0
+        };
+        if is_first {
+            tokio::spawn(self.writer.clone().write_next());
+        }
+        Ok(record.position)
+    }
+
+    /// Waits until this many records are durable; `None` when they already are.
+    ///
+    /// # Errors
+    /// `Closed` when the records may or may not be on disk: the answer must not leave.
+    pub fn durable(
+        &self,
+        records: u64,
+    ) -> Option<impl Future<Output = Result<(), AuditError>> + Send + use<>> {
+        if self.segments.size() >= records {
+            return None;
+        }
+        let mut progress = self.writer.progress.subscribe();
+        Some(async move {
+            let is_told = |progress: &Progress| progress.records >= records || progress.ended.is_some();
+            let stopped = || AuditError::Closed(STOPPING.to_owned());
+            let reached = progress.wait_for(is_told).await.map_err(|_| stopped())?;
+            match &reached.ended {
+                Some(why) if reached.records < records => Err(AuditError::Closed(why.to_string())),
+                _ => Ok(()),
+            }
+        })
+    }
+
+    /// The reason why no more records are accepted, if that is so.
+    pub fn closed(&self) -> Option<String> {
+        self.writer.waiting.lock().closed.as_ref().map(ToString::to_string)
+    }
+
+    /// True if it was closed because the disk was full.
+    pub fn is_full(&self) -> bool {
+        self.writer.waiting.lock().is_full
+    }
+
+    /// Releases the folder of a log that was closed because the disk was full. Blocks.
+    ///
+    /// # Errors
+    /// See [`Disk::end`].
+    pub fn give_up(&self) -> Result<(), AuditError> {
+        let mut disk = self.writer.blocking_disk();
+        if let Some(disk) = &mut *disk {
+            disk.end()?;
+        }
+        *disk = None;
+        Ok(())
+    }
+
+    /// The durable records.
+    pub fn segments(&self) -> &Arc<Segments> {
+        &self.segments
+    }
+
+    /// Deletes the files with only records before `position`. Blocks.
+    ///
+    /// # Errors
+    /// Disk failures: some files remain for now.
+    pub fn forget(&self, position: u64) -> Result<(), AuditError> {
+        if let Some(disk) = &mut *self.writer.blocking_disk() {
+            disk.forget(position)?;
+        }
+        Ok(())
+    }
+
+    /// Closes the log to new records, for this reason.
+    pub fn refuse(&self, reason: &str) {
+        self.writer.waiting.lock().closed.get_or_insert_with(|| reason.into());
+    }
+
+    /// Closes the log; all accepted records are durable on return. Blocks.
+    pub fn close(&self) {
+        self.refuse(STOPPING);
+        if let Some(mut disk) = self.writer.blocking_disk().take() {
+            self.writer.write(&mut disk);
+            self.writer.end(STOPPING, false);
+        }
+    }
+}

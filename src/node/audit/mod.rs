@@ -1,0 +1,339 @@
+//! The audit trail: a record of every access, durable before the answer leaves the node.
+//!
+//! ```text
+//! service: read, compare ─> record ─> this node's log: one fsync for many records ─> the connection releases the answers
+//!                                        |
+//!                                        └─ a Merkle tree over its records: a single hash for the whole log
+//! ```
+//!
+//! Each node has a log of its own answers. No record waits for another machine, so a province that is cut off can continue to
+//! answer and record. A record is identified by the node and its position in that node's log, from 0. The record contains its
+//! own position, which reveals dropped, swapped and moved records.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `record` | encoding of a record |
+//! | `log` | a log on disk |
+//! | `merkle` | the tree over its records, and proofs (RFC 9162) |
+//! | `checkpoint` | signed hashes of a log; the node's key |
+//! | `note` | the same in the format of public witnesses |
+//! | `archive` | copies of the other nodes' logs, and the index over all logs, on central nodes |
+//! | `verify` | verifying a log without its cluster |
+//! | `error` | errors of a log |
+//!
+//! **Fail closed.** A log that cannot be opened or written is closed. The node then answers no lookups, is not ready, and
+//! reports the reason (`AUDIT_UNAVAILABLE`, `dancu_audit_closed`). It keeps voting and accepting writes. If the disk was full,
+//! the log is reopened once there is space; any other error needs an operator and a restart.
+//!
+//! **On disk** the logs are in `DATA/audit/ID/`, accessible only to the owner: see [`log`].
+//!
+//! Deliberately absent: records of applied writes, which are in the history of the changed records; records of requests refused
+//! before they were read (overload, malformed protobuf), which revealed no data; the numbers by which people were requested,
+//! which are personal data.
+
+pub mod archive;
+pub mod checkpoint;
+pub mod error;
+pub mod log;
+pub mod merkle;
+pub mod note;
+pub mod record;
+#[cfg(test)]
+mod tests;
+pub mod verify;
+
+use parking_lot::{Mutex, RwLock};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use self::archive::Archive;
+use self::checkpoint::{Kept, Key};
+pub use self::error::AuditError;
+use self::log::segments::Segment;
+pub use self::log::segments::Segments;
+pub use self::log::{Log, Owner};
+use dancu_proto::registry::{AccessRecord, Checkpoint};
+use dancu_runtime::config::AuditConfig;
+use dancu_runtime::machine::{disk_space, now_ms};
+use dancu_runtime::metrics::Metrics;
+
+/// Free disk space required to reopen a log that was closed because the disk was full: enough for some 10,000 records.
+const ROOM: u64 = 4 << 20;
+
+/// This node's part of the audit trail.
+pub struct Audit {
+    data: PathBuf,
+    owner: Owner,
+    segment_bytes: u64,
+    metrics: Arc<Metrics>,
+    own: RwLock<Opened>,
+    archive: Archive,
+    /// How much of this node's log each central node has, as reported by that node.
+    fetched: Mutex<BTreeMap<u64, u64>>,
+    /// Held while the log is reopened; true once the node stops.
+    ended: Mutex<bool>,
+}
+
+/// This node's log, or the reason why there is none.
+type Opened = Result<Arc<Own>, Unopened>;
+
+/// The reason why a log is not open.
+#[derive(Clone)]
+pub(super) struct Unopened {
+    pub reason: String,
+    /// True if it can be reopened once there is disk space.
+    pub is_full: bool,
+}
+
+impl From<AuditError> for Unopened {
+    fn from(error: AuditError) -> Self {
+        Self { reason: error.to_string(), is_full: error.is_full() }
+    }
+}
+
+/// This node's log, and its signing key.
+struct Own {
+    log: Arc<Log>,
+    key: Arc<Key>,
+    /// Locked from reading the log until the checkpoint is stored, so that checkpoints are ordered by size.
+    kept: Arc<Mutex<Kept>>,
+}
+
+/// The position of a record that may not be durable yet.
+pub struct Recorded {
+    /// Its position in this node's log.
+    pub position: u64,
+    /// The log that accepted the record. Only this one knows when the record is durable: if it fails, another record gets the
+    /// position.
+    pub log: Arc<Log>,
+}
+
+/// The folder of the log of a node.
+pub fn folder(data: &Path, node_id: u64) -> PathBuf {
+    data.join("audit").join(node_id.to_string())
+}
+
+impl Audit {
+    /// Opens this node's log. With an unusable log the node starts but answers no lookups. Blocks.
+    pub fn open(data: &Path, owner: Owner, config: &AuditConfig, metrics: &Arc<Metrics>) -> Self {
+        let segment_bytes = config.segment_mb << 20;
+        let audit = Self {
+            data: data.to_owned(),
+            archive: Archive::new(data.to_owned(), owner.clone(), segment_bytes),
+            owner,
+            segment_bytes,
+            metrics: metrics.clone(),
+            own: RwLock::new(Err(Unopened { reason: "it is being opened".to_owned(), is_full: false })),
+            fetched: Mutex::default(),
+            ended: Mutex::new(false),
+        };
+        audit.put(audit.open_own(None));
+        audit
+    }
+
+    /// Opens this node's log, reusing the key and the checkpoints of `before` if it was open before.
+    fn open_own(&self, before: Option<&Own>) -> Result<Own, AuditError> {
+        let folder = folder(&self.data, self.owner.node_id);
+        let log = Arc::new(Log::open(&folder, &self.owner, self.segment_bytes, self.metrics.clone())?);
+        if let Some(Own { key, kept, .. }) = before {
+            return Ok(Own { log, key: key.clone(), kept: kept.clone() });
+        }
+        let key = Key::open(&folder, log.segments().size() == 0)?.into();
+        Ok(Own { log, key, kept: Arc::new(Kept::open(&folder)?.into()) })
+    }
+
+    fn put(&self, opened: Result<Own, AuditError>) {
+        self.metrics.audit_closed.set(opened.is_err().into());
+        let opened = opened.map(Arc::new).map_err(|error| {
+            tracing::error!(%error, "the audit log is unusable: this node answers no lookups");
+            Unopened::from(error)
+        });
+        *self.own.write() = opened;
+    }
+
+    fn opened(&self) -> Opened {
+        self.own.read().clone()
+    }
+
+    /// Reopens logs that were closed because the disk was full, once there is space. Blocks.
+    pub fn reopen(&self) {
+        let ended = self.ended.lock();
+        let own = self.opened();
+        let is_full = match &own {
+            Ok(own) => own.log.is_full(),
+            Err(unopened) => unopened.is_full,
+        };
+        if *ended || !(is_full || self.archive.is_full()) {
+            return;
+        }
+        if disk_space(&self.data.join("audit")).is_ok_and(|space| space.free < ROOM) {
+            return;
+        }
+        self.archive.reopen();
+        if !is_full {
+            return;
+        }
+        let before = own.ok();
+        let given_up = before.as_ref().map_or(Ok(()), |own| own.log.give_up());
+        match given_up.and_then(|()| self.open_own(before.as_deref())) {
+            // Retried soon.
+            Err(error) if error.is_full() => {}
+            opened => {
+                if opened.is_ok() {
+                    tracing::info!("the audit log has disk space again: this node answers lookups");
+                }
+                self.put(opened);
+            }
+        }
+    }
+
+    /// The node and cluster of the log.
+    pub fn owner(&self) -> &Owner {
+        &self.owner
+    }
+
+    /// The reason why nothing can be recorded, if that is so.
+    pub fn closed(&self) -> Option<String> {
+        match self.opened() {
+            Ok(own) => own.log.closed(),
+            Err(unopened) => Some(unopened.reason),
+        }
+    }
+
+    /// This node's log.
+    ///
+    /// # Errors
+    /// `Closed` when it could not be opened.
+    pub fn log(&self) -> Result<Arc<Log>, AuditError> {
+        self.own().map(|own| own.log.clone())
+    }
+
+    fn own(&self) -> Result<Arc<Own>, AuditError> {
+        self.opened().map_err(|unopened| AuditError::Closed(unopened.reason))
+    }
+
+    /// This node's copies of the other nodes' logs.
+    pub fn archive(&self) -> &Archive {
+        &self.archive
+    }
+
+    /// The log of a node, as far as it is available here.
+    ///
+    /// # Errors
+    /// When it cannot be opened.
+    pub fn segments_of(&self, node_id: u64) -> Result<Option<Arc<Segments>>, AuditError> {
+        if node_id == self.owner.node_id {
+            return self.log().map(|log| Some(log.segments().clone()));
+        }
+        self.archive.segments(node_id)
+    }
+
+    /// The folder of a node's log on this node.
+    pub fn folder_of(&self, node_id: u64) -> PathBuf {
+        folder(&self.data, node_id)
+    }
+
+    /// Indexes the new records of all logs available here. Blocks.
+    ///
+    /// # Errors
+    /// See [`Archive::index_new_records`].
+    pub fn index_new_records(&self) -> Result<(), AuditError> {
+        let mut outcome = Ok(());
+        for node_id in self.archive.nodes()?.into_iter().chain([self.owner.node_id]) {
+            // A damaged log must not prevent indexing the others.
+            let gone_through = self.segments_of(node_id).and_then(|segments| match segments {
+                Some(segments) => self.archive.index_new_records(node_id, &segments),
+                None => Ok(()),
+            });
+            outcome = outcome.and(gone_through);
+        }
+        outcome
+    }
+
+    /// Notes that a central node has this node's records before `position`, durably.
+    pub fn has_fetched(&self, central: u64, position: u64) {
+        self.fetched.lock().insert(central, position);
+    }
+
+    /// Deletes files last written longer than `retention` ago. From this node's own log only records that all `centrals` have
+    /// fetched since this node started. Blocks.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn retain(&self, retention: Duration, centrals: &[u64]) -> Result<(), AuditError> {
+        let before = |segments: &Segments| {
+            let old = |file: &Segment| file.age().is_some_and(|age| age > retention);
+            let files = segments.files();
+            files.iter().find(|file| !old(file)).or(files.last()).map_or(0, |first| first.first)
+        };
+        if let Ok(log) = self.log() {
+            let fetched = self.fetched.lock();
+            let others = centrals.iter().filter(|id| **id != self.owner.node_id);
+            let safe = others.map(|id| fetched.get(id).copied().unwrap_or(0)).min().unwrap_or(u64::MAX);
+            log.forget(before(log.segments()).min(safe))?;
+        }
+        let mut outcome = Ok(());
+        for node_id in self.archive.nodes()? {
+            // An unusable log must not prevent deletions in the others.
+            let forgotten = self.archive.segments(node_id).and_then(|segments| match segments {
+                Some(segments) => self.archive.forget(node_id, before(&segments)).map(drop),
+                None => Ok(()),
+            });
+            outcome = outcome.and(forgotten);
+        }
+        outcome.and(self.archive.forget_places(retention).map_err(AuditError::from))
+    }
+
+    /// Signs a checkpoint of this node's log, unless `last` covers all of it. Blocks.
+    ///
+    /// # Errors
+    /// `Closed` when `last` contradicts the log, which then accepts no more records. Disk failures.
+    pub fn checkpoint(&self, last: Option<&Checkpoint>) -> Result<Option<Checkpoint>, AuditError> {
+        let own = self.own()?;
+        let mut kept = own.kept.lock();
+        let segments = own.log.segments();
+        let size = segments.size();
+        if let Some(last) = last {
+            let held = if last.size <= size { Some(segments.tree.frontier(last.size)?.root()) } else { None };
+            if held.is_none() || held != checkpoint::root(last) {
+                let reason = format!(
+                    "the cluster has a checkpoint of {} records of this node's audit log, which do not match the log. Keep the \
+                     folder as evidence; then remove this node from the cluster, give it an empty data folder and add it \
+                     again",
+                    last.size
+                );
+                own.log.refuse(&reason);
+                return Err(AuditError::Closed(reason));
+            }
+        }
+        if size == 0 || last.is_some_and(|last| last.size == size) {
+            return Ok(None);
+        }
+        let signed = own.key.sign(&self.owner, &segments.tree.frontier(size)?, now_ms());
+        kept.add(&signed)?;
+        Ok(Some(signed))
+    }
+
+    /// Records an access, and returns the position of the record. The answer must not leave before the record is durable: see
+    /// [`Log::durable`]. Call it within a runtime.
+    ///
+    /// # Errors
+    /// `Closed`: the answer must not leave at all.
+    pub fn record(&self, mut record: AccessRecord) -> Result<Recorded, AuditError> {
+        record.node_id = self.owner.node_id;
+        record.time_ms = now_ms();
+        let log = self.log()?;
+        Ok(Recorded { position: log.append(record)?, log })
+    }
+
+    /// Closes the logs; all accepted records are durable on return. Blocks.
+    pub fn close(&self) {
+        *self.ended.lock() = true;
+        if let Ok(log) = self.log() {
+            log.close();
+        }
+        self.archive.close();
+    }
+}

@@ -1,0 +1,111 @@
+//! A record as bytes: written, hashed and transferred. The bytes are never encoded again from the message, so that a later
+//! version with more fields preserves the hashes of earlier records.
+
+use dancu_proto::registry::AccessRecord;
+use prost::Message;
+
+use crate::storage::codec;
+
+/// Decodes a record at a position of a node's log.
+///
+/// # Errors
+/// A description, when the bytes are no record, or a record of another position.
+pub fn decode(bytes: &[u8], node_id: u64, position: u64) -> Result<AccessRecord, String> {
+    let record: AccessRecord = read(bytes)?;
+    check(record.node_id, record.position, (node_id, position))?;
+    Ok(record)
+}
+
+/// The fields of an [`AccessRecord`] needed for the index. Skipping the others takes a fraction of the time, and central nodes
+/// do this for every record of the country.
+#[derive(Clone, PartialEq, Message)]
+pub struct Outline {
+    #[prost(uint64, tag = "1")]
+    node_id: u64,
+    #[prost(uint64, tag = "2")]
+    position: u64,
+    /// The time of the access, in milliseconds since 1970.
+    #[prost(uint64, tag = "3")]
+    pub time_ms: u64,
+    #[prost(message, repeated, tag = "6")]
+    persons: Vec<OutlinedPerson>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct OutlinedPerson {
+    #[prost(uint64, tag = "1")]
+    uid: u64,
+    #[prost(uint64, tag = "2")]
+    merged_from: u64,
+}
+
+impl Outline {
+    /// The uids of the people concerned; some may occur twice.
+    pub fn uids(&self) -> impl Iterator<Item = u64> {
+        let both = self.persons.iter().flat_map(|person| [person.uid, person.merged_from]);
+        both.filter(|uid| *uid != 0)
+    }
+}
+
+/// Decodes the outline of a record.
+///
+/// # Errors
+/// As [`decode`].
+pub fn outline(bytes: &[u8], node_id: u64, position: u64) -> Result<Outline, String> {
+    let outline: Outline = read(bytes)?;
+    check(outline.node_id, outline.position, (node_id, position))?;
+    Ok(outline)
+}
+
+fn read<M: Message + Default>(bytes: &[u8]) -> Result<M, String> {
+    match bytes.split_first() {
+        Some((&codec::FORMAT, body)) => M::decode(body).map_err(|_| "it is not a record".to_owned()),
+        Some((format, _)) => Err(format!("it is in format {format}, which this version cannot read")),
+        None => Err("it is empty".to_owned()),
+    }
+}
+
+fn check(node_id: u64, position: u64, wanted: (u64, u64)) -> Result<(), String> {
+    if node_id != wanted.0 {
+        return Err(format!("it is a record of node {node_id}"));
+    }
+    if position != wanted.1 {
+        return Err(format!("it is record {position}"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use dancu_proto::registry::AccessedPerson;
+
+    use super::*;
+
+    #[test]
+    fn record_contains_its_position() {
+        let seen = |uid, merged_from| AccessedPerson { uid, merged_from, ..AccessedPerson::default() };
+        let record = AccessRecord {
+            node_id: 3,
+            time_ms: 7,
+            method: "Verification/Verify".into(),
+            persons: vec![seen(9, 0), seen(4, 9), seen(9, 2)],
+            ..AccessRecord::default()
+        };
+        for position in [0, 1, u64::MAX] {
+            let record = AccessRecord { position, ..record.clone() };
+            let bytes = codec::encode(&record);
+            assert_eq!(decode(&bytes, 3, position), Ok(record));
+            assert!(decode(&bytes, 4, position).unwrap_err().contains("node 3"));
+            assert!(decode(&bytes, 3, position ^ 1).is_err());
+            let outline = outline(&bytes, 3, position).unwrap();
+            let uids: BTreeSet<u64> = outline.uids().collect();
+            assert_eq!((outline.time_ms, uids), (7, [2, 4, 9].into()));
+            assert!(super::outline(&bytes, 3, position ^ 1).is_err());
+        }
+        assert!(decode(&[], 3, 0).is_err());
+        assert!(decode(&[9], 3, 0).unwrap_err().contains("format 9"));
+        assert!(decode(&[1, 0xff], 3, 0).is_err());
+    }
+}

@@ -1,0 +1,258 @@
+//! Verifies a log without its cluster: compares every record with the tree and the signed checkpoints, and finds the first bad
+//! one.
+//!
+//! ```text
+//! record n:   intact; of this node; position n; its hash equals the stored one  else: record n is bad
+//! checkpoint: valid signature; its root equals that of the records before it   else: a record since the last good one is bad
+//! end:        as many records as were acknowledged, and as were signed         else: the first missing one
+//! ```
+//!
+//! If a forger edits a record and recomputes all later hashes, the next signed checkpoint does not match. If the forger also
+//! has the key, the last checkpoint, which the cluster stores, still does not match.
+
+use std::collections::VecDeque;
+use std::path::Path;
+
+use dancu_proto::registry::{AccessRecord, Checkpoint, ExportStart};
+
+use super::error::AuditError;
+use super::log::Owner;
+use super::log::mark::Mark;
+use super::log::segments::{self, Head, Segment};
+use super::log::tree::Tree;
+use super::merkle::{self, Frontier, Hash};
+use super::{checkpoint, record};
+
+/// The result for a valid log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    /// The node and cluster of the log.
+    pub owner: Owner,
+    /// The first available record.
+    pub first: u64,
+    /// Number of records, including those before the first available one.
+    pub size: u64,
+    /// The root of the tree over all records.
+    pub root: Hash,
+    /// Number of valid checkpoints.
+    pub checkpoints: usize,
+    /// Number of records covered by the last one.
+    pub covered: u64,
+    /// The key that signed them; empty without checkpoints.
+    pub public_key: Vec<u8>,
+}
+
+/// The first problem found.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("record {position}: {detail}")]
+pub struct Bad {
+    /// The position of the first bad record.
+    pub position: u64,
+    /// The sign of the problem.
+    pub detail: String,
+}
+
+impl Bad {
+    /// A problem at a position.
+    pub fn at(position: u64, detail: impl Into<String>) -> Self {
+        Self { position, detail: detail.into() }
+    }
+}
+
+/// A verification in progress.
+pub struct Check {
+    owner: Owner,
+    first: u64,
+    tree: Frontier,
+    key: Option<Vec<u8>>,
+    good: usize,
+    covered: u64,
+}
+
+impl Check {
+    /// Starts verifying the log of `owner` after the records in `before`. If `key` is given, only this key may have signed.
+    pub fn new(owner: Owner, before: Frontier, key: Option<Vec<u8>>) -> Self {
+        Self { owner, first: before.size(), covered: before.size(), tree: before, key, good: 0 }
+    }
+
+    /// Starts verifying an exported log.
+    ///
+    /// # Errors
+    /// When its first part is invalid.
+    pub fn of_export(start: &ExportStart, key: Option<Vec<u8>>) -> Result<Self, Bad> {
+        let before = Frontier::read(start.first, &start.frontier);
+        let before = before.ok_or_else(|| Bad::at(start.first, "the hashes before it are invalid"))?;
+        let owner = Owner { cluster_id: start.cluster_id.clone(), node_id: start.node_id };
+        Ok(Self::new(owner, before, key))
+    }
+
+    /// The position of the next record.
+    pub fn next(&self) -> u64 {
+        self.tree.size()
+    }
+
+    /// Verifies the next record.
+    ///
+    /// # Errors
+    /// When the record is not valid at this position.
+    pub fn record(&mut self, bytes: &[u8]) -> Result<AccessRecord, Bad> {
+        let position = self.next();
+        let found = record::decode(bytes, self.owner.node_id, position);
+        let found = found.map_err(|detail| Bad::at(position, detail))?;
+        self.tree.push(merkle::leaf(bytes), |_| ());
+        Ok(found)
+    }
+
+    /// Verifies a checkpoint that covers all records verified so far.
+    ///
+    /// # Errors
+    /// When it does not match: names the first record that no good checkpoint covers.
+    pub fn checkpoint(&mut self, given: &Checkpoint) -> Result<(), Bad> {
+        let size = given.size;
+        let bad = |detail: String| Err(Bad::at(self.covered, detail));
+        if given.node_id != self.owner.node_id || given.cluster_id != self.owner.cluster_id {
+            return bad(format!("the checkpoint of {size} records belongs to another log"));
+        }
+        if self.key.as_ref().is_some_and(|key| *key != given.public_key) {
+            return bad(format!("the checkpoint of {size} records is signed with another key"));
+        }
+        if !checkpoint::is_signed(given) {
+            return bad(format!("the signature of the checkpoint of {size} records is invalid"));
+        }
+        if checkpoint::root(given) != Some(self.tree.root()) {
+            return bad(format!(
+                "records {} to {} differ from those that were signed",
+                self.covered,
+                size - 1
+            ));
+        }
+        self.key = Some(given.public_key.to_vec());
+        self.covered = size;
+        self.good += 1;
+        Ok(())
+    }
+
+    /// The result.
+    pub fn report(self) -> Report {
+        Report {
+            owner: self.owner,
+            first: self.first,
+            size: self.tree.size(),
+            root: self.tree.root(),
+            checkpoints: self.good,
+            covered: self.covered,
+            public_key: if self.good > 0 { self.key.unwrap_or_default() } else { Vec::new() },
+        }
+    }
+}
+
+/// Verifies the log in a folder. No node may be writing to it. If `key` is given, only this key may have signed.
+///
+/// # Errors
+/// `Ok(Err(..))` names the first bad record; the outer error says why the folder cannot be verified at all.
+pub fn folder(folder: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, AuditError> {
+    let firsts = segments::list(folder)?;
+    let Some(mark) = Mark::open(folder)? else {
+        return Err(AuditError::Closed(format!("there is no log in {}: it has no mark", folder.display())));
+    };
+    let Some(first) = firsts.first() else { return Ok(Err(Bad::at(0, "all files of records are missing"))) };
+    let first = *first;
+    let Head { owner, before } = match Segment::new(folder, first).head() {
+        Ok(head) => head,
+        Err(error) => return bad(error),
+    };
+    let kept = checkpoint::kept(folder)?;
+    let kept: VecDeque<_> = kept.into_iter().filter(|kept| kept.size > first).collect();
+    let check = Check::new(owner, before, key);
+    let mut walk =
+        Walk { folder, tree: Tree::read_only(folder)?, kept, acknowledged: mark.promise().0, check };
+    for (number, file) in firsts.iter().enumerate() {
+        match walk.file(*file, firsts.get(number + 1).copied()) {
+            Ok(Ok(())) => {}
+            Ok(Err(bad)) => return Ok(Err(bad)),
+            Err(error) => return bad(error),
+        }
+    }
+    let (found, acknowledged) = (walk.check.next(), mark.promise().0);
+    if found < acknowledged {
+        let detail = format!("the log ends before it, but {acknowledged} were acknowledged");
+        return Ok(Err(Bad::at(found, detail)));
+    }
+    if let Some(signed) = walk.kept.front() {
+        let detail = format!("the log ends before it, but {} were signed", signed.size);
+        return Ok(Err(Bad::at(found, detail)));
+    }
+    Ok(Ok(walk.check.report()))
+}
+
+/// Distinguishes a bad record from a disk failure.
+fn bad<T>(error: AuditError) -> Result<Result<T, Bad>, AuditError> {
+    match error {
+        AuditError::Damaged { position, file, offset, detail } => {
+            let name = file.file_name().unwrap_or_default().display().to_string();
+            Ok(Err(Bad::at(position, format!("{detail} (in {name} at byte {offset})"))))
+        }
+        other => Err(other),
+    }
+}
+
+/// Reads the files of a folder one after the other.
+struct Walk<'a> {
+    folder: &'a Path,
+    tree: Tree,
+    /// The remaining checkpoints.
+    kept: VecDeque<Checkpoint>,
+    /// Number of acknowledged records.
+    acknowledged: u64,
+    check: Check,
+}
+
+impl Walk<'_> {
+    fn file(&mut self, first: u64, next: Option<u64>) -> Result<Result<(), Bad>, AuditError> {
+        let position = self.check.next();
+        if first != position {
+            return Ok(Err(Bad::at(position, format!("the next file starts with record {first}"))));
+        }
+        let segment = Segment::new(self.folder, first);
+        let Head { owner, before } = segment.head()?;
+        if before != self.check.tree || owner != self.check.owner {
+            return Ok(Err(Bad::at(
+                self.check.covered,
+                format!(
+                    "the head of the file of record {first} does not \
+                                                               follow from the records before it"
+                ),
+            )));
+        }
+        let end = next.unwrap_or(u64::MAX);
+        let mut outcome = Ok(());
+        let visited = segment.visit(first, end, |_, bytes| {
+            outcome = self.record(bytes);
+            outcome.is_ok()
+        });
+        if outcome.is_err() {
+            return Ok(outcome);
+        }
+        match visited {
+            // Records after the mark were never acknowledged. The next start removes them if they are torn.
+            Err(AuditError::Damaged { position, .. }) if next.is_none() && position >= self.acknowledged => {
+                Ok(Ok(()))
+            }
+            other => other.map(Ok),
+        }
+    }
+
+    fn record(&mut self, bytes: &[u8]) -> Result<(), Bad> {
+        let position = self.check.next();
+        self.check.record(bytes)?;
+        let kept = self.tree.subtree(0, position).ok();
+        if position < self.acknowledged && kept != Some(merkle::leaf(bytes)) {
+            return Err(Bad::at(position, "its hash differs from the one stored when it was written"));
+        }
+        while let Some(next) = self.kept.front().filter(|next| next.size <= self.check.next()) {
+            self.check.checkpoint(next)?;
+            self.kept.pop_front();
+        }
+        Ok(())
+    }
+}

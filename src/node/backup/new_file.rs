@@ -1,0 +1,177 @@
+//! A large file in a folder of this machine. It has its name once it is whole and durable.
+//!
+//! Each megabyte is synced by itself, so that callers of this node do not wait behind the whole file: see [`dancu_runtime::background`].
+
+use std::fs::{self, Permissions};
+use std::io::{self, Write};
+use std::mem;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use dancu_runtime::background::{Pace, SYNC_EVERY};
+use dancu_runtime::machine;
+use tempfile::{Builder, NamedTempFile};
+
+use crate::storage::files::fsync_dir;
+
+/// As for files that any program creates: the system takes away what its settings forbid.
+const MODE: u32 = 0o666;
+
+/// An unfinished file without a write for so long belongs to a node that was killed.
+const ABANDONED: Duration = Duration::from_hours(24);
+
+/// A file that is being written. When dropped before its end, it is removed.
+pub(super) struct NewFile {
+    path: PathBuf,
+    /// Made with the first bytes.
+    file: Option<NamedTempFile>,
+}
+
+impl NewFile {
+    /// Nothing is written yet.
+    pub fn new(path: PathBuf) -> Self {
+        Self { path, file: None }
+    }
+
+    /// True before the first bytes: nothing was created yet.
+    pub fn is_new(&self) -> bool {
+        self.file.is_none()
+    }
+
+    /// Appends bytes, durably.
+    ///
+    /// # Errors
+    /// Those of the disk: the file cannot be continued then.
+    pub async fn put(&mut self, bytes: Vec<u8>, pace: &mut Pace) -> io::Result<()> {
+        let (path, file, mut turns) = (self.path.clone(), self.file.take(), mem::take(pace));
+        let written = machine::blocking(move || {
+            let mut file = file.map_or_else(|| create(&path), Ok)?;
+            for piece in bytes.chunks(SYNC_EVERY) {
+                turns.rest_blocking();
+                turns.piece(|| file.write_all(piece).and_then(|()| file.as_file().sync_data()))?;
+            }
+            io::Result::Ok((file, turns))
+        });
+        let (file, turns) = written.await??;
+        (self.file, *pace) = (Some(file), turns);
+        Ok(())
+    }
+
+    /// Gives the file its name, and replaces another one with this name.
+    ///
+    /// # Errors
+    /// Those of the disk, also when nothing was written.
+    pub async fn end(&mut self) -> io::Result<()> {
+        let (path, file) = (self.path.clone(), self.file.take());
+        machine::blocking(move || {
+            let file = file.ok_or_else(|| io::Error::other("nothing was written"))?;
+            file.as_file().sync_all()?;
+            file.persist(&path)?;
+            Ok(fsync_dir(parent(&path)?)?)
+        })
+        .await?
+    }
+}
+
+/// Creates a file beside `path`. [`object_store::local::LocalFileSystem`] lists no names that end with `#` and digits.
+fn create(path: &Path) -> io::Result<NamedTempFile> {
+    let folder = parent(path)?;
+    if !folder.is_dir() {
+        fs::create_dir_all(folder)?;
+        fsync_dir(parent(folder)?)?;
+    }
+    for left in abandoned(folder)? {
+        // Another node may have removed it already.
+        if let Err(error) = fs::remove_file(&left) {
+            tracing::debug!(file = %left.display(), %error, "an unfinished file stays");
+        }
+    }
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    #[expect(clippy::disallowed_methods, reason = "names a file beside those of other nodes")]
+    let name = format!("{name}#{}", uuid::Uuid::new_v4().as_u128());
+    let permissions = Permissions::from_mode(MODE);
+    Builder::new().prefix(&name).rand_bytes(0).permissions(permissions).tempfile_in(folder)
+}
+
+/// The unfinished files of a folder that no node has written to for a day. Nodes that were killed leave them.
+fn abandoned(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let is_unfinished = entry
+            .file_name()
+            .to_string_lossy()
+            .rsplit_once('#')
+            .is_some_and(|(_, end)| !end.is_empty() && end.bytes().all(|digit| digit.is_ascii_digit()));
+        // Others are not asked for their time: there may be thousands, on a disk elsewhere.
+        let written = || entry.metadata().and_then(|file| file.modified());
+        if is_unfinished && written().is_ok_and(|at| at.elapsed().is_ok_and(|age| age > ABANDONED)) {
+            found.push(entry.path());
+        }
+    }
+    Ok(found)
+}
+
+fn parent(path: &Path) -> io::Result<&Path> {
+    path.parent().ok_or_else(|| io::Error::other("a file without a folder"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::time::SystemTime;
+
+    use futures::TryStreamExt;
+    use object_store::ObjectStore;
+    use object_store::local::LocalFileSystem;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn file_has_its_name_once_it_is_whole() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = LocalFileSystem::new_with_prefix(folder.path()).unwrap();
+        let listed = async || {
+            let objects: Vec<_> = store.list(None).try_collect().await.unwrap();
+            objects.into_iter().map(|object| object.location.to_string()).collect::<Vec<_>>()
+        };
+        let files = || fs::read_dir(folder.path().join("files")).unwrap().count();
+        let path = folder.path().join("files/a");
+        for content in [vec![1; 3 * SYNC_EVERY + 5], vec![2; 7]] {
+            let mut file = NewFile::new(path.clone());
+            let before = fs::read(&path).ok();
+            for piece in content.chunks(SYNC_EVERY + 1) {
+                file.put(piece.to_vec(), &mut Pace::default()).await.unwrap();
+                assert_eq!(fs::read(&path).ok(), before);
+            }
+            assert_eq!(
+                listed().await.len(),
+                usize::from(before.is_some()),
+                "an unfinished file is not listed"
+            );
+            file.end().await.unwrap();
+            assert!(fs::read(&path).unwrap() == content);
+        }
+        let mut dropped = NewFile::new(folder.path().join("files/b"));
+        dropped.put(vec![3], &mut Pace::default()).await.unwrap();
+        assert_eq!(files(), 2);
+        drop(dropped);
+        assert_eq!((files(), listed().await), (1, vec!["files/a".to_owned()]));
+    }
+
+    #[tokio::test]
+    async fn files_of_killed_nodes_are_removed_after_a_day() {
+        let folder = tempfile::tempdir().unwrap();
+        let day = |days: u32| SystemTime::UNIX_EPOCH.elapsed().unwrap() - days * ABANDONED;
+        for (name, days) in [("old#12", 2), ("new#12", 0), ("old", 2), ("old#a", 2)] {
+            let file = fs::File::create(folder.path().join(name)).unwrap();
+            file.set_modified(SystemTime::UNIX_EPOCH + day(days)).unwrap();
+        }
+        let mut file = NewFile::new(folder.path().join("next"));
+        file.put(vec![1], &mut Pace::default()).await.unwrap();
+        file.end().await.unwrap();
+        let names = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name());
+        assert_eq!(names.collect::<BTreeSet<_>>(), ["new#12", "next", "old", "old#a"].map(Into::into).into());
+    }
+}

@@ -1,0 +1,421 @@
+//! Where a backup is: a folder, or a bucket of an S3-compatible store. The only file besides `s3` that names the crate for both.
+//!
+//! A disk that is not mounted looks like an empty folder. So a folder has a marker, and a node looks for it before each write:
+//!
+//! | marker | | |
+//! |---|---|---|
+//! | is there | | the folder is used |
+//! | is missing | the folder has the archive already, from a version without markers | the marker is made |
+//! | is missing | the node never wrote to this location | the marker is made |
+//! | is missing | the node has written there before | refused: the disk is not mounted |
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::path::{Path as FilePath, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use dancu_runtime::background::Pace;
+use futures::{Stream, StreamExt, TryStreamExt, stream};
+use object_store::buffered::BufWriter;
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt};
+use tokio::io::AsyncWriteExt;
+
+use super::envelope::Sealer;
+use super::error::BackupError;
+use super::keys::PublicKey;
+use super::new_file::NewFile;
+use super::s3;
+
+/// Bytes of an object that are asked for first. Most segments of the log are smaller.
+const FIRST: u64 = 1 << 20;
+
+/// Bytes that are asked for at once after that.
+const PIECE: usize = 8 << 20;
+
+/// Such pieces under way.
+const PIECES: usize = 4;
+
+/// A larger object is written in parts of so many bytes, the fewest that S3 takes: what a broken line costs is one part.
+const PART: usize = 5 << 20;
+
+/// Such parts under way: more would only share a slow line, and each would take longer.
+const PARTS: usize = 2;
+
+/// The marker of a folder.
+const MARKER: &str = "dancu-backup";
+
+const MARKER_TEXT: &str = "Backups of dancu are in this folder. A node writes here only while this file is there: without it, the disk \
+                           is not mounted.\n";
+
+/// A folder or store, or a folder within it. Clones share it.
+#[derive(Clone, Debug)]
+pub struct Place {
+    store: Arc<dyn ObjectStore>,
+    /// How messages name it.
+    shown: String,
+    /// Whether it is a folder of this machine.
+    is_folder: bool,
+    /// Its path, to write large files steadily.
+    path: Option<PathBuf>,
+    /// The folder with the marker that is looked for before each write.
+    marked: Option<Arc<Place>>,
+}
+
+impl Place {
+    /// A folder that is there, or `s3://BUCKET/FOLDER`.
+    ///
+    /// # Errors
+    /// `Input` for a folder that is missing: an unmounted disk must not be taken for an empty one. For a store whose address or
+    /// keys are missing from the environment: see `s3`.
+    pub fn open(to: &str) -> Result<Self, BackupError> {
+        let unusable =
+            |detail: String| BackupError::Input(format!("the backup in {to} cannot be used: {detail}"));
+        match to.split_once("://") {
+            Some(("s3", path)) => {
+                let (bucket, folder) = path.split_once('/').unwrap_or((path, ""));
+                let store = PrefixStore::new(s3::open(bucket).map_err(unusable)?, folder);
+                return Ok(Self::new(Arc::new(store), to));
+            }
+            Some((scheme, _)) => {
+                return Err(unusable(format!("dancu knows no {scheme}://, but folders and s3://")));
+            }
+            None => {}
+        }
+        if !FilePath::new(to).is_dir() {
+            return Err(unusable(
+                "there is no such folder. Make it, or mount the disk that it is on".to_owned(),
+            ));
+        }
+        let folder = LocalFileSystem::new_with_prefix(to).map_err(|error| unusable(error.to_string()))?;
+        let place = Self::new_folder(Arc::new(folder.with_fsync(true)), to);
+        Ok(Self { path: Some(to.into()), ..place })
+    }
+
+    /// A store that is open.
+    pub fn new(store: Arc<dyn ObjectStore>, shown: &str) -> Self {
+        Self { store, shown: shown.to_owned(), is_folder: false, path: None, marked: None }
+    }
+
+    /// A folder of this machine that is open.
+    pub(super) fn new_folder(store: Arc<dyn ObjectStore>, shown: &str) -> Self {
+        Self { is_folder: true, ..Self::new(store, shown) }
+    }
+
+    /// The same for a node that writes the folder `archive` in it: every write looks for the marker first. `was_written` is true
+    /// when the node has written there before.
+    ///
+    /// # Errors
+    /// `Input` when its disk is not mounted; `Store`.
+    pub async fn claimed(self, archive: &str, was_written: bool) -> Result<Self, BackupError> {
+        if !self.is_folder {
+            return Ok(self);
+        }
+        if self.get(MARKER).await?.is_none() {
+            if was_written && !self.folders().await?.iter().any(|folder| folder == archive) {
+                return Err(self.unmounted());
+            }
+            self.put(MARKER, MARKER_TEXT.into()).await?;
+        }
+        Ok(Self { marked: Some(Arc::new(self.clone())), ..self })
+    }
+
+    fn unmounted(&self) -> BackupError {
+        BackupError::Input(format!(
+            "nothing is written to {to}: the file {MARKER} is missing there, so its disk is probably not mounted. Mount it. If the \
+             folder is meant to be empty: touch {to}/{MARKER}",
+            to = self.shown.trim_end_matches('/')
+        ))
+    }
+
+    /// Looks for the marker of a folder that was claimed.
+    ///
+    /// # Errors
+    /// `Input` when it is missing; `Store`.
+    pub(super) async fn check_mounted(&self) -> Result<(), BackupError> {
+        let Some(folder) = &self.marked else { return Ok(()) };
+        match folder.store.head(&Path::from(MARKER)).await {
+            Err(Error::NotFound { .. }) => Err(folder.unmounted()),
+            found => found.map(drop).map_err(folder.failed("read", MARKER)),
+        }
+    }
+
+    /// A folder in it; it need not be there.
+    pub fn folder(&self, name: &str) -> Self {
+        let store = PrefixStore::new(self.store.clone(), name);
+        let shown = format!("{}/{name}", self.shown.trim_end_matches('/'));
+        let path = self.path.as_ref().map(|path| path.join(name));
+        Self { store: Arc::new(store), shown, path, ..self.clone() }
+    }
+
+    /// How messages name it.
+    pub fn shown(&self) -> &str {
+        &self.shown
+    }
+
+    fn failed<'a>(&'a self, action: &'static str, object: &'a str) -> impl Fn(Error) -> BackupError + 'a {
+        move |source| BackupError::Store {
+            action,
+            object: object.to_owned(),
+            place: self.shown.clone(),
+            source: source.into(),
+        }
+    }
+
+    /// The names of the folders in it.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn folders(&self) -> Result<Vec<String>, BackupError> {
+        let listed =
+            self.store.list_with_delimiter(None).await.map_err(self.failed("list", "the folders"))?;
+        Ok(listed.common_prefixes.iter().filter_map(|path| path.filename().map(str::to_owned)).collect())
+    }
+
+    /// The names of the objects in a folder of it, in order.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn list(&self, folder: &str) -> Result<Vec<String>, BackupError> {
+        Ok(self.sizes(folder).await?.into_keys().collect())
+    }
+
+    /// The same, with their sizes in bytes.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn sizes(&self, folder: &str) -> Result<BTreeMap<String, u64>, BackupError> {
+        let listed: Result<Vec<_>, _> = self.store.list(Some(&Path::from(folder))).try_collect().await;
+        let listed = listed.map_err(self.failed("list", folder))?.into_iter();
+        Ok(listed.filter_map(|object| Some((object.location.filename()?.to_owned(), object.size))).collect())
+    }
+
+    /// The content of a small object; `None` when it is not there.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn get(&self, name: &str) -> Result<Option<Bytes>, BackupError> {
+        match self.store.get(&Path::from(name)).await {
+            Err(Error::NotFound { .. }) => Ok(None),
+            found => {
+                let failed = self.failed("read", name);
+                found.map_err(&failed)?.bytes().await.map(Some).map_err(&failed)
+            }
+        }
+    }
+
+    /// The content of an object of any size, in pieces and in order. The first one is there on return, and tells how many there are: a
+    /// small object takes one request.
+    ///
+    /// # Errors
+    /// `Store`, also from the stream.
+    pub async fn read(
+        &self,
+        name: &str,
+    ) -> Result<impl Stream<Item = Result<Bytes, BackupError>> + use<>, BackupError> {
+        let (path, place, name) = (Path::from(name), self.clone(), name.to_owned());
+        let get = move |range: Range<u64>| {
+            let (place, path, name) = (place.clone(), path.clone(), name.clone());
+            async move {
+                let options = GetOptions { range: Some(range.into()), ..GetOptions::default() };
+                let got = place.store.get_opts(&path, options).await.map_err(place.failed("read", &name))?;
+                let size = got.meta.size;
+                Ok::<_, BackupError>((size, got.bytes().await.map_err(place.failed("read", &name))?))
+            }
+        };
+        let (size, first) = get(0..FIRST).await?;
+        let rest = (FIRST..size).step_by(PIECE).map(move |from| from..size.min(from + PIECE as u64));
+        let rest = stream::iter(rest).map(get).buffered(PIECES).map_ok(|(_, piece)| piece);
+        Ok(stream::iter([Ok(first)]).chain(rest))
+    }
+
+    /// Writes a small object in the clear: all of it or nothing.
+    ///
+    /// # Errors
+    /// `Store`, and `Input` when its disk is not mounted.
+    pub async fn put(&self, name: &str, content: Vec<u8>) -> Result<(), BackupError> {
+        self.check_mounted().await?;
+        let put = self.store.put(&Path::from(name), content.into()).await;
+        put.map(drop).map_err(self.failed("write", name))
+    }
+
+    /// Begins to write an encrypted object of any size. It is there once [`Upload::end`] returns.
+    ///
+    /// # Errors
+    /// When the system gives no random bytes.
+    pub fn upload(&self, key: &PublicKey, name: &str) -> Result<Upload, BackupError> {
+        let mut ready = Vec::new();
+        let sealer = Sealer::new(key, name, &mut ready)?;
+        let writer = match &self.path {
+            Some(path) => Writer::File(NewFile::new(path.join(name))),
+            None => {
+                let writer = BufWriter::with_capacity(self.store.clone(), Path::from(name), PART);
+                Writer::Parts(writer.with_max_concurrency(PARTS))
+            }
+        };
+        let pace = Pace::default();
+        Ok(Upload { place: self.clone(), name: name.to_owned(), sealer, ready, writer, pace, written: 0 })
+    }
+
+    /// Removes objects; one that has gone is no fault.
+    ///
+    /// # Errors
+    /// `Store`: some may have gone.
+    pub async fn delete(&self, names: &[String]) -> Result<(), BackupError> {
+        let paths: Vec<object_store::Result<Path>> =
+            names.iter().map(|name| Ok(Path::from(name.as_str()))).collect();
+        let mut deleted = self.store.delete_stream(stream::iter(paths).boxed());
+        // In the order of the names. After a failure the stream may end early.
+        for name in names {
+            match deleted.next().await {
+                Some(Ok(_) | Err(Error::NotFound { .. })) => {}
+                Some(Err(error)) => return Err(self.failed("delete", name)(error)),
+                None => break,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What writes an object.
+enum Writer {
+    Parts(BufWriter),
+    File(NewFile),
+}
+
+impl Writer {
+    async fn put(&mut self, bytes: Vec<u8>, pace: &mut Pace) -> object_store::Result<()> {
+        match self {
+            Self::Parts(writer) => writer.put(bytes.into()).await,
+            Self::File(file) => file.put(bytes, pace).await.map_err(generic),
+        }
+    }
+
+    async fn end(&mut self) -> object_store::Result<()> {
+        match self {
+            Self::Parts(writer) => writer.shutdown().await.map_err(generic),
+            Self::File(file) => file.end().await.map_err(generic),
+        }
+    }
+}
+
+fn generic(error: io::Error) -> Error {
+    Error::Generic { store: "backup", source: error.into() }
+}
+
+/// An encrypted object on its way to the store.
+pub struct Upload {
+    place: Place,
+    name: String,
+    sealer: Sealer,
+    ready: Vec<u8>,
+    writer: Writer,
+    pace: Pace,
+    /// Bytes of content.
+    written: u64,
+}
+
+impl Upload {
+    /// The same for a line that is slow or breaks: a part that fails is sent again, for so long.
+    pub fn patient(self, longest: Duration) -> Self {
+        let writer = match self.writer {
+            Writer::Parts(writer) => Writer::Parts(writer.with_extensions(s3::patience(longest))),
+            file => file,
+        };
+        Self { writer, ..self }
+    }
+
+    /// Adds content.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn write(&mut self, content: &[u8]) -> Result<(), BackupError> {
+        self.written += content.len() as u64;
+        self.pace.rest().await;
+        self.pace.piece(|| self.sealer.push(content, &mut self.ready));
+        let ready = std::mem::take(&mut self.ready);
+        if ready.is_empty() {
+            return Ok(());
+        }
+        if matches!(&self.writer, Writer::File(file) if file.is_new()) {
+            // Not even a folder may be made where the disk is not mounted: it would look like an archive.
+            self.place.check_mounted().await?;
+        }
+        self.writer.put(ready, &mut self.pace).await.map_err(self.place.failed("write", &self.name))
+    }
+
+    /// Makes it an object of the store, durably, or takes back what there is of it when its content was not written. Returns the
+    /// bytes of its content.
+    ///
+    /// # Errors
+    /// Why the content was not written, `Store`, or `Input` when the disk is not mounted: it is not there then.
+    pub async fn end(mut self, written: Result<(), BackupError>) -> Result<u64, BackupError> {
+        let written = match written {
+            Ok(()) => self.place.check_mounted().await,
+            failed => failed,
+        };
+        if let Err(error) = written {
+            if let Writer::Parts(writer) = &mut self.writer
+                && let Err(error) = writer.abort().await
+            {
+                tracing::debug!(%error, "the parts of an unfinished object stay in the store");
+            }
+            return Err(error);
+        }
+        self.sealer.finish(&mut self.ready);
+        let failed = self.place.failed("write", &self.name);
+        self.writer.put(std::mem::take(&mut self.ready), &mut self.pace).await.map_err(&failed)?;
+        self.writer.end().await.map_err(&failed)?;
+        Ok(self.written)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::backup::PrivateKey;
+
+    #[tokio::test]
+    async fn unmounted_disk_is_not_filled() {
+        let folder = tempfile::tempdir().unwrap();
+        let (mounted, disk) = (folder.path().join("backup"), folder.path().join("disk"));
+        fs::create_dir(&mounted).unwrap();
+        let open = async |was_written| {
+            Place::open(mounted.to_str().unwrap()).unwrap().claimed("cluster.key", was_written).await
+        };
+        let archive = open(false).await.unwrap().folder("cluster.key");
+        archive.put("newest", b"1".to_vec()).await.unwrap();
+
+        fs::rename(&mounted, &disk).unwrap();
+        fs::create_dir(&mounted).unwrap();
+        let key = PrivateKey::parse(&PrivateKey::generate().unwrap()).unwrap().public();
+        let upload = archive.upload(&key, "log/1").unwrap();
+        let mut large = archive.upload(&key, "files/1").unwrap();
+        let refused = [
+            archive.put("newest", b"2".to_vec()).await.unwrap_err(),
+            upload.end(Ok(())).await.unwrap_err(),
+            large.write(&[0; 1 << 20]).await.unwrap_err(),
+            // After a restart of the node.
+            open(true).await.unwrap_err(),
+        ];
+        for error in refused.map(|error| error.to_string()) {
+            assert!(error.contains("not mounted") && error.contains("/backup/dancu-backup"), "{error}");
+        }
+        assert_eq!(fs::read_dir(&mounted).unwrap().count(), 0);
+
+        fs::remove_dir(&mounted).unwrap();
+        fs::rename(&disk, &mounted).unwrap();
+        archive.put("newest", b"3".to_vec()).await.unwrap();
+        // A backup from a version without markers.
+        fs::remove_file(mounted.join(MARKER)).unwrap();
+        open(true).await.unwrap();
+        assert!(mounted.join(MARKER).exists());
+    }
+}

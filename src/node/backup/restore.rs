@@ -1,0 +1,231 @@
+//! Makes the state of an instant from an archive: a base, installed as a snapshot from another node would be, and the log behind
+//! it, applied as a node applies it.
+//!
+//! ```text
+//! base ----------> StateStore::receive, install
+//! log segments --> StateStore::apply ..          after each one: is the chain hash the one that the cluster had?
+//!                                     | target
+//! ```
+//!
+//! The next segments arrive while one is applied. May be called again with the same store when it broke off: it goes on with what is
+//! there.
+
+use bytes::{Buf, Bytes, BytesMut};
+use dancu_proto::store::{BackupBase, BackupSegment, Entry, Lineage};
+use futures::StreamExt;
+use prost::Message;
+
+use super::archive::point;
+use super::catalog::{Base, Plan, Point, Segment, Target};
+use super::error::BackupError;
+use super::source::{Content, Source};
+use crate::storage::state::{ReceiveError, StateStore};
+
+/// Bytes of entries that are applied at once.
+const APPLIED: usize = 2 << 20;
+
+/// How far a restore is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// Bytes of the base that are here, of all.
+    Base(u64, u64),
+    /// Entries of the log behind the base that are applied, of all.
+    Log(u64, u64),
+}
+
+/// What was restored.
+#[derive(Clone, Debug)]
+pub struct Restored {
+    /// The cluster that wrote the backup.
+    pub cluster_id: String,
+    /// The clusters that it went on from.
+    pub lineage: Lineage,
+    /// The state that the store is in.
+    pub point: Point,
+}
+
+/// Brings a store to the target. It is empty, or was left by an earlier attempt from the same archive.
+///
+/// An object that is damaged or missing is left out when others cover it: [`Source::left_out`] names it afterwards.
+///
+/// # Errors
+/// `Input` for a target that cannot be restored, `Damaged` for objects that are not what was written, `Store`, and `Storage` for
+/// this machine's disk.
+pub async fn restore(
+    source: &Source,
+    state: &StateStore,
+    target: Target,
+    mut progress: impl FnMut(Progress),
+) -> Result<Restored, BackupError> {
+    if state.last_applied().is_some() && target.excludes(point(&state.applied())) {
+        return Err(BackupError::Input(
+            "the folder holds a later state, of an attempt that broke off: empty it, and restore again"
+                .to_owned(),
+        ));
+    }
+    loop {
+        let plan = source.plan(target).await?;
+        match follow(source, &plan, state, target, &mut progress).await {
+            Ok(Followed::ToTheTarget(base)) => {
+                let lineage = base.lineage.unwrap_or_default();
+                return Ok(Restored { cluster_id: base.cluster_id, lineage, point: point(&state.applied()) });
+            }
+            // No other object mends the state.
+            Ok(Followed::Astray(segment)) => {
+                return Err(BackupError::damaged(
+                    &format!("log/{segment}"),
+                    "the state after it is not the one that the cluster had: the backup was changed, or this version of dancu decides \
+                     otherwise than the one that wrote it",
+                ));
+            }
+            Err(error) => source.leave_out(error, plan.base)?,
+        }
+    }
+}
+
+/// Where a plan led.
+enum Followed {
+    /// To its end, from this base.
+    ToTheTarget(Box<BackupBase>),
+    /// To a state that the cluster did not have after this segment.
+    Astray(Segment),
+}
+
+/// Carries out a plan, from where the state is.
+async fn follow(
+    source: &Source,
+    plan: &Plan,
+    state: &StateStore,
+    target: Target,
+    progress: &mut impl FnMut(Progress),
+) -> Result<Followed, BackupError> {
+    let base = source.base(plan.base).await?;
+    if state.last_applied().is_none_or(|id| id.index < plan.base.point.index) {
+        install(source, plan.base, &base, state, progress).await?;
+    }
+    let held = state.last_applied().map_or(0, |id| id.index);
+    let all = plan.end().index - plan.base.point.index;
+    // The one that ends where the state is may not have been compared yet.
+    let missing = plan.segments.iter().filter(|segment| segment.end.index >= held).copied().collect();
+    let mut arriving = source.ahead(missing);
+    while let Some((segment, pieces)) = arriving.next().await {
+        let name = format!("log/{segment}");
+        let frames = Frames { content: source.opened(&name, pieces?), rest: BytesMut::new(), name };
+        let Some(expected) = replay(frames, segment, state, target).await? else { break };
+        if state
+            .applied_state()
+            .is_some_and(|(id, hash)| id.index == segment.end.index && hash.chain[..] != expected)
+        {
+            return Ok(Followed::Astray(segment));
+        }
+        progress(Progress::Log(segment.end.index.saturating_sub(plan.base.point.index), all));
+    }
+    Ok(Followed::ToTheTarget(base.into()))
+}
+
+/// Puts the snapshot of a base into the store.
+async fn install(
+    source: &Source,
+    at: Base,
+    base: &BackupBase,
+    state: &StateStore,
+    progress: &mut impl FnMut(Progress),
+) -> Result<(), BackupError> {
+    let manifest = base.snapshot.clone().unwrap_or_default();
+    let sizes: Vec<u64> = manifest.files.iter().map(|file| file.size).collect();
+    let all = sizes.iter().sum();
+    let mut incoming = state.receive(manifest)?;
+    for (number, (object, size)) in base.objects.iter().zip(sizes).enumerate() {
+        let have = incoming.have().get(number).copied().unwrap_or(0);
+        if have == size {
+            continue;
+        }
+        let mut content = source.content(&format!("files/{object}")).await?;
+        let mut offset = 0;
+        while let Some(piece) = content.next().await? {
+            // What arrived before the last attempt broke off.
+            let known = usize::try_from(have.saturating_sub(offset)).unwrap_or(usize::MAX).min(piece.len());
+            offset += piece.len() as u64;
+            if known < piece.len() {
+                incoming.write(number, offset - (piece.len() - known) as u64, &piece[known..])?;
+            }
+            progress(Progress::Base(incoming.have().iter().sum(), all));
+        }
+    }
+    let snapshot = incoming.finish().map_err(|error| match error {
+        ReceiveError::Damaged(files) => {
+            let detail = format!("its files are not what it lists: {}", files.join(", "));
+            BackupError::damaged(&format!("base/{at}"), detail)
+        }
+        error => error.into(),
+    })?;
+    Ok(state.install(&snapshot)?)
+}
+
+/// Applies the entries of a segment that the state lacks, up to the target. Returns the chain hash that the cluster had after the
+/// segment; `None` when the target was reached before its end.
+async fn replay(
+    mut frames: Frames<'_>,
+    segment: Segment,
+    state: &StateStore,
+    target: Target,
+) -> Result<Option<Bytes>, BackupError> {
+    let name = frames.name.clone();
+    let damaged = |detail: &str| BackupError::damaged(&name, detail);
+    let head = frames.next().await?.ok_or_else(|| damaged("it is empty"))?;
+    let head = BackupSegment::decode(head).map_err(|_| damaged("its head cannot be decoded"))?;
+    let held = state.last_applied().map(|id| id.index);
+    let ends_within = target.excludes(segment.end);
+    let (mut entries, mut bytes) = (Vec::new(), 0);
+    while let Some(frame) = frames.next().await? {
+        let length = frame.len();
+        let entry = Entry::decode(frame).map_err(|_| damaged("an entry cannot be decoded"))?;
+        let index = entry.log_id.map(|id| id.index);
+        if index <= held {
+            continue;
+        }
+        if ends_within {
+            let (revision, at_ms) = state.preview(&entry)?;
+            if target.excludes(Point { index: index.unwrap_or(0), revision, at_ms }) {
+                return Ok(None);
+            }
+            state.apply(&[entry])?;
+            continue;
+        }
+        entries.push(entry);
+        bytes += length;
+        if bytes >= APPLIED {
+            state.apply(&std::mem::take(&mut entries))?;
+            bytes = 0;
+        }
+    }
+    state.apply(&entries)?;
+    if state.last_applied().is_none_or(|id| id.index < segment.end.index) {
+        return Err(damaged("entries are missing from it"));
+    }
+    Ok(Some(head.end.unwrap_or_default().chain_hash))
+}
+
+/// The messages of a segment.
+struct Frames<'k> {
+    content: Content<'k>,
+    rest: BytesMut,
+    name: String,
+}
+
+impl Frames<'_> {
+    async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {
+        loop {
+            let length = self.rest.first_chunk().map(|length| u32::from_be_bytes(*length) as usize);
+            if let Some(length) = length.filter(|length| self.rest.len() >= 4 + length) {
+                self.rest.advance(4);
+                return Ok(Some(self.rest.split_to(length).freeze()));
+            }
+            match self.content.next().await? {
+                Some(piece) => self.rest.extend_from_slice(&piece),
+                None if self.rest.is_empty() => return Ok(None),
+                None => return Err(BackupError::damaged(&self.name, "it ends within an entry")),
+            }
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! What a restore reads: the archive of one cluster, the key that opens it, and which of its objects turned out to be unusable.
+//!
+//! Objects cover each other: the log leads from an older base to where a damaged one is, and two nodes may have archived the same
+//! entries. An object that cannot be read or decrypted is left out, and the plan of the restore is made again from the others.
+//!
+//! Archives in one place may belong together: a cluster that was restored or recovered has an archive of its own, which goes on
+//! from that of the earlier cluster.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use dancu_proto::store::{BackupBase, Lineage};
+use futures::StreamExt;
+use futures::stream::{self, BoxStream};
+use parking_lot::Mutex;
+use prost::Message;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::archive::Archive;
+use super::catalog::{Base, Catalog, Plan, Point, Segment, Target};
+use super::envelope::Opener;
+use super::error::BackupError;
+use super::keys::PrivateKey;
+use super::place::Place;
+
+/// Segments that are under way at the same time. At 20 ms a request, a week of them arrives in less than a minute.
+const AHEAD: usize = 32;
+
+/// The bytes of an object as they arrive.
+type Pieces = BoxStream<'static, Result<Bytes, BackupError>>;
+
+/// An archive, and the key that opens it.
+#[derive(Debug)]
+pub struct Source {
+    /// Where the archive is, with others.
+    place: Place,
+    archive: Archive,
+    key: Arc<PrivateKey>,
+    /// The objects that are left out, in the order in which that was found out.
+    unusable: Mutex<Vec<Unusable>>,
+}
+
+/// An object that cannot be used.
+#[derive(Clone, Debug)]
+struct Unusable {
+    name: String,
+    why: String,
+}
+
+impl Source {
+    /// The archives in a place that this key opens, at least one.
+    ///
+    /// # Errors
+    /// `Input` when there is none; `Store`.
+    pub async fn all(place: &Place, key: PrivateKey) -> Result<Vec<Self>, BackupError> {
+        let (all, id, key) = (Archive::all(place).await?, key.public().id(), Arc::new(key));
+        if all.is_empty() {
+            return refused(format!("{} holds no backup", place.shown()));
+        }
+        let (opened, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|archive| archive.key_id == id);
+        if opened.is_empty() {
+            let keys: Vec<_> = others.iter().map(|archive| archive.key_id.as_str()).collect();
+            return refused(format!(
+                "the key {id} does not open the backup in {}, which is for {}. Name the private half of that key",
+                place.shown(),
+                keys.join(" and ")
+            ));
+        }
+        Ok(opened.into_iter().map(|archive| Self::new(place, archive, &key)).collect())
+    }
+
+    fn new(place: &Place, archive: Archive, key: &Arc<PrivateKey>) -> Self {
+        Self { place: place.clone(), archive, key: key.clone(), unusable: Mutex::default() }
+    }
+
+    /// The one of `cluster`, or the only one.
+    ///
+    /// # Errors
+    /// `Input` when there is none, or more than one.
+    pub fn one(mut all: Vec<Self>, cluster: Option<&str>) -> Result<Self, BackupError> {
+        let shown = all.first().map(|source| source.place.shown().to_owned()).unwrap_or_default();
+        all.retain(|source| cluster.is_none_or(|cluster| cluster == source.archive.cluster_id));
+        let clusters: Vec<_> = all.iter().map(|source| source.archive.cluster_id.clone()).collect();
+        match all.pop() {
+            Some(source) if all.is_empty() => Ok(source),
+            None => refused(format!("{shown} holds no backup of that cluster")),
+            Some(_) => refused(format!(
+                "{shown} holds backups of several clusters: name one with --cluster, {}. `dancu backup status` shows how far each goes",
+                clusters.join(" or ")
+            )),
+        }
+    }
+
+    /// The archive in a place that this key opens; of `cluster`, where there are those of several.
+    ///
+    /// # Errors
+    /// As [`Source::all`] and [`Source::one`].
+    pub async fn find(place: &Place, key: PrivateKey, cluster: Option<&str>) -> Result<Self, BackupError> {
+        Self::one(Self::all(place, key).await?, cluster)
+    }
+
+    pub fn archive(&self) -> &Archive {
+        &self.archive
+    }
+
+    pub fn key(&self) -> &PrivateKey {
+        &self.key
+    }
+
+    /// The objects that were left out, each with its fault.
+    pub fn left_out(&self) -> Vec<String> {
+        self.unusable.lock().iter().map(|Unusable { name, why }| format!("{name} ({why})")).collect()
+    }
+
+    /// Leaves out the object that an error is about, and the base that needs it.
+    ///
+    /// # Errors
+    /// The same one, when it is about no object.
+    pub(super) fn leave_out(&self, error: BackupError, base: Base) -> Result<(), BackupError> {
+        let (name, why) = match error {
+            BackupError::Damaged { object, detail } => (object, detail),
+            BackupError::Store { action: "read", object, source, .. } => (object, source.to_string()),
+            error => return Err(error),
+        };
+        tracing::warn!(object = name, why, "the restore goes on without an object of the backup");
+        let mut unusable = self.unusable.lock();
+        if name.starts_with("files/") {
+            unusable.push(Unusable { name: format!("base/{base}"), why: format!("it needs {name}") });
+        }
+        unusable.push(Unusable { name, why });
+        Ok(())
+    }
+
+    fn without_unusable(&self, mut catalog: Catalog) -> Catalog {
+        let unusable = self.unusable.lock();
+        let is_usable = |name: String| unusable.iter().all(|unusable| unusable.name != name);
+        catalog.bases.retain(|base| is_usable(format!("base/{base}")));
+        catalog.segments.retain(|segment| is_usable(format!("log/{segment}")));
+        catalog
+    }
+
+    /// How to restore a target from the objects that are usable.
+    ///
+    /// # Errors
+    /// `Input` for one that cannot be restored; `Damaged` when the reason is an object that was left out.
+    pub async fn plan(&self, target: Target) -> Result<Plan, BackupError> {
+        let whole = self.archive.catalog().await?;
+        let usable = self.without_unusable(whole.clone());
+        let planned = usable.plan(target);
+        if planned.is_ok() {
+            return planned;
+        }
+        whole.plan(target)?;
+        // The last one is what made it impossible.
+        let Some(Unusable { name, why }) = self.unusable.lock().last().cloned() else { return planned };
+        let before = usable.ranges().into_iter().rev().find(|range| !target.excludes(range.to));
+        let before = before.map_or_else(String::new, |range| {
+            format!(". `--revision {}` restores the last state before it", range.to.revision)
+        });
+        Err(BackupError::damaged(&name, format!("{why}, and nothing else covers it{before}")))
+    }
+
+    /// A base.
+    ///
+    /// # Errors
+    /// `Damaged`, also when it needs a file that was left out, and `Store`.
+    pub(super) async fn base(&self, base: Base) -> Result<BackupBase, BackupError> {
+        let name = format!("base/{base}");
+        let (mut content, mut bytes) = (self.content(&name).await?, Vec::new());
+        while let Some(piece) = content.next().await? {
+            bytes.extend_from_slice(&piece);
+        }
+        let base = BackupBase::decode(&bytes[..])
+            .map_err(|error| BackupError::damaged(&name, format!("it cannot be decoded ({error})")))?;
+        let unusable = self.unusable.lock();
+        let needs = |file: &&Unusable| {
+            let object = file.name.strip_prefix("files/");
+            object.is_some_and(|object| base.objects.iter().any(|needed| needed == object))
+        };
+        match unusable.iter().find(needs) {
+            Some(file) => {
+                Err(BackupError::damaged(&name, format!("it needs {}, but {}", file.name, file.why)))
+            }
+            None => Ok(base),
+        }
+    }
+
+    /// An object, decrypted as it arrives.
+    pub(super) async fn content(&self, name: &str) -> Result<Content<'_>, BackupError> {
+        Ok(self.opened(name, self.archive.place().read(name).await?.boxed()))
+    }
+
+    /// The same for bytes that are on their way.
+    pub(super) fn opened(&self, name: &str, pieces: Pieces) -> Content<'_> {
+        Content { pieces, opener: Some(Opener::new(&self.key, name)) }
+    }
+
+    /// Segments in their order, several of them under way at the same time. Of each the first piece is kept until it is asked for.
+    pub(super) fn ahead(
+        &self,
+        segments: Vec<Segment>,
+    ) -> BoxStream<'static, (Segment, Result<Pieces, BackupError>)> {
+        let place = self.archive.place().clone();
+        let fetch = move |segment: Segment| {
+            let place = place.clone();
+            let read = async move { place.read(&format!("log/{segment}")).await.map(StreamExt::boxed) };
+            // A task of its own goes on while entries are applied.
+            let reading = AbortOnDropHandle::new(tokio::spawn(read));
+            async move { (segment, reading.await.unwrap_or_else(|error| Err(error.into()))) }
+        };
+        stream::iter(segments).map(fetch).buffered(AHEAD).boxed()
+    }
+
+    /// The clusters that this one went on from, by its newest base that can be read; `None` when there is none.
+    ///
+    /// # Errors
+    /// `Store` when the store does not answer.
+    pub async fn lineage(&self) -> Result<Option<Lineage>, BackupError> {
+        let catalog = self.archive.catalog().await?;
+        for base in self.without_unusable(catalog).bases.into_iter().rev() {
+            match self.base(base).await {
+                Ok(content) => return Ok(Some(content.lineage.unwrap_or_default())),
+                Err(error) => self.leave_out(error, base)?,
+            }
+        }
+        Ok(None)
+    }
+
+    /// The last point that can be restored, as far as is known.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn end(&self) -> Result<Option<Point>, BackupError> {
+        let catalog = self.without_unusable(self.archive.catalog().await?);
+        Ok(catalog.ranges().last().map(|range| range.to))
+    }
+
+    /// The newest archive of the same register, when it is not this one: that of a cluster which went on from this one, or from the same
+    /// one. Also why others, which may be newer, are unknown.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn latest(&self) -> Result<(Option<Self>, Vec<String>), BackupError> {
+        let time = |end: Option<Point>| end.map_or(0, |end| end.at_ms);
+        let own_lineage = self.lineage().await?.unwrap_or_default();
+        let (mut newest, mut latest, mut unknown) = (time(self.end().await?), None, Vec::new());
+        for archive in Archive::all(&self.place).await? {
+            let (is_own, opens) =
+                (archive.cluster_id == self.archive.cluster_id, archive.key_id == self.archive.key_id);
+            // This archive itself, or one of which nothing is known.
+            if is_own == opens {
+                continue;
+            }
+            let other = Self::new(&self.place, archive, &self.key);
+            let (end, Archive { cluster_id, key_id, .. }) = (time(other.end().await?), &other.archive);
+            if is_own {
+                if end > newest {
+                    unknown.push(format!("this cluster has a newer backup for another key, {key_id}"));
+                }
+                continue;
+            }
+            let Some(lineage) = other.lineage().await? else {
+                unknown.push(format!("the backup of cluster {cluster_id} has no base that can be read"));
+                continue;
+            };
+            let is_same = lineage.origin(cluster_id) == own_lineage.origin(&self.archive.cluster_id);
+            if is_same && end > newest {
+                (newest, latest) = (end, Some(other));
+            }
+        }
+        Ok((latest, unknown))
+    }
+}
+
+fn refused<T>(detail: String) -> Result<T, BackupError> {
+    Err(BackupError::Input(format!("{detail}. Nothing was changed")))
+}
+
+/// An object as it was before it was encrypted.
+pub(super) struct Content<'k> {
+    pieces: Pieces,
+    /// Until the end was read.
+    opener: Option<Opener<'k>>,
+}
+
+impl Content<'_> {
+    pub(super) async fn next(&mut self) -> Result<Option<Vec<u8>>, BackupError> {
+        let Some(mut opener) = self.opener.take() else { return Ok(None) };
+        let mut content = Vec::new();
+        while content.is_empty() {
+            let Some(piece) = self.pieces.next().await.transpose()? else {
+                opener.finish(&mut content)?;
+                return Ok(Some(content));
+            };
+            opener.push(&piece, &mut content)?;
+        }
+        self.opener = Some(opener);
+        Ok(Some(content))
+    }
+}

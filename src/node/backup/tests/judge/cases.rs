@@ -1,0 +1,180 @@
+//! Single cases, on the judge's store and node.
+
+use std::time::Duration;
+
+use dancu_proto::store::{BackupBase, Lineage};
+use futures::FutureExt as _;
+use prost::Message as _;
+
+use super::{DAY_MS, KEEP_MS, Node, Sabotage, World, ranges};
+use crate::backup::Complaint;
+use crate::backup::archive::listed;
+use crate::backup::pruning::Unused;
+use crate::testing::simulated;
+
+/// Lets the nodes take steps at these distances, with some entries before each.
+async fn steps(world: &mut World, many: usize, every: Duration) {
+    let owner = world.owner();
+    for _ in 0..many {
+        tokio::time::sleep(every).await;
+        world.cluster.commit(3);
+        for node in &mut world.nodes {
+            node.step(&world.store, owner.clone(), Sabotage::None).await;
+        }
+    }
+}
+
+async fn complaints(world: &World) -> Vec<Complaint> {
+    world.archive().survey().await.unwrap().complaints(world.cluster.now_ms(), 300_000)
+}
+
+const SECONDS: Duration = Duration::from_secs(10);
+
+#[tokio::test(start_paused = true)]
+async fn node_that_is_cut_off_does_not_call_its_backup_fresh() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(1, Sabotage::None);
+    steps(&mut world, 10, SECONDS).await;
+    assert_eq!(complaints(&world).await, []);
+    let last_ms = world.cluster.now_ms();
+    world.nodes[0].is_cut_off = true;
+    steps(&mut world, 60, SECONDS).await;
+    assert_eq!(complaints(&world).await, [Complaint::Old(last_ms)]);
+    world.nodes[0].is_cut_off = false;
+    steps(&mut world, 1, SECONDS).await;
+    assert_eq!(complaints(&world).await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(2, Sabotage::None);
+    steps(&mut world, 10, SECONDS).await;
+    steps(&mut world, 1, Duration::from_millis(7 * DAY_MS)).await;
+    // The weekly base is on its way, slowly, when entries are purged that were never archived.
+    world.store.faults.lock().latency = Duration::from_secs(600);
+    steps(&mut world, 2, SECONDS).await;
+    world.store.faults.lock().full = true;
+    world.nodes[0].is_short_of_room = true;
+    steps(&mut world, 40, SECONDS).await;
+    *world.store.faults.lock() = super::Faults::default();
+    world.nodes[0].is_short_of_room = false;
+    // A failed base pauses for a minute or two.
+    steps(&mut world, 60, SECONDS).await;
+    let complaints = complaints(&world).await;
+    assert!(matches!(complaints[..], [Complaint::Gap(_)]), "{complaints:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn key_that_may_not_delete_gets_one_base_a_week() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(3, Sabotage::None);
+    world.store.faults.lock().keeps = true;
+    steps(&mut world, 70 * 4, Duration::from_secs(6 * 3600)).await;
+    assert_eq!(world.nodes[0].problem(), "", "a key that may not delete writes a whole backup");
+    let survey = world.archive().survey().await.unwrap();
+    assert!((10..=11).contains(&survey.catalog.bases.len()), "{:?}", survey.catalog.bases);
+    assert_eq!(ranges(&survey).len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn history_is_deleted_by_the_time_of_the_register() {
+    let _inline = simulated::Inline::begin();
+    // This machine's clock is decades ahead of the register's.
+    let mut world = World::new(6, Sabotage::None);
+    steps(&mut world, 70 * 4, Duration::from_secs(6 * 3600)).await;
+    let survey = world.archive().survey().await.unwrap();
+    let since_ms = world.cluster.now_ms() - KEEP_MS;
+    let first_ms = survey.catalog.bases[0].point.at_ms;
+    assert!(first_ms <= since_ms, "an instant within the promised time cannot be restored");
+    assert!(first_ms > since_ms - 15 * DAY_MS, "bases that no restore needs are kept");
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_segments_become_few() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(4, Sabotage::None);
+    steps(&mut world, 8, SECONDS).await;
+    for _ in 0..4 {
+        steps(&mut world, 360, SECONDS).await;
+        world.judge().await.unwrap();
+    }
+    let survey = world.archive().survey().await.unwrap();
+    // Those of the last hour, of the hour before, which a restore may be reading, and one for each hour.
+    assert!(survey.catalog.segments.len() < 2 * 360 + 10, "{}", survey.catalog.segments.len());
+    assert_eq!(complaints(&world).await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(5, Sabotage::None);
+    steps(&mut world, 10, SECONDS).await;
+    let archive = world.archive();
+    let list = archive.place().list("refs").await.unwrap().remove(0);
+    archive.place().put("refs/00000000000000000009-0-0", b"left".to_vec()).await.unwrap();
+    archive.place().put("files/left", b"over".to_vec()).await.unwrap();
+    let (mut unused, mut deleted) = (Unused::default(), Vec::new());
+    for _ in 0..4 {
+        deleted.push(archive.sweep(&mut unused).await.unwrap());
+    }
+    assert_eq!(deleted, [0, 1, 1, 0], "the list, then what it alone named");
+    assert_eq!(complaints(&world).await, []);
+    // Without its list a base would lose its files.
+    let files = archive.place().list("files").await.unwrap();
+    archive.place().delete(&[format!("refs/{list}")]).await.unwrap();
+    for _ in 0..4 {
+        assert_eq!(archive.sweep(&mut unused).await.unwrap(), 0);
+    }
+    assert_eq!(archive.place().list("files").await.unwrap(), files);
+}
+
+/// Another node takes the files for unused, because it has not seen the list that names them.
+#[tokio::test(start_paused = true)]
+async fn files_deleted_while_a_base_is_written_are_written_again() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(7, Sabotage::None);
+    steps(&mut world, 10, SECONDS).await;
+    let (archive, snapshot) = (world.archive(), world.nodes[0].snapshot());
+    let files = archive.place().list("files").await.unwrap();
+    let names: Vec<String> = files.iter().map(|file| format!("files/{file}")).collect();
+    let mut deleted = false;
+    let sent = |done, all| {
+        if done == all && !std::mem::replace(&mut deleted, true) {
+            archive.place().delete(&names).now_or_never().unwrap().unwrap();
+        }
+    };
+    let lineage = Lineage::default();
+    archive.write_base(&world.key.public(), &lineage, &snapshot, sent).await.unwrap();
+    assert!(deleted && !files.is_empty());
+    assert_eq!(archive.place().list("files").await.unwrap(), files);
+    assert_eq!(complaints(&world).await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn bases_of_the_same_state_have_their_own_files() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(6, Sabotage::None);
+    world.nodes.push(Node::new(&world.cluster, "second", world.folder.path(), 7));
+    steps(&mut world, 10, SECONDS).await;
+    let bases = world.archive().survey().await.unwrap().catalog.bases;
+    assert!(matches!(bases[..], [one, other] if one.point == other.point), "{bases:?}");
+    for base in bases {
+        let content = BackupBase::decode(&world.open(&format!("base/{base}")).await.unwrap()[..]).unwrap();
+        let list = world.archive().place().get(&format!("refs/{base}")).await.unwrap().unwrap();
+        let files = listed(&list).unwrap();
+        assert!(content.objects.iter().all(|object| files.iter().any(|(file, _)| file == object)));
+    }
+}
+
+#[test]
+fn cut_list_of_a_base_is_noticed() {
+    let list = b"=2\nab\nab=40\ncd\ncd=41\n";
+    let files = [("ab", None), ("ab", Some(40)), ("cd", None), ("cd", Some(41))];
+    assert_eq!(listed(list).unwrap(), files.map(|(file, size)| (file.to_owned(), size)));
+    // Without the last digit the size differs from that of the file.
+    for length in 0..list.len() - 3 {
+        assert_eq!(listed(&list[..length]), None, "{length} bytes");
+    }
+    assert_eq!(listed(b"ab\ncd").unwrap().len(), 2, "from an earlier version");
+}

@@ -1,0 +1,402 @@
+//! A judge for backups: months in simulated time, in which everything happens to the store and to the nodes that write there.
+//!
+//! | happens to | |
+//! |---|---|
+//! | the store | is away, full, slow or flaky, lists late, refuses to delete, is not mounted; loses, cuts or changes an object |
+//! | a node | is cut off, killed, out of room for its log, replaced, or its disk by an old image; a second one writes there too |
+//!
+//! Three rules hold at each step, whatever happened:
+//!
+//! 1. What `dancu backup status` calls restorable is what a restore gives: each entry up to the target, and no other.
+//! 2. Nothing goes that `keep_days` covers, unless the store lost it.
+//! 3. The instant that it calls the newest is one up to which the archive has every acknowledged write.
+//!
+//! After weeks without faults nothing is left to complain about but old gaps. The node's side of the code is the product's own, from
+//! [`Keeper`] down; a restore is read here without a database: `tests` has those with one.
+//!
+//! [`Keeper`]: crate::backup::Keeper
+
+mod cases;
+mod node;
+mod store;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+use std::time::Duration;
+
+use dancu_proto::store::{BackupBase, BackupSegment};
+use dancu_sha256::{Sha256, hex};
+use object_store::ObjectStoreExt as _;
+use object_store::path::Path;
+use parking_lot::Mutex;
+use prost::Message as _;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+
+use self::node::{Cluster, Image, Node};
+use self::store::{Faults, Store};
+use super::key;
+use crate::backup::envelope::Opener;
+use crate::backup::{Archive, Complaint, Owner, Place, PrivateKey, Survey, Target};
+use crate::testing::simulated;
+
+/// Seeds of an ordinary run of the tests.
+const SEEDS: u64 = 6;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// Everything of the last days is kept.
+const KEEP_MS: u64 = 20 * DAY_MS;
+
+/// The days with faults, and those without.
+const DAYS: (u32, u32) = (90, 45);
+
+/// A mistake that the judge must find.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sabotage {
+    None,
+    /// The node's own clock says how fresh the backup is.
+    TrustsItself,
+    /// The node's own clock says what is outdated.
+    TrustsItsClock,
+    /// The marker of the folder is not looked for.
+    IgnoresMarker,
+}
+
+/// A backup with all that belongs to it.
+struct World {
+    rng: ChaCha8Rng,
+    key: PrivateKey,
+    cluster: Cluster,
+    store: Store,
+    folder: tempfile::TempDir,
+    nodes: Vec<Node>,
+    image: Option<Image>,
+    sabotage: Sabotage,
+    /// First and last entries that could be restored at the last look.
+    promised: Vec<(u64, u64)>,
+    /// What is older is not kept.
+    horizon_ms: u64,
+    /// Objects that the store changed.
+    damaged: BTreeSet<String>,
+}
+
+impl World {
+    fn new(seed: u64, sabotage: Sabotage) -> Self {
+        let (cluster, folder) = (Cluster::new(), tempfile::tempdir().unwrap());
+        let nodes = vec![Node::new(&cluster, "first", folder.path(), seed)];
+        Self {
+            rng: ChaCha8Rng::seed_from_u64(seed),
+            key: key(),
+            cluster,
+            store: Store::new(seed),
+            folder,
+            nodes,
+            image: None,
+            sabotage,
+            promised: Vec::new(),
+            horizon_ms: 0,
+            damaged: BTreeSet::new(),
+        }
+    }
+
+    fn owner(&self) -> Owner {
+        Owner {
+            cluster_id: super::CLUSTER.to_owned(),
+            node: String::new(),
+            key: self.key.public(),
+            base_every_ms: 7 * DAY_MS,
+            keep_ms: KEEP_MS,
+        }
+    }
+
+    /// The archive as it is, whatever nodes see of it.
+    fn archive(&self) -> Archive {
+        Archive::of(&Place::new(self.store.disk.clone(), "judged"), super::CLUSTER, &self.key.public())
+    }
+
+    async fn run(&mut self) -> Result<(), String> {
+        let begun = tokio::time::Instant::now();
+        let (rough, calm) = DAYS;
+        let days = |days: u32| Duration::from_millis(u64::from(days) * DAY_MS);
+        while begun.elapsed() < days(rough) {
+            if self.rng.random_ratio(1, 6) {
+                self.something_happens().await?;
+            }
+            self.step().await?;
+        }
+        *self.store.faults.lock() = Faults::default();
+        self.nodes.iter_mut().for_each(|node| (node.is_cut_off, node.is_short_of_room) = (false, false));
+        while begun.elapsed() < days(rough + calm) {
+            self.step().await?;
+        }
+        self.recovered().await
+    }
+
+    async fn step(&mut self) -> Result<(), String> {
+        // Mostly hours, sometimes seconds.
+        let most = if self.rng.random_ratio(1, 4) { 30 } else { 8 * 3600 };
+        tokio::time::sleep(Duration::from_secs(self.rng.random_range(5..most))).await;
+        self.cluster.commit(self.rng.random_range(0..5));
+        let owner = self.owner();
+        for node in &mut self.nodes {
+            node.step(&self.store, owner.clone(), self.sabotage).await;
+        }
+        if self.rng.random_ratio(1, 5) { self.judge().await } else { Ok(()) }
+    }
+
+    async fn something_happens(&mut self) -> Result<(), String> {
+        let (which, is_on) = (self.rng.random_range(0..18), self.rng.random_ratio(1, 3));
+        let seconds = Duration::from_secs(self.rng.random_range(1..2000));
+        let node = self.rng.random_range(0..self.nodes.len());
+        {
+            let mut faults = self.store.faults.lock();
+            match which {
+                0 => faults.away = is_on,
+                1 => faults.full = is_on,
+                2 => faults.keeps = is_on,
+                3 => faults.flaky = is_on,
+                // Its node has written there before, or it could not know better.
+                4 => faults.unmounted = is_on && self.nodes.iter().all(|node| node.image().was_written()),
+                5 => faults.listed_after = if is_on { seconds } else { Duration::ZERO },
+                6 => faults.latency = if is_on { seconds / 10 } else { Duration::ZERO },
+                7 | 8 => *faults = Faults::default(),
+                _ => {}
+            }
+        }
+        match which {
+            9 | 10 => self.nodes[node].is_cut_off = is_on,
+            11 => self.nodes[node].is_short_of_room = is_on,
+            12 | 13 => self.nodes[node].restart(),
+            14 => self.image = Some(self.nodes[node].image()).filter(|image| image.was_written()),
+            15 => {
+                if let Some(image) = self.image.take() {
+                    self.nodes[node].restore(image);
+                }
+            }
+            // A second writer comes, or one is removed from the cluster.
+            16 if !self.store.faults.lock().unmounted => {
+                if self.nodes.len() > 1 {
+                    self.nodes.remove(node);
+                } else {
+                    let name = format!("node-{}", self.rng.random::<u32>());
+                    self.nodes.push(Node::new(&self.cluster, &name, self.folder.path(), self.rng.random()));
+                }
+            }
+            17 if is_on => return self.store_forgets().await,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// An object is lost, cut or changed.
+    async fn store_forgets(&mut self) -> Result<(), String> {
+        // Up to here nothing may be missing.
+        self.judge().await?;
+        let archive = self.archive();
+        let kind = ["base", "files", "log", "refs", "newest"][self.rng.random_range(0..5)];
+        let name = if kind == "newest" {
+            kind.to_owned()
+        } else {
+            let names = archive.place().list(kind).await.unwrap();
+            if names.is_empty() {
+                return Ok(());
+            }
+            format!("{kind}/{}", names[self.rng.random_range(0..names.len())])
+        };
+        let path = Path::from(format!("{}/{name}", Archive::name(super::CLUSTER, &self.key.public())));
+        let Some(content) = archive.place().get(&name).await.unwrap() else { return Ok(()) };
+        let mut content = content.to_vec();
+        match self.rng.random_range(0..3) {
+            0 => self.store.disk.delete(&path).await.unwrap(),
+            change => {
+                if change == 1 || kind == "newest" {
+                    content.truncate(content.len() / 2);
+                } else {
+                    let place = self.rng.random_range(0..content.len());
+                    content[place] ^= 1;
+                }
+                self.store.disk.put(&path, content.into()).await.unwrap();
+                self.damaged.insert(name);
+            }
+        }
+        self.promised = ranges(&archive.survey().await.unwrap());
+        Ok(())
+    }
+
+    /// The rules.
+    async fn judge(&mut self) -> Result<(), String> {
+        let below = Place::new(self.store.below.clone(), "below").folders().await.unwrap();
+        if !below.is_empty() {
+            return Err("the folder of a disk that is not mounted was filled".to_owned());
+        }
+        let survey = self.archive().survey().await.unwrap();
+        let now = ranges(&survey);
+        // Also the base that was written last counts, should the store have lost it.
+        let base = survey.catalog.bases.last().map_or(0, |base| base.point.at_ms);
+        self.horizon_ms = self.horizon_ms.max(base.saturating_sub(KEEP_MS));
+        let kept = self.cluster.at(self.horizon_ms).unwrap_or(0);
+        for (first, last) in &self.promised {
+            let first = *first.max(&kept);
+            if first <= *last && !now.iter().any(|(from, to)| *from <= first && last <= to) {
+                return Err(format!("entries {first} to {last} could be restored, and now only {now:?}"));
+            }
+        }
+        self.promised.clone_from(&now);
+        if let Some((index, at_ms)) = survey.catalog.newest
+            && self.cluster.at(at_ms) > Some(index)
+        {
+            return Err(format!(
+                "it says that entry {index} was the last one at {at_ms}, which was {:?}",
+                self.cluster.at(at_ms)
+            ));
+        }
+        // Reading all segments takes most of the judge's time.
+        match now.get(self.rng.random_range(0..now.len().max(1))) {
+            Some((from, to)) if self.rng.random_ratio(1, 4) => {
+                let target = if self.rng.random() { *to } else { self.rng.random_range(*from..=*to) };
+                self.restore(&survey, target).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Reads what a restore of the state after an entry needs.
+    async fn restore(&self, survey: &Survey, target: u64) -> Result<(), String> {
+        let failed = |why: String| Err(format!("status says that entry {target} can be restored: {why}"));
+        let plan = match survey.catalog.plan(Target::Index(target)) {
+            Ok(plan) => plan,
+            Err(error) => return failed(error.to_string()),
+        };
+        let base = format!("base/{}", plan.base);
+        let segments = plan.segments.iter().map(|segment| format!("log/{segment}"));
+        let mut needed: Vec<String> = std::iter::once(base.clone()).chain(segments).collect();
+        let is_damaged = |names: &[String]| names.iter().any(|name| self.damaged.contains(name));
+        if is_damaged(&needed) {
+            // A restore says so, from the name and the content: `tests::restoring`.
+            return Ok(());
+        }
+        let base = BackupBase::decode(&self.open(&base).await?[..]).unwrap();
+        needed = base.objects.iter().map(|object| format!("files/{object}")).collect();
+        if is_damaged(&needed) {
+            return Ok(());
+        }
+        for (name, object) in needed.iter().zip(&base.objects) {
+            if hex(&Sha256::digest(self.open(name).await?)) != *object {
+                return failed(format!("{name} has another content"));
+            }
+        }
+        let mut next = plan.base.point.index + 1;
+        for segment in &plan.segments {
+            let content = self.open(&format!("log/{segment}")).await?;
+            let mut frames = frames(&content);
+            let head = BackupSegment::decode(frames.next().unwrap()).unwrap();
+            for (index, entry) in (head.first..).zip(frames) {
+                if entry != &self.cluster.entry(index).bytes[..] {
+                    return failed(format!("log/{segment} has another entry {index}"));
+                }
+                next += u64::from(index == next);
+            }
+        }
+        if next > target { Ok(()) } else { failed(format!("entry {next} is missing")) }
+    }
+
+    async fn open(&self, name: &str) -> Result<Vec<u8>, String> {
+        let sealed = self.archive().place().get(name).await.unwrap();
+        let sealed = sealed.ok_or_else(|| format!("status counts on {name}, which is missing"))?;
+        let (mut opener, mut content) = (Opener::new(&self.key, name), Vec::new());
+        let opened = opener.push(&sealed, &mut content).and_then(|()| opener.finish(&mut content));
+        opened.map(|()| content).map_err(|error| error.to_string())
+    }
+
+    /// Whether everything that can be repaired has been.
+    async fn recovered(&mut self) -> Result<(), String> {
+        // The last base may be on its way.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        self.judge().await?;
+        let archive = self.archive();
+        let complaints = archive.survey().await.unwrap().complaints(self.cluster.now_ms(), 9 * 3_600_000);
+        let lasts =
+            |complaint: &&Complaint| !matches!(complaint, Complaint::Gap(_) | Complaint::BaseIncomplete(_));
+        if let Some(complaint) = complaints.iter().find(lasts) {
+            return Err(format!("weeks without faults have not ended {complaint:?}"));
+        }
+        let bases: BTreeSet<String> = archive.place().list("base").await.unwrap().into_iter().collect();
+        let lists = archive.place().list("refs").await.unwrap();
+        match lists.iter().find(|list| !bases.contains(*list)) {
+            Some(list) => Err(format!("the unfinished base {list} is still there")),
+            None => Ok(()),
+        }
+    }
+}
+
+fn ranges(survey: &Survey) -> Vec<(u64, u64)> {
+    survey.catalog.ranges().iter().map(|range| (range.from.index, range.to.index)).collect()
+}
+
+/// The messages in a segment.
+fn frames(mut content: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (length, rest) = content.split_first_chunk()?;
+        let (frame, rest) = rest.split_at(u32::from_be_bytes(*length) as usize);
+        content = rest;
+        Some(frame)
+    })
+}
+
+/// Judges one seed.
+fn run(seed: u64, sabotage: Sabotage) -> Result<(), String> {
+    let _inline = simulated::Inline::begin();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    let judged = runtime.unwrap().block_on(async { World::new(seed, sabotage).run().await });
+    judged.map_err(|why| format!("seed {seed}: {why}"))
+}
+
+/// A number in a variable.
+fn given(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
+}
+
+/// `DANCU_SEED` runs one seed, `DANCU_SEEDS` this many, from a random one on. Without either, the seeds are always the same.
+#[test]
+fn backup_never_says_more_than_it_holds() {
+    if let Some(seed) = given("DANCU_SEED") {
+        return run(seed, Sabotage::None).unwrap();
+    }
+    #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
+    let (first, many) =
+        given("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
+    let (next, failures) = (AtomicU64::new(first), Arc::new(Mutex::new(Vec::new())));
+    let work = || {
+        loop {
+            let seed = next.fetch_add(1, Ordering::Relaxed);
+            if seed >= first + many || !failures.lock().is_empty() {
+                return;
+            }
+            failures.lock().extend(run(seed, Sabotage::None).err());
+        }
+    };
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(work);
+        }
+    });
+    let failures = failures.lock();
+    assert!(failures.is_empty(), "{}; DANCU_SEED=.. repeats it", failures.join("\n"));
+}
+
+#[test]
+fn judge_finds_seeded_mistakes() {
+    let cases = [
+        (Sabotage::TrustsItself, "was the last one at"),
+        (Sabotage::TrustsItsClock, "could be restored, and now only"),
+        (Sabotage::IgnoresMarker, "not mounted was filled"),
+    ];
+    for (sabotage, says) in cases {
+        let found = (1..50).find_map(|seed| run(seed, sabotage).err());
+        let found = found.unwrap_or_else(|| panic!("{sabotage:?} was not found"));
+        assert!(found.contains(says), "{sabotage:?}: {found}");
+    }
+}

@@ -1,0 +1,263 @@
+//! A cluster whose log is archived, and a node that writes the archive. The node does what `raft::archiving` does, with the same
+//! [`Keeper`], on a log without a database.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use dancu_proto::store::{Applied, Lineage, LogId, SnapshotFile, SnapshotManifest};
+use parking_lot::Mutex;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+use tokio::time::Instant;
+
+use super::Sabotage;
+use super::store::Store;
+use crate::backup::archive::{Entries, Frozen};
+use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place};
+use crate::storage::error::StorageError;
+use crate::storage::log::LogEntry;
+
+/// The cluster's clock when it begins: in 2001, so that to whatever goes by this machine's clock the backup is decades old.
+const BEGIN_MS: u64 = 1_000_000_000_000;
+
+/// Entries that a log keeps although nobody needs them.
+const KEPT: u64 = 60;
+
+/// What the cluster has committed. Clones share it.
+#[derive(Clone)]
+pub struct Cluster {
+    begun: Instant,
+    /// The time of each entry, and its bytes.
+    entries: Arc<Mutex<Vec<(u64, LogEntry)>>>,
+}
+
+impl Cluster {
+    pub fn new() -> Self {
+        let cluster = Self { begun: Instant::now(), entries: Arc::default() };
+        cluster.commit(2);
+        cluster
+    }
+
+    /// The right time.
+    pub fn now_ms(&self) -> u64 {
+        BEGIN_MS + u64::try_from(self.begun.elapsed().as_millis()).unwrap()
+    }
+
+    pub fn commit(&self, many: u64) {
+        let (now_ms, mut entries) = (self.now_ms(), self.entries.lock());
+        for _ in 0..many {
+            let index = entries.len() as u64;
+            let id = LogId { term: 1, leader_id: 1, index };
+            let bytes = format!("entry {index}").into_bytes().into();
+            entries.push((now_ms, LogEntry { id, bytes }));
+        }
+    }
+
+    pub fn last(&self) -> u64 {
+        self.entries.lock().len() as u64 - 1
+    }
+
+    pub fn entry(&self, index: u64) -> LogEntry {
+        self.entries.lock()[usize::try_from(index).unwrap()].1.clone()
+    }
+
+    /// The last entry that is not later than an instant.
+    pub fn at(&self, at_ms: u64) -> Option<u64> {
+        (self.entries.lock().partition_point(|(time, _)| *time <= at_ms) as u64).checked_sub(1)
+    }
+
+    /// The state after an entry.
+    pub fn applied(&self, index: u64) -> Applied {
+        let (time_ms, entry) = self.entries.lock()[usize::try_from(index).unwrap()].clone();
+        Applied { log_id: Some(entry.id), revision: index, time_ms, ..Applied::default() }
+    }
+}
+
+/// A node's log.
+#[derive(Clone)]
+struct Log {
+    cluster: Cluster,
+    first: Arc<AtomicU64>,
+}
+
+impl Entries for Log {
+    fn read(&self, from: u64, to: u64, _bytes: usize) -> Result<Vec<LogEntry>, StorageError> {
+        let from = from.max(self.first.load(Ordering::Relaxed));
+        Ok((from..to).take(50).map(|index| self.cluster.entry(index)).collect())
+    }
+}
+
+/// A snapshot with small files.
+#[derive(Clone)]
+struct Snapshot {
+    manifest: SnapshotManifest,
+    folder: PathBuf,
+}
+
+impl Frozen for Snapshot {
+    fn manifest(&self) -> SnapshotManifest {
+        self.manifest.clone()
+    }
+
+    fn folder(&self) -> &Path {
+        &self.folder
+    }
+}
+
+/// What a copy of a node's disk has.
+#[derive(Clone, Copy)]
+pub struct Image {
+    applied: u64,
+    first: u64,
+    was_written: bool,
+}
+
+impl Image {
+    pub fn was_written(self) -> bool {
+        self.was_written
+    }
+}
+
+/// A node with `[backup]` in its configuration.
+pub struct Node {
+    name: String,
+    log: Log,
+    folder: PathBuf,
+    files: Vec<SnapshotFile>,
+    snapshot: Option<Snapshot>,
+    applied: u64,
+    /// The last instant at which the voters confirmed it, if they have since its start.
+    confirmed_ms: Option<u64>,
+    was_written: bool,
+    keeper: Option<Keeper>,
+    rng: ChaCha8Rng,
+    /// No voter is reached.
+    pub is_cut_off: bool,
+    /// Its log takes more room than it may.
+    pub is_short_of_room: bool,
+}
+
+impl Node {
+    pub fn new(cluster: &Cluster, name: &str, folder: &Path, seed: u64) -> Self {
+        Self {
+            name: name.to_owned(),
+            log: Log { cluster: cluster.clone(), first: Arc::new(AtomicU64::new(cluster.last())) },
+            folder: folder.to_owned(),
+            files: Vec::new(),
+            snapshot: None,
+            applied: cluster.last(),
+            confirmed_ms: None,
+            was_written: false,
+            keeper: None,
+            rng: ChaCha8Rng::seed_from_u64(seed),
+            is_cut_off: false,
+            is_short_of_room: false,
+        }
+    }
+
+    /// Its last snapshot.
+    pub fn snapshot(&self) -> impl Frozen + use<> {
+        self.snapshot.clone().expect("it has written a base")
+    }
+
+    /// What the archive lacks, in words.
+    pub fn problem(&self) -> String {
+        self.keeper.as_ref().map(Keeper::problem).unwrap_or_default()
+    }
+
+    /// It ends at once, with what it was writing, and starts again.
+    pub fn restart(&mut self) {
+        (self.keeper, self.confirmed_ms) = (None, None);
+    }
+
+    pub fn image(&self) -> Image {
+        let first = self.log.first.load(Ordering::Relaxed);
+        Image { applied: self.applied, first, was_written: self.was_written }
+    }
+
+    /// Its disk is replaced by an old copy. The others send it what it lacks.
+    pub fn restore(&mut self, image: Image) {
+        self.restart();
+        (self.applied, self.was_written, self.snapshot) = (image.applied, image.was_written, None);
+        self.log.first.store(image.first, Ordering::Relaxed);
+    }
+
+    /// One round of the backup task, and of trimming the log.
+    pub async fn step(&mut self, store: &Store, owner: Owner, sabotage: Sabotage) {
+        let cluster = self.log.cluster.clone();
+        if !self.is_cut_off {
+            (self.applied, self.confirmed_ms) = (cluster.last(), Some(cluster.now_ms()));
+        }
+        if sabotage == Sabotage::TrustsItself {
+            self.confirmed_ms = Some(cluster.now_ms());
+        }
+        // What fails is repeated by the next step.
+        let _ = self.archive(store, owner, sabotage).await;
+        self.trim();
+    }
+
+    async fn archive(&mut self, store: &Store, owner: Owner, sabotage: Sabotage) -> Result<(), BackupError> {
+        let first = self.log.first.load(Ordering::Relaxed);
+        if self.keeper.is_none() {
+            let place = Place::new_folder(Arc::new(store.clone()), "judged");
+            let name = Archive::name(&owner.cluster_id, &owner.key);
+            let place = match sabotage {
+                Sabotage::IgnoresMarker => place,
+                _ => place.claimed(&name, self.was_written).await?,
+            };
+            self.was_written = true;
+            let owner = Owner { node: self.name.clone(), ..owner.clone() };
+            self.keeper = Some(Keeper::open(&place, owner, first).await?);
+        }
+        let Some(keeper) = &mut self.keeper else { return Ok(()) };
+        let end = self.log.cluster.applied(self.applied);
+        let now_ms = self.log.cluster.now_ms();
+        let confirmed = self.confirmed_ms.filter(|_| !self.is_cut_off || sabotage == Sabotage::TrustsItself);
+        let confirmed = confirmed.map(|at_ms| Confirmed { at_ms, now_ms });
+        keeper.archive_log(&self.log, first, &end, confirmed).await?;
+        if keeper.has_new_base().await && sabotage == Sabotage::TrustsItsClock {
+            // A clock that is 59 days ahead.
+            let now_ms = self.log.cluster.now_ms() + 59 * super::DAY_MS;
+            let place = Place::new(store.disk.clone(), "judged");
+            Archive::of(&place, &owner.cluster_id, &owner.key).prune(now_ms - super::KEEP_MS).await?;
+        }
+        if keeper.is_base_due(&end) {
+            let newer = |snapshot: &&Snapshot| {
+                keeper.lacks(snapshot.manifest.applied.as_ref().unwrap().log_id.unwrap().index)
+            };
+            match self.snapshot.as_ref().filter(newer).cloned() {
+                Some(snapshot) => keeper.write_base(Lineage::default(), snapshot),
+                None => self.freeze(),
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes a snapshot: some files are new, and most are those of the last one.
+    fn freeze(&mut self) {
+        if self.files.len() > 4 {
+            let gone = self.rng.random_range(0..self.files.len());
+            self.files.remove(gone);
+        }
+        for _ in 0..self.rng.random_range(1..3) {
+            let content = format!("{} {}", self.name, self.rng.random::<u64>());
+            let name = format!("{}.sst", self.rng.random::<u64>());
+            fs::write(self.folder.join(&name), &content).unwrap();
+            let crc32 = crc32fast::hash(content.as_bytes());
+            self.files.push(SnapshotFile { name, size: content.len() as u64, crc32 });
+        }
+        let applied = Some(self.log.cluster.applied(self.applied));
+        let manifest = SnapshotManifest { applied, files: self.files.clone(), ..SnapshotManifest::default() };
+        self.snapshot = Some(Snapshot { manifest, folder: self.folder.clone() });
+    }
+
+    /// Purges what nobody needs: see `raft::trimming`.
+    fn trim(&mut self) {
+        let needed = self.keeper.as_ref().map_or(0, |keeper| keeper.needs().0.min(keeper.needs().1));
+        let spare = self.applied.saturating_sub(KEPT);
+        let upto = if self.is_short_of_room { spare } else { spare.min(needed) };
+        self.log.first.fetch_max(upto, Ordering::Relaxed);
+    }
+}

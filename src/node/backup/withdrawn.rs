@@ -1,0 +1,278 @@
+//! What a restore of an earlier instant must not bring back: it is taken from the newest state, whatever is restored.
+//!
+//! | | |
+//! |---|---|
+//! | node ids, receipt keys | are known again: no id is given out twice, and receipts stay valid |
+//! | keys of tokens | are those of the newest state: agencies keep the tokens that they have, and void ones stay void |
+//! | agencies suspended; consents, procedures and an agency's policies withdrawn; policies and feeds deleted | are so again |
+//! | papers suspended or revoked; agencies, procedures, policies and feeds changed | are listed: what was a mistake, and what not, only people know |
+//!
+//! All but the last kind become entries of the log behind the restored state, decided by the same rules as all others. The newest state
+//! may be that of a cluster that went on from the restored one: it may lack rows altogether, which counts as withdrawn.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use dancu_domain::level::HIGHEST;
+use dancu_domain::policy::Policies;
+use dancu_proto::cluster::Member;
+use dancu_proto::registry::{
+    AccessPolicy, Agency, ApplyPoliciesRequest, ConsentRecord, Credential, Feed, Procedure, RequestContext,
+    SuspendAgencyRequest,
+};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::entry::Payload;
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{
+    Batch, Command, Entry, LogId, Membership, NewReceiptKey, NodeRow, NumberedMember, PutPolicyItem,
+    ReceiptKey, ReceiptKeysRow, RetireNode,
+};
+use prost::Message;
+use serde::{Deserialize, Serialize};
+
+use super::catalog::Point;
+use crate::storage::error::StorageError;
+use crate::storage::state::{ReadError, StateStore};
+
+/// What the newest state says about it.
+pub struct Since {
+    time_ms: u64,
+    policies: Arc<Policies>,
+    consents: Vec<ConsentRecord>,
+    papers: Vec<(u64, Credential)>,
+    receipt_keys: Vec<(u64, ReceiptKeysRow)>,
+    nodes: Vec<(u64, NodeRow)>,
+}
+
+/// What a restore kept from coming back, and what people have to look at.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Withdrawn {
+    /// Agencies that are suspended again.
+    pub suspended_agencies: Vec<String>,
+    /// Consents that are withdrawn again.
+    pub withdrawn_consents: Vec<String>,
+    /// Policies, also those of single agencies, procedures and feeds that are withdrawn again.
+    #[serde(default)]
+    pub withdrawn_policies: Vec<String>,
+    /// Agencies, procedures, policies and feeds that were changed since: as they were at the instant, now.
+    pub changed_policies: Vec<String>,
+    /// Papers that were suspended or revoked since, and are in force now.
+    pub papers_in_force: Vec<Paper>,
+    /// Why there may be more; empty when everything is known.
+    pub unknown: String,
+}
+
+/// A paper: its kind, and whose it is. Its number is in the record.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Paper {
+    pub person_uid: u64,
+    pub kind: String,
+}
+
+impl Since {
+    /// From the newest state: of what changed after a point.
+    ///
+    /// # Errors
+    /// Faults of this machine's disk.
+    pub fn of(state: &StateStore, after: Point) -> Result<Self, ReadError> {
+        let applied = state.applied();
+        let node = |id| Ok::<_, StorageError>(state.node(id)?.map(|row| (id, row)));
+        let nodes = (1..applied.next_node_id).filter_map(|id| node(id).transpose());
+        Ok(Self {
+            time_ms: applied.time_ms,
+            policies: state.view().policies().clone(),
+            consents: state.consents_withdrawn_since(after.at_ms)?,
+            papers: state.papers_out_of_force_since(after.revision)?,
+            receipt_keys: state.receipt_keys()?,
+            nodes: nodes.collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// Keeps it from coming back in an earlier state.
+    ///
+    /// # Errors
+    /// Faults of this machine's disk.
+    pub fn carry_into(&self, state: &StateStore) -> Result<Withdrawn, ReadError> {
+        let (view, policies) = (state.view(), state.view().policies().clone());
+        let mut withdrawn =
+            Withdrawn { papers_in_force: self.papers_in_force(state)?, ..Withdrawn::default() };
+        let mut commands: Vec<(String, Command)> =
+            self.node_commands(state)?.into_iter().map(|command| (String::new(), command)).collect();
+        for agency in policies.agencies().filter(|agency| !agency.suspended) {
+            let Some(because) = self.suspended_because(&agency.agency_id) else { continue };
+            let agency_id = agency.agency_id.clone();
+            withdrawn.suspended_agencies.push(agency_id.clone());
+            let suspend = SuspendAgencyRequest { agency_id: agency_id.clone(), suspended: true, because };
+            commands.push((format!("agency {agency_id}"), command("", Op::SuspendAgency(suspend))));
+        }
+        for consent in &self.consents {
+            if view.consent(&consent.consent_id)?.is_some_and(|there| there.withdrawn_at_ms == 0) {
+                withdrawn.withdrawn_consents.push(consent.consent_id.clone());
+                let withdraw = Op::WithdrawConsent(consent.consent_id.clone());
+                commands
+                    .push((format!("consent {}", consent.consent_id), command(&consent.agency_id, withdraw)));
+            }
+        }
+        for (name, op) in withdrawals(&policies, &self.policies) {
+            withdrawn.withdrawn_policies.push(name.clone());
+            commands.push((name, command("", op)));
+        }
+        withdrawn.unknown = self.apply(state, commands)?.join("; ");
+        self.carry_token_keys(state)?;
+        withdrawn.changed_policies = changed(state.view().policies(), &self.policies);
+        Ok(withdrawn)
+    }
+
+    /// Why an agency may do nothing; `None` when it may.
+    fn suspended_because(&self, agency_id: &str) -> Option<String> {
+        match self.policies.agency(agency_id) {
+            Some(agency) => agency.suspended.then(|| agency.suspended_because.clone()),
+            None => Some("unknown to the newest state when the register was restored".to_owned()),
+        }
+    }
+
+    /// The papers that are out of force in the newest state, and in force in this one.
+    fn papers_in_force(&self, state: &StateStore) -> Result<Vec<Paper>, ReadError> {
+        let (view, mut papers) = (state.view(), Vec::new());
+        for (uid, paper) in &self.papers {
+            let person = view.person(*uid)?.and_then(|row| row.person).unwrap_or_default();
+            let same = |there: &&Credential| (there.r#type, &there.number) == (paper.r#type, &paper.number);
+            if person.credentials.iter().find(same).is_some_and(|there| there.status() != paper.status()) {
+                let kind = paper.r#type().as_str_name().trim_start_matches("CREDENTIAL_TYPE_").to_lowercase();
+                papers.push(Paper { person_uid: *uid, kind });
+            }
+        }
+        Ok(papers)
+    }
+
+    /// Receipt keys since, and the end of the ids that the state does not know.
+    fn node_commands(&self, state: &StateStore) -> Result<Vec<Command>, StorageError> {
+        let (known, next) = (state.receipt_keys()?, state.applied().next_node_id);
+        let mut commands = Vec::new();
+        for (node_id, row) in &self.receipt_keys {
+            let there = known.iter().find(|(id, _)| id == node_id).map(|(_, row)| row.keys.as_slice());
+            let there = there.unwrap_or_default();
+            let is_new = |key: &&ReceiptKey| there.iter().all(|there| there.public_key != key.public_key);
+            for key in row.keys.iter().filter(is_new) {
+                let (public_key, since_ms) = (key.public_key.clone(), key.since_ms);
+                let key = NewReceiptKey { node_id: *node_id, public_key, since_ms };
+                commands.push(command("", Op::ReceiptKey(key)));
+            }
+        }
+        let since = self.nodes.iter().filter(|(id, _)| *id >= next);
+        commands.extend(since.map(|(id, _)| command("", Op::RetireNode(RetireNode { node_id: *id }))));
+        Ok(commands)
+    }
+
+    fn carry_token_keys(&self, state: &StateStore) -> Result<(), StorageError> {
+        let rows = state.view().policies().token_keys_as_in(&self.policies);
+        let last = state.last_applied().unwrap_or_default();
+        let log_id = Some(LogId { index: last.index + 1, ..last });
+        let payload = Some(Payload::Changes(state.put_policy_rows(rows).encode_to_vec().into()));
+        state.apply(&[Entry { log_id, payload }]).map(drop)
+    }
+
+    /// Applies the commands behind the state, after an entry that makes the nodes known that they are about. Returns which were
+    /// rejected, and why.
+    fn apply(&self, state: &StateStore, named: Vec<(String, Command)>) -> Result<Vec<String>, StorageError> {
+        let applied = state.applied();
+        let last = applied.log_id.unwrap_or_default();
+        let id = |index| LogId { term: last.term + 1, leader_id: applied.next_node_id, index };
+        let mut members: Membership =
+            applied.membership.and_then(|stored| stored.membership).unwrap_or_default();
+        let since = self.nodes.iter().filter(|(id, _)| *id >= applied.next_node_id);
+        members.members.extend(since.map(|(node_id, row)| NumberedMember {
+            node_id: *node_id,
+            member: Some(Member { node_id: *node_id, name: row.name.clone(), ..Member::default() }),
+        }));
+        let (names, commands): (Vec<_>, Vec<_>) = named.into_iter().unzip();
+        let batch = Batch {
+            proposed_at_ms: self.time_ms,
+            request_window_ms: 0,
+            commands,
+            // That of the cluster that begins with this state: see `raft::recovery`.
+            level: HIGHEST,
+            raised_by: env!("CARGO_PKG_VERSION").to_owned(),
+        };
+        let payloads = [Payload::Membership(members), Payload::Batch(batch.encode_to_vec().into())];
+        let entries = (last.index + 1..).zip(payloads);
+        let entries: Vec<Entry> = entries
+            .map(|(index, payload)| Entry { log_id: Some(id(index)), payload: Some(payload) })
+            .collect();
+        let replies = state.apply(&entries)?.into_iter().flat_map(|outcome| outcome.replies);
+        let rejected = names.into_iter().zip(replies).filter_map(|(name, reply)| match reply.reply {
+            Some(Reply::Rejected(why)) if !name.is_empty() => {
+                Some(format!("{name} could not be withdrawn again: {}", why.detail))
+            }
+            _ => None,
+        });
+        Ok(rejected.collect())
+    }
+}
+
+/// A command of the cluster itself, or of an agency.
+fn command(agency_id: &str, op: Op) -> Command {
+    let context = RequestContext { agency_id: agency_id.to_owned(), ..RequestContext::default() };
+    Command { context: Some(context), op: Some(op), ..Command::default() }
+}
+
+/// What is withdrawn or deleted in the newest policies and not in the earlier ones, with the commands that do it again.
+fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
+    let mut all = Vec::new();
+    let put = |item| Op::PutPolicy(PutPolicyItem { item: Some(item) });
+    let procedures: BTreeMap<String, Procedure> =
+        newest.procedures().into_iter().map(|it| (it.procedure_code.clone(), it)).collect();
+    for procedure in earlier.procedures().into_iter().filter(|procedure| !procedure.withdrawn) {
+        let since = procedures.get(&procedure.procedure_code);
+        if since.is_none_or(|since| since.withdrawn) {
+            let name = format!("procedure {}", procedure.procedure_code);
+            let again = since.cloned().unwrap_or(Procedure { withdrawn: true, ..procedure });
+            all.push((name, put(Item::Procedure(again))));
+        }
+    }
+    for feed in earlier.feeds().filter(|feed| newest.feed(&feed.name).is_none()) {
+        all.push((format!("feed {}", feed.name), put(Item::DeletedFeed(feed.name.clone()))));
+    }
+    for agency in earlier.agencies() {
+        let since = newest.agency(&agency.agency_id);
+        let is_kept = |name: &String| {
+            newest.has_policy(name) && since.is_none_or(|since| since.policies.contains(name))
+        };
+        let (kept, taken): (Vec<_>, Vec<_>) = agency.policies.iter().cloned().partition(is_kept);
+        if !taken.is_empty() {
+            let name = format!("policy {} of agency {}", taken.join(", "), agency.agency_id);
+            all.push((name, put(Item::Agency(Agency { policies: kept, ..agency.clone() }))));
+        }
+    }
+    // After the agencies: a policy that one of them has cannot be deleted.
+    for policy in earlier.policies().filter(|policy| !newest.has_policy(&policy.name)) {
+        let deleted_policies = vec![policy.name.clone()];
+        let delete = ApplyPoliciesRequest { deleted_policies, ..ApplyPoliciesRequest::default() };
+        all.push((format!("policy {}", policy.name), Op::ApplyPolicies(delete)));
+    }
+    all
+}
+
+/// The names of the rows that differ, suspension aside.
+fn changed(earlier: &Policies, newest: &Policies) -> Vec<String> {
+    let (earlier, newest) = (described(earlier), described(newest));
+    let names: BTreeSet<&String> = earlier.symmetric_difference(&newest).map(|(name, _)| name).collect();
+    names.into_iter().cloned().collect()
+}
+
+fn described(policies: &Policies) -> BTreeSet<(String, Vec<u8>)> {
+    let agency = |agency: &Agency| {
+        let licence = Agency { suspended: false, suspended_because: String::new(), ..agency.clone() };
+        (format!("agency {}", agency.agency_id), licence.encode_to_vec())
+    };
+    let procedure =
+        |procedure: Procedure| (format!("procedure {}", procedure.procedure_code), procedure.encode_to_vec());
+    let policy = |policy: &AccessPolicy| (format!("policy {}", policy.name), policy.encode_to_vec());
+    let feed = |feed: &Feed| (format!("feed {}", feed.name), feed.encode_to_vec());
+    let all = policies.agencies().map(agency).chain(policies.procedures().into_iter().map(procedure));
+    all.chain(policies.policies().map(policy)).chain(policies.feeds().map(feed)).collect()
+}

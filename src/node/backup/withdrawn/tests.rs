@@ -1,0 +1,226 @@
+//! Changes after an instant, carried into the state of that instant.
+
+use std::path::Path;
+
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    ChangeCredential, CreatePerson, CredentialKey, CredentialStatus, CredentialStatusChange, CredentialType,
+    LegalBasis, Operation, PartialDate, Person, PersonField, PersonKey, Write,
+};
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::{AllocateNode, GrantConsent, PutPolicyItem, VoterSet};
+use dancu_testkit::fixtures::plain_person;
+
+use super::*;
+use crate::storage::state::StateOptions;
+
+fn open(folder: &Path) -> StateStore {
+    StateStore::open(folder, &StateOptions::default(), Arc::new(())).unwrap()
+}
+
+const LICENCE: &str = "790123456789";
+
+/// A person with a driving licence.
+fn driver() -> Option<Person> {
+    let (kind, number) = (CredentialType::DrivingLicence.into(), LICENCE.to_owned());
+    let credentials = vec![Credential { r#type: kind, number, ..Credential::default() }];
+    Some(Person { credentials, ..plain_person("An", "001090000001") })
+}
+
+/// The revocation of the licence.
+fn revocation() -> ChangeCredential {
+    let credential =
+        CredentialKey { r#type: CredentialType::DrivingLicence.into(), number: LICENCE.to_owned() };
+    let since = Some(PartialDate { year: 1970, month: 1, day: 1 });
+    let status = CredentialStatus::Revoked.into();
+    let change = CredentialStatusChange { credential: Some(credential), status, since };
+    ChangeCredential { change: Some(Change::Status(change)), key: None }
+}
+
+fn put(item: Item) -> Op {
+    Op::PutPolicy(PutPolicyItem { item: Some(item) })
+}
+
+fn agency(name: &str, policies: &[&str]) -> Op {
+    let policies = policies.iter().map(|name| (*name).to_owned()).collect();
+    let (agency_id, name) = ("BANK".to_owned(), name.to_owned());
+    put(Item::Agency(Agency { agency_id, name, policies, ..Agency::default() }))
+}
+
+fn policy(name: &str) -> AccessPolicy {
+    AccessPolicy {
+        name: name.to_owned(),
+        law: "a law".to_owned(),
+        purposes: vec!["credit".to_owned()],
+        legal_bases: vec![LegalBasis::Law.into()],
+        read: vec![PersonField::BirthName.into()],
+        ..AccessPolicy::default()
+    }
+}
+
+fn procedure(withdrawn: bool) -> Op {
+    let (procedure_code, purpose, law) = ("9.999".to_owned(), "loans".to_owned(), "a law".to_owned());
+    let fields = vec![PersonField::BirthName.into()];
+    put(Item::Procedure(Procedure { procedure_code, purpose, law, fields, withdrawn }))
+}
+
+fn feed(name: &str) -> Op {
+    put(Item::Feed(Feed {
+        name: name.to_owned(),
+        agency_id: "BANK".to_owned(),
+        purpose: "credit".to_owned(),
+        legal_basis: LegalBasis::Law.into(),
+        fields: vec![PersonField::BirthName.into()],
+        ..Feed::default()
+    }))
+}
+
+/// An agency whose policies give it tokens, if it has any.
+fn shop(policies: &[&str]) -> Op {
+    let policies = policies.iter().map(|name| (*name).to_owned()).collect();
+    let (agency_id, name) = ("SHOP".to_owned(), "Shop".to_owned());
+    put(Item::Agency(Agency { agency_id, name, policies, ..Agency::default() }))
+}
+
+fn receipt_key(node_id: u64, byte: u8) -> Op {
+    Op::ReceiptKey(NewReceiptKey { node_id, public_key: vec![byte; 32].into(), since_ms: byte.into() })
+}
+
+/// The register at the instant, and the changes after it.
+fn changes() -> [Vec<Op>; 2] {
+    let by_uid = Some(PersonKey { key: Some(Key::PersonUid(1)) });
+    let create = CreatePerson { person: driver(), accept_existing: false };
+    let consent = ConsentRecord {
+        consent_id: "c-1".to_owned(),
+        agency_id: "BANK".to_owned(),
+        fields: vec![PersonField::BirthName.into()],
+        purposes: vec!["credit".to_owned()],
+        from_ms: 1,
+        until_ms: 1000,
+        ..ConsentRecord::default()
+    };
+    let write = |kind| Op::Write(Write { write: Some(kind) });
+    let because = "misuse".to_owned();
+    let suspend = SuspendAgencyRequest { agency_id: "BANK".to_owned(), suspended: true, because };
+    [
+        vec![
+            put(Item::Policy(policy("kept"))),
+            put(Item::Policy(policy("taken"))),
+            put(Item::Policy(policy("deleted"))),
+            put(Item::Policy(AccessPolicy { operations: vec![Operation::Token.into()], ..policy("tokens") })),
+            shop(&["tokens"]),
+            agency("Bank", &["kept", "taken", "deleted"]),
+            procedure(false),
+            feed("kept"),
+            feed("deleted"),
+            write(Kind::Create(create.into())),
+            Op::GrantConsent(GrantConsent { key: by_uid, consent: Some(consent) }),
+            receipt_key(1, 1),
+        ],
+        vec![
+            shop(&[]),
+            shop(&["tokens"]),
+            put(Item::DeletedFeed("deleted".to_owned())),
+            procedure(true),
+            put(Item::Policy(AccessPolicy { law: "another law".to_owned(), ..policy("kept") })),
+            agency("Bank of another name", &["kept"]),
+            Op::ApplyPolicies(ApplyPoliciesRequest {
+                deleted_policies: vec!["deleted".to_owned()],
+                ..ApplyPoliciesRequest::default()
+            }),
+            Op::SuspendAgency(suspend),
+            Op::WithdrawConsent("c-1".to_owned()),
+            write(Kind::Credential(revocation())),
+            receipt_key(1, 2),
+            Op::AllocateNode(AllocateNode { name: "central-2".to_owned() }),
+            receipt_key(2, 3),
+        ],
+    ]
+}
+
+/// The entries of a log with these operations, the first of which makes node 1 the only member.
+fn log(ops: impl IntoIterator<Item = Op>) -> Vec<Entry> {
+    let node = NumberedMember { node_id: 1, member: Some(Member { node_id: 1, ..Member::default() }) };
+    let members = Membership { voter_sets: vec![VoterSet { node_ids: vec![1] }], members: vec![node] };
+    let batch = |(number, op)| {
+        let (request_id, agency_id) = (format!("r{number}"), "BANK".to_owned());
+        let context = RequestContext { request_id, agency_id, ..RequestContext::default() };
+        let entropy = vec![u8::try_from(number).unwrap(); 32].into();
+        let commands = vec![Command { context: Some(context), op: Some(op), entropy, ..Command::default() }];
+        let raised_by = "0.2.0".to_owned();
+        let batch = Batch { proposed_at_ms: 5, request_window_ms: 1000, commands, level: HIGHEST, raised_by };
+        Payload::Batch(batch.encode_to_vec().into())
+    };
+    let payloads =
+        std::iter::once(Payload::Membership(members)).chain(ops.into_iter().enumerate().map(batch));
+    let entry = |(index, payload)| Entry {
+        log_id: Some(LogId { term: 1, leader_id: 1, index }),
+        payload: Some(payload),
+    };
+    (0..).zip(payloads).map(entry).collect()
+}
+
+/// Applies such a log. None of the operations may be rejected.
+fn apply(state: &StateStore, ops: impl IntoIterator<Item = Op>) {
+    let outcomes = state.apply(&log(ops)).unwrap();
+    for reply in outcomes.into_iter().flat_map(|outcome| outcome.replies) {
+        assert!(!format!("{reply:?}").contains("Rejected("), "{reply:?}");
+    }
+}
+
+#[test]
+fn changes_after_the_restored_instant_are_applied_again_or_listed() {
+    let (folders, [before, after]) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), changes());
+    let [earlier, newest] = folders.each_ref().map(|folder| open(folder.path()));
+    apply(&earlier, before.clone());
+    apply(&newest, before.into_iter().chain(after));
+    let other_tokens = || {
+        let [earlier, newest] = [&earlier, &newest].map(|state| state.view().policies().clone());
+        earlier.token_keys_as_in(&newest).len()
+    };
+    assert_eq!(other_tokens(), 1);
+    let since = Since::of(&newest, super::super::archive::point(&earlier.applied())).unwrap();
+    let withdrawn = since.carry_into(&earlier).unwrap();
+
+    let paper = Paper { person_uid: 1, kind: "driving_licence".to_owned() };
+    let expected = Withdrawn {
+        suspended_agencies: vec!["BANK".to_owned()],
+        withdrawn_consents: vec!["c-1".to_owned()],
+        withdrawn_policies: [
+            "procedure 9.999",
+            "feed deleted",
+            "policy taken, deleted of agency BANK",
+            "policy deleted",
+        ]
+        .map(str::to_owned)
+        .into(),
+        changed_policies: ["agency BANK", "policy kept"].map(str::to_owned).into(),
+        papers_in_force: vec![paper],
+        unknown: String::new(),
+    };
+    assert_eq!(withdrawn, expected);
+    assert_eq!(other_tokens(), 0);
+    let view = earlier.view();
+    let agency = view.policies().agency("BANK").unwrap().clone();
+    assert_eq!((agency.suspended, agency.name.as_str()), (true, "Bank"));
+    assert_eq!(agency.policies, ["kept"]);
+    let (now, then) = (view.policies(), newest.view());
+    assert!(now.procedure("9.999").is_none(), "it is not in use again");
+    assert_eq!(now.feeds().collect::<Vec<_>>(), then.policies().feeds().collect::<Vec<_>>());
+    assert!(now.has_policy("kept") && now.has_policy("taken") && !now.has_policy("deleted"));
+    assert_ne!(view.consent("c-1").unwrap().unwrap().withdrawn_at_ms, 0);
+    let keys = |state: &StateStore| {
+        let rows = state.receipt_keys().unwrap().into_iter();
+        rows.map(|(id, row)| (id, row.keys.len())).collect::<Vec<_>>()
+    };
+    assert_eq!(keys(&earlier), [(1, 2), (2, 1)]);
+    assert_eq!(keys(&earlier), keys(&newest));
+    assert!(earlier.node(2).unwrap().unwrap().retired, "its id is not given out again");
+    assert_eq!(earlier.applied().next_node_id, 3);
+    // Done again there is nothing left to do.
+    let again = since.carry_into(&earlier).unwrap();
+    assert_eq!((again.suspended_agencies.len(), again.withdrawn_consents.len()), (0, 0));
+    assert_eq!((again.withdrawn_policies.len(), again.unknown.as_str()), (0, ""));
+}

@@ -1,0 +1,40 @@
+//! Computes the rules digest, which covers every file that can affect the result of a write: code, protocols and data tables.
+//! A node reports a decision that differs from its leader's only if both have the same digest.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// The top-level build script counts because it generates the table of fields by which a patch is applied.
+const RULES: [&str; 6] =
+    ["../../build.rs", "../../proto", "../proto", "../sha256", "../domain", "storage/state"];
+
+fn main() -> io::Result<()> {
+    let mut files = Vec::new();
+    for path in RULES {
+        println!("cargo:rerun-if-changed={path}");
+        collect(Path::new(path), &mut files)?;
+    }
+    files.sort();
+    let mut hasher = DefaultHasher::new();
+    for file in &files {
+        fs::read(file)?.hash(&mut hasher);
+    }
+    println!("cargo:rustc-env=DANCU_RULES_DIGEST={:016x}", hasher.finish());
+    let names: Vec<_> = files.iter().map(|file| file.to_string_lossy()).collect();
+    println!("cargo:rustc-env=DANCU_RULES_FILES={}", names.join(" "));
+    Ok(())
+}
+
+/// Adds the files at or below a path, except documentation and hidden files.
+fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+    let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
+    if is_hidden || path.extension().is_some_and(|extension| extension == "md") {
+        return Ok(());
+    }
+    if path.is_dir() {
+        return fs::read_dir(path)?.try_for_each(|entry| collect(&entry?.path(), files));
+    }
+    files.push(path.to_owned());
+    Ok(())
+}

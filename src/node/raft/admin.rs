@@ -1,0 +1,491 @@
+//! Changes of the cluster: forming it, adding, promoting and removing nodes, and transferring leadership.
+//!
+//! The leader carries out everything except [`Node::init`]; other nodes forward the request to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use dancu_proto::cluster::{Member, NodeRole, RaiseLevelRequest};
+use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, ConfirmRequest, admin_request};
+use dancu_proto::registry::RequestContext;
+use dancu_proto::store::{AllocateNode, Command, Reply, RetireNode, command, reply};
+use futures::future::{join_all, try_join_all};
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::errors::{ClientWriteError, RaftError};
+use openraft::{ChangeMembers, Instant as _, RaftMetrics};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::raft::error::Error;
+use crate::raft::leader;
+use crate::raft::node::Node;
+use crate::raft::peer::channel::{Me, To};
+use crate::raft::peer::client::adopt;
+use crate::raft::replica::Replica;
+use crate::raft::types::TypeConfig;
+use crate::storage::data_dir::Identity;
+use crate::testing::defect::{self, Defect};
+
+/// The agency id under which the cluster's own commands are stored in the request table.
+const CLUSTER_AGENCY: &str = "dancu.cluster";
+
+/// A learner may become a voter, and a voter the leader, when it lacks at most this many entries.
+const CAUGHT_UP: u64 = 1000;
+
+/// A node is considered available when it acknowledged a heartbeat within this time.
+const RECENTLY: Duration = Duration::from_secs(3);
+
+/// Time limit for a change of members.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Time limit for raising the level of a new cluster.
+const FIRST_RAISE: Duration = Duration::from_secs(3);
+
+fn state(what: impl Into<String>) -> Error {
+    Error::ClusterState(what.into())
+}
+
+fn not_changed(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Error {
+    match error.forward_to_leader() {
+        Some(_) => Error::NotReady("this node does not lead".to_owned()),
+        None => state(format!("the membership was not changed: {error}")),
+    }
+}
+
+/// Asks a node for its description, or assigns an identity to it; the node must then have the certificate for that name.
+async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Error> {
+    let address = to.address;
+    let answer = adopt(me, to, cluster_id).await;
+    answer.map_err(|status| state(format!("the node at {address} did not answer: {}", status.message())))
+}
+
+fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
+    answer.member.clone().ok_or_else(|| state(format!("the node at {address} did not send its description")))
+}
+
+impl Node {
+    /// Forms a cluster of waiting central nodes, this one included, which become its voters. Returns once there is a leader.
+    ///
+    /// May be repeated after an interruption: nodes that already joined this cluster keep their ids.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] for an invalid list, [`Error::ClusterState`] when a node is not free, or when there is no leader by
+    /// `deadline`.
+    pub async fn init(
+        &self,
+        addresses: Vec<String>,
+        deadline: Instant,
+    ) -> Result<(String, Vec<Member>), Error> {
+        let field = "peer_addresses";
+        if !matches!(addresses.len(), 1 | 3 | 5) {
+            return Err(Error::invalid(
+                field,
+                "a cluster starts with 1, 3 or 5 nodes: an even number tolerates no more failures",
+            ));
+        }
+        if addresses.iter().collect::<BTreeSet<_>>().len() != addresses.len() {
+            return Err(Error::invalid(field, "an address occurs twice"));
+        }
+        let name = self.member().name;
+        let identity = Identity { cluster_id: String::new(), node_id: 0, name: name.clone() };
+        let me = Me::new(identity, self.tls.clone());
+        let asked = addresses.iter().map(|address| ask(&me, To::stranger(address), ""));
+        let answers = try_join_all(asked).await?;
+        if answers.iter().any(|answer| answer.formed) {
+            // A node that lost its folder looks like a new one. With its old id it could vote again without knowing its earlier
+            // votes.
+            return Err(state(
+                "this cluster is already formed: add a waiting node with `dancu cluster add`; it gets a new id",
+            ));
+        }
+        let members = first_members(&addresses, &answers)?;
+        if !members.iter().any(|member| member.name == name) {
+            return Err(Error::invalid(field, "the list must contain the node that receives the request"));
+        }
+        let known = answers.iter().map(|answer| answer.cluster_id.as_str()).find(|id| !id.is_empty());
+        #[expect(clippy::disallowed_methods, reason = "made once, then replicated")]
+        let cluster_id = known.map_or_else(|| uuid::Uuid::new_v4().to_string(), str::to_owned);
+        let adopted = members.iter().map(|member| ask(&me, To::member(member.node_id, member), &cluster_id));
+        try_join_all(adopted).await?;
+        let described: BTreeMap<u64, Member> = members.iter().map(|m| (m.node_id, m.clone())).collect();
+        let formed = self.replica()?.raft.initialize(described).await;
+        formed.map_err(|error| state(format!("this cluster is already formed ({error})")))?;
+        self.replica()?.first_leader(&members, deadline).await?;
+        self.raise_first_level(deadline).await;
+        Ok((cluster_id, members))
+    }
+
+    /// Raises a new cluster to the highest level, because it has no version to return to. Its members refuse the leader's
+    /// request until they know the membership. If this fails, the level rises by itself later.
+    async fn raise_first_level(&self, deadline: Instant) {
+        let deadline = deadline.min(Instant::now() + FIRST_RAISE);
+        let raise = AdminRequest { op: Some(admin_request::Op::Raise(RaiseLevelRequest {})) };
+        while let Err(error) = self.admin(raise.clone(), deadline).await {
+            if Instant::now() >= deadline {
+                tracing::warn!(%error, "the new cluster is not at the highest level yet");
+                return;
+            }
+            sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    /// Carries out an operator's request, here or at the leader.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] with the reason for a refusal; [`Error::NoQuorum`] without a leader.
+    pub async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminResponse, Error> {
+        let replica = self.replica()?;
+        if replica.contact.is_removed() {
+            // A permanent state: the client must not retry it.
+            return Err(state(Error::Removed.to_string()));
+        }
+        loop {
+            let answer = match leader::current(&replica.raft) {
+                Some(id) if id == replica.identity.node_id => replica.lead_admin(&request).await,
+                Some(id) => replica.send_admin(id, &request, deadline).await,
+                None => Ok(None),
+            };
+            if let Some(response) = answer? {
+                return Ok(response);
+            }
+            if Instant::now() >= deadline {
+                return Err(Error::NoQuorum("no leader accepted the request".to_owned()));
+            }
+            leader::changed(&replica.raft, Duration::from_millis(100)).await;
+        }
+    }
+}
+
+/// The first voters with their ids, in the order of the addresses.
+fn first_members(addresses: &[String], answers: &[AdoptResponse]) -> Result<Vec<Member>, Error> {
+    let clusters: BTreeSet<&str> =
+        answers.iter().map(|a| a.cluster_id.as_str()).filter(|id| !id.is_empty()).collect();
+    if clusters.len() > 1 {
+        return Err(state("these nodes already belong to different clusters; give them empty data folders"));
+    }
+    let mut members = Vec::new();
+    for (position, (address, answer)) in addresses.iter().zip(answers).enumerate() {
+        let member = described(answer, address)?;
+        let id = position as u64 + 1;
+        if member.role() != NodeRole::Central {
+            return Err(state(format!("{} is provincial: only central nodes form a cluster", member.name)));
+        }
+        if member.node_id != 0 && member.node_id != id {
+            return Err(state(format!("{} is already node {} of a cluster", member.name, member.node_id)));
+        }
+        if members.iter().any(|other: &Member| other.name == member.name) {
+            return Err(state(format!("two nodes are named {}: change one name", member.name)));
+        }
+        members.push(Member { node_id: id, ..member });
+    }
+    Ok(members)
+}
+
+impl Replica {
+    /// Waits until one of the first members leads. The error lists the members that do not answer.
+    async fn first_leader(&self, members: &[Member], deadline: Instant) -> Result<(), Error> {
+        // The last quarter of the caller's time is reserved for finding the cause of a failure.
+        let quarter = deadline.saturating_duration_since(Instant::now()) / 4;
+        let wait = self.raft.wait(Some(3 * quarter));
+        // Before the first election, a node that forms a cluster considers itself the leader of term 0.
+        let led = |metrics: &RaftMetrics<_>| metrics.current_term > 0 && metrics.current_leader.is_some();
+        if wait.metrics(led, "a first leader").await.is_ok() {
+            return Ok(());
+        }
+        let others = members.iter().filter(|member| member.node_id != self.identity.node_id);
+        let asked = others.map(|member| async move {
+            let answer = timeout(quarter / 2, self.calls.confirm(member, ConfirmRequest::default())).await;
+            let why = match answer {
+                Ok(Ok(_)) => return None,
+                Ok(Err(status)) => status.message().to_owned(),
+                Err(_) => "no answer in time".to_owned(),
+            };
+            Some(format!("{} at {} ({why})", member.name, member.peer_address))
+        });
+        let missing: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        let missing = match missing.is_empty() {
+            true => "all nodes answer, so there should be a leader soon".to_owned(),
+            false => format!("not reached by {}: {}", self.identity.name, missing.join(", ")),
+        };
+        Err(state(format!(
+            "the nodes belong to cluster {} now and have not elected a leader yet; {missing}. They keep trying on their own: \
+             do not form the cluster again, check `dancu cluster status`",
+            self.identity.cluster_id
+        )))
+    }
+
+    async fn send_admin(
+        &self,
+        leader: u64,
+        request: &AdminRequest,
+        deadline: Instant,
+    ) -> Result<Option<AdminResponse>, Error> {
+        let Some(member) = leader::member(&self.raft, leader) else { return Ok(None) };
+        let left = deadline.saturating_duration_since(Instant::now());
+        match self.calls.admin(&member, request.clone(), left).await {
+            Ok(response) if response.refused.is_empty() => Ok(Some(response)),
+            Ok(response) => Err(state(response.refused)),
+            // The node no longer leads or has stopped; another one takes over.
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// Carries out a request as the leader; `None` when this node no longer leads and the request must go elsewhere.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] with the reason for a refusal.
+    pub async fn lead_admin(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
+        match self.lead(request).await {
+            Err(Error::NotReady(_)) => Ok(None),
+            done => done,
+        }
+    }
+
+    /// The same; [`Error::NotReady`] when this node no longer leads, or is transferring leadership.
+    async fn lead(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
+        use admin_request::Op;
+        // A change of members could not be committed, and would take effect unexpectedly later.
+        let doubt = self.agreement.doubt(&self.raft).filter(|_| !matches!(request.op, Some(Op::Transfer(_))));
+        if let Some(why) = doubt {
+            return Err(state(why));
+        }
+        let mut response = AdminResponse::default();
+        match &request.op {
+            Some(Op::Add(add)) => response.added = Some(self.add(&add.peer_address).await?),
+            Some(Op::Promote(promote)) => self.promote(promote.node_id).await?,
+            Some(Op::Remove(remove)) if remove.node_id == self.identity.node_id => {
+                // A leader cannot remove itself; its successor does.
+                self.transfer(0).await?;
+                return Ok(None);
+            }
+            Some(Op::Remove(remove)) => self.remove(remove.node_id).await?,
+            Some(Op::Relocate(to)) => {
+                response.added = Some(self.relocate(to.node_id, &to.peer_address).await?);
+            }
+            Some(Op::Transfer(transfer)) => response.leader_id = self.transfer(transfer.node_id).await?,
+            Some(Op::Raise(_)) => response.level = self.raise_level().await?,
+            None => return Err(Error::invalid("op", "the request has no operation")),
+        }
+        Ok(Some(response))
+    }
+
+    async fn add(&self, address: &str) -> Result<Member, Error> {
+        let me = self.calls.me();
+        let answer = ask(me, To::stranger(address), "").await?;
+        let mut member = described(&answer, address)?;
+        let known = leader::member(&self.raft, member.node_id);
+        if answer.cluster_id == self.identity.cluster_id
+            && known.is_some_and(|known| known.peer_address != address)
+        {
+            // An existing member at a new address.
+            return self.relocate(member.node_id, address).await;
+        }
+        let _one_at_a_time = self.turns.adding.lock().await;
+        if answer.cluster_id.is_empty() {
+            self.supports_level(&answer, &member.name)?;
+            self.retire_abandoned(&member.name).await?;
+            let allocate = command::Op::AllocateNode(AllocateNode { name: member.name.clone() });
+            member.node_id = match self.cluster_write(allocate).await?.reply {
+                Some(reply::Reply::NodeId(id)) if defect::has(Defect::ReusedNodeId) => self.reused(id)?,
+                Some(reply::Reply::NodeId(id)) => id,
+                other => return Err(Error::refused(other)),
+            };
+            let to = To { address, ..To::member(member.node_id, &member) };
+            ask(me, to, &self.identity.cluster_id).await?;
+        } else if answer.cluster_id != self.identity.cluster_id {
+            return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
+        } else if leader::is_member(&self.raft, member.node_id) {
+            return Err(state(format!("{} is already a member, node {}", member.name, member.node_id)));
+        } else if self.retired(member.node_id)? {
+            return Err(state(format!(
+                "{} was removed as node {}, and ids are never reused: stop it, empty its data folder, add it again",
+                member.name, member.node_id
+            )));
+        }
+        let adding = self.raft.add_learner(member.node_id, member.clone(), false);
+        let added = tokio::time::timeout(TIMEOUT, adding).await;
+        let added = added.map_err(|_| {
+            state("no majority has confirmed the new member yet; check `dancu cluster status`")
+        })?;
+        added.map_err(|error| not_changed(&error))?;
+        Ok(member)
+    }
+
+    /// Retires an id that an earlier request assigned to a node of this name but that no member has. That request was
+    /// interrupted before the node received the id, or the node lost its folder before it became a member. No other request can
+    /// be adding the node now: additions run one at a time, and an entry of a former leader that is missing in this log can no
+    /// longer be committed.
+    async fn retire_abandoned(&self, name: &str) -> Result<(), Error> {
+        match self.state.live_node_named(name)? {
+            Some(id) if leader::member(&self.raft, id).is_none() => self.retire(id).await,
+            _ => Ok(()),
+        }
+    }
+
+    async fn retire(&self, id: u64) -> Result<(), Error> {
+        match self.cluster_write(command::Op::RetireNode(RetireNode { node_id: id })).await?.reply {
+            Some(reply::Reply::Retired(_)) => Ok(()),
+            other => Err(Error::refused(other)),
+        }
+    }
+
+    async fn promote(&self, id: u64) -> Result<(), Error> {
+        let member = self.member_named(id)?;
+        if member.role() != NodeRole::Central {
+            return Err(state(format!("{} is provincial: only central nodes vote", member.name)));
+        }
+        self.catch_up(&member).await?;
+        if let Some(why) = self.agreement.doubt(&self.raft) {
+            return Err(state(format!("{} cannot vote yet: {why}", member.name)));
+        }
+        let with_it = &leader::voters(&self.raft) | &BTreeSet::from([id]);
+        self.check_majority(&with_it, &format!("{} cannot vote yet", member.name)).await?;
+        self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await
+    }
+
+    async fn remove(&self, id: u64) -> Result<(), Error> {
+        if let Ok(member) = self.member_named(id) {
+            let voters: BTreeSet<u64> = leader::voters(&self.raft);
+            let only = BTreeSet::from([id]);
+            if voters.contains(&id) {
+                self.check_majority(&(&voters - &only), &format!("{} cannot be removed", member.name))
+                    .await?;
+                self.change(ChangeMembers::RemoveVoters(only.clone()), false).await?;
+            }
+            if leader::is_member(&self.raft, id) {
+                self.change(ChangeMembers::RemoveNodes(only), false).await?;
+            }
+        }
+        // Last, so that an interrupted removal is completed when it is repeated.
+        self.retire(id).await
+    }
+
+    /// Transfers leadership to the voter `to`, or to the most up-to-date voter when `to` is 0. Returns the new leader.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] when no voter is nearly up to date.
+    pub async fn transfer(&self, to: u64) -> Result<u64, Error> {
+        if to == self.identity.node_id {
+            return Ok(to);
+        }
+        let successor = match to {
+            0 => self.furthest_voter().ok_or_else(|| state("no other voter has caught up"))?,
+            id if leader::voters(&self.raft).contains(&id) => id,
+            id => return Err(state(format!("node {id} does not vote"))),
+        };
+        // The leader accepts no writes during a transfer, so it must not wait for a lagging successor.
+        self.caught_up(&self.member_named(successor)?)?;
+        let fatal = |e: openraft::errors::Fatal<_>| Error::Fault(e.to_string());
+        self.raft.trigger().transfer_leader(successor).await.map_err(fatal)?;
+        let wait = self.raft.wait(Some(Duration::from_secs(10)));
+        let moved = wait.metrics(
+            |metrics| metrics.current_leader.is_some_and(|id| id != self.identity.node_id),
+            "another leader",
+        );
+        match moved.await {
+            Ok(metrics) => Ok(metrics.current_leader.unwrap_or(successor)),
+            Err(_) => {
+                Err(state(format!("node {successor} did not take over in time; there will be an election")))
+            }
+        }
+    }
+
+    fn furthest_voter(&self) -> Option<u64> {
+        let voters = leader::voters(&self.raft);
+        let watch = self.raft.metrics();
+        let metrics = watch.borrow_watched();
+        let known = metrics.replication.iter().flatten();
+        let others = known.filter(|(id, _)| **id != self.identity.node_id && voters.contains(id));
+        others.max_by_key(|(_, matched)| matched.map(|log_id| log_id.index)).map(|(id, _)| *id)
+    }
+
+    /// Waits some seconds for a member that was added a moment ago.
+    async fn catch_up(&self, member: &Member) -> Result<(), Error> {
+        // Only the leader knows how far others are.
+        let is_decided = |metrics: &RaftMetrics<TypeConfig>| {
+            metrics.replication.is_none()
+                || lacked(metrics, member.node_id).is_some_and(|entries| entries <= CAUGHT_UP)
+        };
+        // What it still lacks is said below.
+        drop(self.raft.wait(Some(2 * RECENTLY)).metrics(is_decided, "a member that has caught up").await);
+        self.caught_up(member)
+    }
+
+    fn caught_up(&self, member: &Member) -> Result<(), Error> {
+        let watch = self.raft.metrics();
+        match lacked(&watch.borrow_watched(), member.node_id) {
+            Some(entries) if entries <= CAUGHT_UP => Ok(()),
+            Some(entries) => Err(state(format!(
+                "{} lacks {entries} entries: retry when `dancu cluster status` shows less than {CAUGHT_UP}",
+                member.name
+            ))),
+            None => Err(state(format!("{} has not answered this leader yet: retry", member.name))),
+        }
+    }
+
+    /// Refuses a change of voters for which no majority is available, because it would block all writes. A new leader has no
+    /// responses yet, so it waits for them.
+    async fn check_majority(&self, voters: &BTreeSet<u64>, what: &str) -> Result<(), Error> {
+        let me = self.identity.node_id;
+        let enough = |metrics: &RaftMetrics<TypeConfig>| {
+            let heard = |id: &u64| metrics.heartbeat.as_ref().and_then(|all| all.get(id).copied().flatten());
+            let answers = |id: &&u64| **id == me || heard(id).is_some_and(|at| at.elapsed() < RECENTLY);
+            voters.iter().filter(answers).count() > voters.len() / 2
+        };
+        let wait = self.raft.wait(Some(RECENTLY));
+        let answered = wait.metrics(enough, "answers of the future voters").await;
+        answered.map(drop).map_err(|_| {
+            state(format!(
+                "{what}: no majority of the {} future voters answers now. Bring the others back first; \
+                 `dancu cluster status` shows them",
+                voters.len()
+            ))
+        })
+    }
+
+    pub(super) async fn change(&self, change: ChangeMembers<u64, Member>, retain: bool) -> Result<(), Error> {
+        let changed = tokio::time::timeout(TIMEOUT, self.raft.change_membership(change, retain)).await;
+        match changed {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(error)) => Err(not_changed(&error)),
+            Err(_) => Err(state(
+                "no majority has confirmed the change of members yet: it completes as soon as one does, and \
+                 `dancu cluster status` shows it until then",
+            )),
+        }
+    }
+
+    pub(super) fn member_named(&self, id: u64) -> Result<Member, Error> {
+        leader::member(&self.raft, id).ok_or_else(|| state(format!("node {id} is not a member")))
+    }
+
+    fn retired(&self, id: u64) -> Result<bool, Error> {
+        Ok(self.state.node(id)?.is_some_and(|row| row.retired))
+    }
+
+    /// The last id, if it can be reused; `new` when there is none.
+    fn reused(&self, new: u64) -> Result<u64, Error> {
+        for id in (1..new).rev() {
+            if self.retired(id)? {
+                return Ok(id);
+            }
+        }
+        Ok(new)
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the command carries the id to all nodes")]
+    async fn cluster_write(&self, op: command::Op) -> Result<Reply, Error> {
+        let context = RequestContext {
+            request_id: uuid::Uuid::new_v4().simple().to_string(),
+            agency_id: CLUSTER_AGENCY.to_owned(),
+            ..RequestContext::default()
+        };
+        let command = Command { context: Some(context), op: Some(op), ..Command::default() };
+        self.write(command, Instant::now() + TIMEOUT).await
+    }
+}
+
+/// The number of entries that a node lacks; `None` before it has answered this leader.
+fn lacked(metrics: &RaftMetrics<TypeConfig>, node_id: u64) -> Option<u64> {
+    let matched = (*metrics.replication.as_ref()?.get(&node_id)?)?;
+    Some(metrics.last_log_index.unwrap_or(0).saturating_sub(matched.index))
+}

@@ -1,0 +1,277 @@
+//! Replication of the audit logs: each node periodically signs a checkpoint of its log, which the cluster stores, and the
+//! central nodes copy all logs.
+//!
+//! ```text
+//! own log grew -> sign (size, root) -> a normal write -> every node knows it -> the log may never shrink below it
+//! central node -> "from position n on" -> any node -> records -> copy, compared with the checkpoint -> index
+//! ```
+//!
+//! A checkpoint follows its records, and answers do not wait for it, so a node that is cut off can continue. If the cluster
+//! refuses a checkpoint, or the last one does not match this node's log, the log has lost or changed records. The node then
+//! answers no more lookups.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use dancu_proto::cluster::Member;
+use dancu_proto::peer::ReadAuditResponse;
+use dancu_proto::registry::{Checkpoint, LogCoverage};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, reply};
+use dancu_runtime::config::AuditConfig;
+use dancu_runtime::machine::{self, now_ms};
+use dancu_runtime::metrics::NodeLabels;
+use tokio::time::Instant;
+use tonic::Status;
+
+use crate::audit::log::frame;
+use crate::audit::{Audit, AuditError};
+use crate::raft::error::Error;
+use crate::raft::leader;
+use crate::raft::node::Node;
+use crate::raft::replica::{Replica, after};
+
+/// Time for the cluster to accept a checkpoint; after that the next one is tried.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How often a central node fetches records from the others.
+const FETCH: Duration = Duration::from_secs(1);
+
+/// Time limit of one such round; missing records are fetched in the next one.
+const ROUND: Duration = Duration::from_secs(2);
+
+/// Maximum bytes of records in a response.
+const CHUNK_BYTES: usize = 4 << 20;
+
+/// Starts the tasks that sign and fetch. They end with the replica.
+pub fn start(replica: &Arc<Replica>, config: &AuditConfig) {
+    if replica.audit.is_some() {
+        tokio::spawn(sign(Arc::downgrade(replica), Duration::from_millis(config.checkpoint_interval_ms)));
+        tokio::spawn(carry(Arc::downgrade(replica), config.retention_days));
+    }
+}
+
+async fn sign(replica: Weak<Replica>, interval: Duration) {
+    while let Some(replica) = after(&replica, interval).await {
+        let Some(audit) = &replica.audit else { return };
+        if audit.closed().is_some() || replica.in_service().is_err() {
+            continue;
+        }
+        if let Err(error) = checkpoint(&replica, audit, Instant::now() + TIMEOUT).await {
+            tracing::debug!(%error, "signing a checkpoint of the audit log failed; it will be retried");
+        }
+    }
+}
+
+/// The newest checkpoint of this node's log. Signs a new one when there are uncovered records. `None` while the log is empty.
+///
+/// # Errors
+/// As [`Replica::write`]; [`Error::Fault`] when the log contradicts the cluster's checkpoint.
+pub async fn checkpoint(
+    replica: &Replica,
+    audit: &Arc<Audit>,
+    deadline: Instant,
+) -> Result<Option<Checkpoint>, Error> {
+    let id = audit.owner().node_id;
+    let known = || replica.state.audit_checkpoint(id);
+    let (signer, last) = (audit.clone(), known()?);
+    let before = last.clone();
+    let signed = machine::blocking(move || signer.checkpoint(before.as_ref())).await?;
+    let Some(signed) = signed.map_err(|error| closed(replica, audit, &error))? else { return Ok(last) };
+    let op = Some(Op::AuditCheckpoint(signed.clone()));
+    let reply = replica.write(Command { op, ..Command::default() }, deadline).await?;
+    match reply.reply {
+        Some(reply::Reply::Checkpointed(_)) => Ok(Some(signed)),
+        refused => {
+            // The cluster may have accepted another checkpoint of this node meanwhile.
+            let newer = known()?.filter(|newer| newer.size >= signed.size);
+            newer.map(Some).ok_or_else(|| Error::refused(refused))
+        }
+    }
+}
+
+fn closed(replica: &Replica, audit: &Audit, error: &AuditError) -> Error {
+    if audit.closed().is_some() {
+        replica.metrics.audit_closed.set(1);
+        tracing::error!(%error, "this node no longer answers lookups");
+    }
+    Error::Fault(error.to_string())
+}
+
+/// Returns records of this node's log to a member.
+///
+/// # Errors
+/// `UNAVAILABLE` when the log cannot be read.
+pub async fn read(replica: &Replica, by: u64, from: u64) -> Result<ReadAuditResponse, Status> {
+    let unavailable = |error: &AuditError| Status::unavailable(error.to_string());
+    let audit = replica.audit.clone().ok_or_else(|| Status::unavailable("this node has no audit log"))?;
+    let segments = audit.log().map_err(|error| unavailable(&error))?.segments().clone();
+    audit.has_fetched(by, from);
+    let (size, first) = (segments.size(), segments.first());
+    if from < first || from >= size {
+        let before = segments.tree.frontier(first).map_err(|error| unavailable(&error.into()))?;
+        return Ok(ReadAuditResponse { frames: Bytes::new(), size, first, frontier: before.to_bytes() });
+    }
+    let reading = machine::blocking(move || {
+        let mut frames = Vec::new();
+        let put = |_, record: &[u8]| frame::put(&mut frames, |frames| frames.extend_from_slice(record));
+        segments.visit(from, CHUNK_BYTES, put).map(|()| frames)
+    });
+    let read = reading.await.map_err(|error| Status::internal(error.to_string()))?;
+    let frames = read.map_err(|error| unavailable(&error))?.into();
+    Ok(ReadAuditResponse { frames, size, first, frontier: Vec::new() })
+}
+
+/// True when this node votes: the voters keep the logs of all nodes.
+pub fn is_central(replica: &Replica) -> bool {
+    leader::voters(&replica.raft).contains(&replica.identity.node_id)
+}
+
+/// Fetches new records from the other members, as far as they can be reached by `deadline`.
+pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
+    let Ok(_one_at_a_time) = tokio::time::timeout_at(deadline, replica.turns.fetching.lock()).await else {
+        return;
+    };
+    let fetching = leader::others(&replica.raft).map(|(member, _)| async move {
+        match tokio::time::timeout_at(deadline, fetch_of(replica, audit, &member)).await {
+            Ok(Ok(())) | Err(_) => {}
+            Ok(Err(why)) => {
+                tracing::debug!(node_id = member.node_id, %why, "fetching the audit log of a node failed");
+            }
+        }
+    });
+    futures::future::join_all(fetching).await;
+    for node_id in audit.archive().nodes().unwrap_or_default() {
+        if let Ok(Some(segments)) = audit.segments_of(node_id) {
+            replica.metrics.audit_carried.get_or_create(&NodeLabels { node: node_id }).set(segments.size());
+        }
+    }
+}
+
+/// Why a log was not fetched.
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+/// Fetches all missing records of a member's log.
+async fn fetch_of(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
+    let node_id = member.node_id;
+    loop {
+        // The first access opens the copy, which may take a while.
+        let copies = audit.clone();
+        let held = machine::blocking(move || copies.archive().coverage(node_id)).await??.held;
+        let answer = replica.calls.read_audit(member, held, TIMEOUT).await;
+        let answer = answer.map_err(|status| status.message().to_owned())?;
+        if answer.first > held && held == 0 {
+            let (archive, first) = (audit.clone(), answer.first);
+            let begin = move || archive.archive().begin_after(node_id, first, &answer.frontier);
+            machine::blocking(begin).await??;
+            continue;
+        }
+        if answer.first > held {
+            return Err(format!("that node has deleted its records {held} to {}", answer.first - 1).into());
+        }
+        let last = replica.state.audit_checkpoint(node_id)?;
+        let (archive, done, size) = (audit.clone(), answer.frames.is_empty(), answer.size);
+        let take = move || archive.archive().take(node_id, held, &answer.frames, size, last.as_ref());
+        let now_held = machine::blocking(take).await??;
+        if done || now_held >= size {
+            return Ok(());
+        }
+    }
+}
+
+/// Periodically fetches records, indexes them, and deletes those older than the retention.
+async fn carry(replica: Weak<Replica>, retention_days: u64) {
+    // The last error, to log it once and not every second.
+    let mut trouble = String::new();
+    while let Some(replica) = after(&replica, FETCH).await {
+        let Some(audit) = replica.audit.clone() else { return };
+        if replica.in_service().is_err() {
+            continue;
+        }
+        let reopening = audit.clone();
+        drop(machine::blocking(move || reopening.reopen()).await);
+        let central = is_central(&replica);
+        if central {
+            fetch(&replica, &audit, Instant::now() + ROUND).await;
+        }
+        let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
+        let tidying = machine::blocking(move || {
+            let gone_through = if central { audit.index_new_records() } else { Ok(()) };
+            // Regardless of errors above: one unreadable log must not keep the others forever.
+            let retained = match retention_days {
+                0 => Ok(()),
+                days => audit.retain(Duration::from_secs(days * 86_400), &centrals),
+            };
+            gone_through.and(retained)
+        });
+        match tidying.await {
+            Ok(Ok(())) => trouble.clear(),
+            Err(_) => {}
+            Ok(Err(error)) => {
+                if trouble != error.to_string() {
+                    tracing::warn!(%error, "indexing the audit logs failed; it will be retried");
+                    trouble = error.to_string();
+                }
+            }
+        }
+    }
+}
+
+impl Node {
+    /// Fetches new audit records from the other nodes, as far as they can be reached by `deadline`, and returns how much of
+    /// each log is indexed here.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] on a node that does not vote, which has only its own log, or has no audit log; [`Error::Fault`] when
+    /// the disk fails.
+    pub async fn fetch_audit(&self, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
+        let replica = self.replica()?;
+        let Some(audit) = &replica.audit else {
+            return Err(Error::ClusterState("this node has no audit log".to_owned()));
+        };
+        if !is_central(replica) {
+            let members = leader::members(&replica.raft).into_iter().filter(|(_, voter)| *voter);
+            let names: Vec<String> = members.map(|(member, _)| member.name).collect();
+            let names = names.join(", ");
+            return Err(Error::ClusterState(format!("this node has only its own log: ask one of {names}")));
+        }
+        fetch(replica, audit, deadline).await;
+        let members =
+            leader::members(&replica.raft).into_iter().map(|(member, _)| (member.node_id, member.name));
+        let names: BTreeMap<u64, String> = members.collect();
+        let audit = audit.clone();
+        let looked = machine::blocking(move || {
+            if let Err(error) = audit.index_new_records() {
+                // The coverage of that node then stops growing, which the response shows.
+                tracing::warn!(%error, "indexing an audit log failed");
+            }
+            coverage(&audit, names)
+        });
+        Ok(looked.await??)
+    }
+}
+
+/// How much of each log is indexed, for current members and for former ones with copies here.
+fn coverage(audit: &Audit, mut names: BTreeMap<u64, String>) -> Result<Vec<LogCoverage>, AuditError> {
+    let own = audit.owner().node_id;
+    for node_id in audit.archive().nodes()?.into_iter().chain([own]) {
+        names.entry(node_id).or_default();
+    }
+    let index = audit.archive().index()?;
+    let of = |(node_id, name)| {
+        let through = index.next(node_id)?;
+        let (held, known, asked_at_ms) = if node_id == own {
+            (through, audit.log().map_or(through, |log| log.segments().size()), now_ms())
+        } else {
+            match audit.archive().coverage(node_id) {
+                Ok(found) => (through, found.known, found.asked_at_ms),
+                // Nothing of an unusable copy is shown.
+                Err(_) => (0, through, 0),
+            }
+        };
+        Ok(LogCoverage { node_id, name, held, known: known.max(held), asked_at_ms })
+    };
+    names.into_iter().map(of).collect()
+}

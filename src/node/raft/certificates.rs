@@ -1,0 +1,24 @@
+//! The expiry of the certificates at a node's listeners.
+
+use std::sync::Arc;
+
+use dancu_proto::cluster::CertificateStatus;
+use dancu_runtime::tls::{Circle, Tls};
+
+use crate::raft::node::Node;
+
+impl Node {
+    /// The expiry of each certificate and of its authority.
+    pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
+        let shown = [(Circle::Clients, self.client_tls.get()), (Circle::Peers, self.tls.as_ref())];
+        let status = |(circle, tls): (Circle, Option<&Arc<Tls>>)| {
+            let ends = tls?.ends();
+            Some(CertificateStatus {
+                listener: circle.name().to_owned(),
+                ends_ms: ends.certificate.saturating_mul(1000),
+                authority_ends_ms: ends.authority.saturating_mul(1000),
+            })
+        };
+        shown.into_iter().filter_map(status).collect()
+    }
+}

@@ -1,0 +1,126 @@
+//! The time that a leader gives to log entries.
+//!
+//! The state machine takes time only from the log, where it never decreases. If a leader's clock were a month ahead, all nodes
+//! would permanently follow: request ids would expire before their retries, old versions would be deleted too early, and
+//! consents would end. So each voter sends its clock when it confirms the leader. If the leader's clock is far from the voters'
+//! median, entries get the median.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use dancu_proto::peer::ConfirmRequest;
+use dancu_runtime::machine::{Moment, now_ms};
+use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
+use tokio::time::timeout;
+
+use super::context::Context;
+use super::leader;
+use super::read_index::ATTEMPT;
+use super::types::Raft;
+
+/// Maximum difference between the leader's clock and the median at which the leader's clock is used. More than synchronised
+/// clocks differ, and less than the shortest request window.
+const TOLERANCE_MS: u64 = 10_000;
+
+/// How long a voter's clock reading is used. Voters send one twice a second.
+const FRESH: Duration = Duration::from_secs(10);
+
+/// The voters' clocks, from their responses.
+#[derive(Default)]
+pub struct Clocks {
+    /// Each voter's clock reading, and when it was received.
+    told: Mutex<BTreeMap<u64, (u64, Moment)>>,
+    /// True when this node's clock was far off at the last check.
+    is_off: AtomicBool,
+}
+
+impl Clocks {
+    /// Notes a voter's clock; 0 from earlier versions, which do not send it.
+    pub fn note(&self, voter: u64, its_ms: u64) {
+        let its_ms = if its_ms == 0 { now_ms() } else { its_ms };
+        let mut told = self.told.lock();
+        told.insert(voter, (its_ms, Moment::now()));
+    }
+
+    /// The time for an entry; `None` while fewer than a majority of clocks are known.
+    pub fn agreed(&self, raft: &Raft) -> Option<u64> {
+        let me = raft.node_id();
+        let mut told = self.told.lock();
+        told.retain(|_, (_, heard)| heard.elapsed() < FRESH);
+        if !leader::is_majority(raft, |voter| voter == me || told.contains_key(voter)) {
+            return None;
+        }
+        let since = |heard: &Moment| u64::try_from(heard.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let others = told.values().map(|(its_ms, heard)| its_ms.saturating_add(since(heard))).collect();
+        let own = now_ms();
+        let agreed = agreed(own, others);
+        let is_off = agreed != own;
+        if self.is_off.swap(is_off, Ordering::Relaxed) != is_off && is_off {
+            tracing::warn!(
+                own_ms = own,
+                agreed_ms = agreed,
+                "this node's clock is far from those of the other voters: writes get the voters' median time. Correct the clock"
+            );
+        }
+        Some(agreed)
+    }
+}
+
+impl Context {
+    /// The time for an entry proposed now; `None` on a node that cannot lead at the moment.
+    pub async fn entry_time(&self) -> Option<u64> {
+        let agreed = || self.calls.clocks.agreed(&self.raft);
+        if let Some(agreed) = agreed() {
+            return Some(agreed);
+        }
+        // A new leader has not received their clocks yet.
+        let voters = leader::others(&self.raft).filter(|(_, votes)| *votes);
+        let mut asking: FuturesUnordered<_> = voters
+            .map(|(voter, _)| async move { self.calls.confirm(&voter, ConfirmRequest::default()).await })
+            .collect();
+        let heard = async {
+            while asking.next().await.is_some() {
+                if let Some(agreed) = agreed() {
+                    return Some(agreed);
+                }
+            }
+            None
+        };
+        timeout(ATTEMPT, heard).await.ok().flatten()
+    }
+}
+
+/// The leader's clock, unless it is far from the median. With an even number of clocks, the earlier of the two in the middle: a
+/// time that stands still for a while does less harm than one that runs ahead.
+fn agreed(own: u64, mut all: Vec<u64>) -> u64 {
+    all.push(own);
+    all.sort_unstable();
+    let median = all[(all.len() - 1) / 2];
+    if own.abs_diff(median) > TOLERANCE_MS { median } else { own }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outlying_clock_is_ignored() {
+        const NOW: u64 = 1_800_000_000_000;
+        const MONTH: u64 = 30 * 86_400_000;
+        let cases = [
+            ("alone", NOW, vec![], NOW),
+            ("all are kept right", NOW, vec![NOW - 900, NOW + 700], NOW),
+            ("the leader's is ahead", NOW + MONTH, vec![NOW, NOW + 5], NOW + 5),
+            ("the leader's is behind", NOW - MONTH, vec![NOW, NOW + 5], NOW),
+            ("another one is ahead", NOW, vec![NOW + MONTH, NOW + 5], NOW),
+            ("one of two is ahead", NOW, vec![NOW + MONTH], NOW),
+            ("the leader's, of two", NOW + MONTH, vec![NOW], NOW),
+            ("two of five", NOW + MONTH, vec![NOW, NOW + 1, NOW + 2, NOW + MONTH], NOW + 2),
+        ];
+        for (case, own, others, expected) in cases {
+            assert_eq!(agreed(own, others), expected, "{case}");
+        }
+    }
+}

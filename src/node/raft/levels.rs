@@ -1,0 +1,314 @@
+//! Raises the level of the cluster: see `domain::level`.
+//!
+//! ```text
+//! member -- each response to the leader: the highest level that it offers -->  Offers
+//! all members offer more than the present level, for raft.raise_level_after_ms --> the next entry has the new level
+//! ```
+//!
+//! Entries that need the new level follow after that one.
+//!
+//! A member that does not answer prevents a rise, because it may return with its former version. Removed members do not count.
+//! An operator can hold the level (`storage::hold`): a member then offers only the present one.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use dancu_domain::level::{self, CHANGES, HIGHEST, LOWEST};
+use dancu_proto::cluster::{HoldLevelResponse, LevelStatus, Member};
+use dancu_proto::peer::AdoptResponse;
+use dancu_proto::store::Command;
+use dancu_proto::store::command::Op;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::{self, Moment, now_ms};
+use futures::future::join_all;
+use parking_lot::Mutex;
+
+use crate::raft::error::{Error, ProposeError};
+use crate::raft::leader;
+use crate::raft::replica::{Replica, after};
+use crate::storage::hold::Hold;
+
+/// A member that has not answered for this long may have returned to its former version.
+const SILENT: Duration = Duration::from_secs(10);
+
+/// The shortest and the longest interval between a leader's checks.
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+
+/// The offer of a member.
+#[derive(Clone, Copy)]
+struct Offer {
+    highest: u32,
+    /// The time at which it first offered this level.
+    since: Moment,
+    /// The time of its last response.
+    heard: Moment,
+}
+
+/// The levels that the members offer, from their responses to this node as leader.
+#[derive(Default)]
+pub struct Offers {
+    offers: Mutex<BTreeMap<u64, Offer>>,
+    /// The level for new entries; 0 for the present one.
+    raises_to: AtomicU32,
+}
+
+impl Offers {
+    /// Notes a member's offer; 0 also from a version that does not report it.
+    pub fn note(&self, member: u64, highest: u32) {
+        let now = Moment::now();
+        let new = Offer { highest, since: now, heard: now };
+        let mut offers = self.offers.lock();
+        let offer = offers.entry(member).or_insert(new);
+        *offer = if offer.highest == highest { Offer { heard: now, ..*offer } } else { new };
+    }
+
+    /// The highest level that all these members offer, and for how long all have offered theirs; `None` while one of them does
+    /// not answer.
+    fn common(&self, members: &[u64]) -> Option<(u32, Duration)> {
+        let offers = self.offers.lock();
+        let offers = members.iter().map(|id| offers.get(id).filter(|offer| offer.heard.elapsed() < SILENT));
+        offers
+            .map(|offer| offer.map(|offer| (offer.highest, offer.since.elapsed())))
+            .reduce(|one, other| one.zip(other).map(|(one, other)| (one.0.min(other.0), one.1.min(other.1))))
+            .flatten()
+    }
+
+    /// True if a member answers and offers this level.
+    fn has(&self, member: u64, level: u32) -> bool {
+        self.offers
+            .lock()
+            .get(&member)
+            .is_some_and(|offer| offer.highest >= level && offer.heard.elapsed() < SILENT)
+    }
+
+    /// The level for a new entry; 0 for the present one.
+    pub fn raises_to(&self) -> u32 {
+        self.raises_to.load(Ordering::Relaxed)
+    }
+
+    /// Forgets the offers when another node leads, because the members respond to that node.
+    fn forget(&self) {
+        self.offers.lock().clear();
+        self.raises_to.store(0, Ordering::Relaxed);
+    }
+}
+
+/// A node's own settings for the level.
+pub struct Levels {
+    /// Whether this node holds the level.
+    hold: Arc<Hold>,
+    /// How long all members must have offered more.
+    after: Duration,
+}
+
+impl Levels {
+    /// The settings of a node.
+    pub fn new(config: &NodeConfig) -> Self {
+        let after = Duration::from_millis(config.raft.raise_level_after_ms);
+        Self { hold: Arc::new(Hold::of(&config.data_dir)), after }
+    }
+}
+
+/// Starts the task that raises the level while this node leads. It ends with the replica.
+pub fn start(replica: &Arc<Replica>) {
+    tokio::spawn(raise_in_time(
+        Arc::downgrade(replica),
+        (replica.levels.after / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1),
+    ));
+}
+
+async fn raise_in_time(replica: Weak<Replica>, look: Duration) {
+    while let Some(replica) = after(&replica, look).await {
+        if !replica.leads() || replica.in_service().is_err() {
+            replica.calls.offers.forget();
+            continue;
+        }
+        if let Some((level, offered_for)) = replica.next_level()
+            && offered_for >= replica.levels.after
+            && let Err(error) = replica.propose_level(level).await
+        {
+            tracing::debug!(?error, "the level was not raised: it will be tried again");
+        }
+    }
+}
+
+impl Replica {
+    /// The highest level that this node offers its cluster.
+    pub fn offered_level(&self) -> u32 {
+        if self.levels.hold.is_held() { self.state.level() } else { HIGHEST }
+    }
+
+    /// The level of the cluster as known to this node.
+    pub fn level_status(&self) -> LevelStatus {
+        let next = if self.leads() { self.next_level() } else { None };
+        let left = |offered_for: Duration| self.levels.after.saturating_sub(offered_for).as_millis();
+        let rises_in_ms = next.map(|(_, offered_for)| u64::try_from(left(offered_for)).unwrap_or(u64::MAX));
+        LevelStatus {
+            level: self.state.level(),
+            lowest: LOWEST,
+            highest: HIGHEST,
+            held: self.levels.hold.is_held(),
+            rises_at_ms: rises_in_ms.map_or(0, |ms| now_ms().saturating_add(ms)),
+        }
+    }
+
+    /// The higher level that all members offer, and for how long; `None` when a member keeps the present one. Only a leader
+    /// receives offers.
+    fn next_level(&self) -> Option<(u32, Duration)> {
+        self.calls.offers.note(self.identity.node_id, self.offered_level());
+        let members: Vec<u64> =
+            leader::members(&self.raft).iter().map(|(member, _)| member.node_id).collect();
+        let common = self.calls.offers.common(&members);
+        common.filter(|(level, _)| *level > self.state.level())
+    }
+
+    async fn propose_level(&self, level: u32) -> Result<(), ProposeError> {
+        self.calls.offers.raises_to.store(level, Ordering::Relaxed);
+        // A command without effect, which all versions reject alike.
+        let proposed = self.proposer.propose_own(None::<Op>).await;
+        self.calls.offers.raises_to.store(0, Ordering::Relaxed);
+        proposed?;
+        let added = level::added(level);
+        tracing::info!(
+            level,
+            added,
+            "the level of the cluster has risen: versions that do not support it can no longer take part"
+        );
+        Ok(())
+    }
+
+    /// Ends all holds and raises the level at once to the highest that all members offer. Leader only; returns the level.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] with the members that prevent a rise; [`Error::NotReady`] when this node no longer leads.
+    pub async fn raise_level(&self) -> Result<u32, Error> {
+        self.hold_level(false).await?;
+        let asked = leader::others(&self.raft).map(|(member, _)| async move {
+            match self.calls.hold_level(&member, false).await {
+                Ok(highest) => self.calls.offers.note(member.node_id, highest),
+                Err(status) => tracing::debug!(node_id = member.node_id, %status, "a member could not end its hold on the level"),
+            }
+        });
+        join_all(asked).await;
+        let level = self.state.level();
+        if level >= HIGHEST {
+            return Ok(level);
+        }
+        let Some((next, _)) = self.next_level() else {
+            let keeps = |(member, _): &(Member, bool)| !self.calls.offers.has(member.node_id, level + 1);
+            let keeping = leader::members(&self.raft).into_iter().filter(keeps);
+            let names: Vec<String> = keeping.map(|(member, _)| member.name).collect();
+            return Err(Error::ClusterState(format!(
+                "the level stays {level}: {} must run this version and answer; `dancu cluster upgrade` says more",
+                names.join(", ")
+            )));
+        };
+        match self.propose_level(next).await {
+            Ok(()) => Ok(next),
+            Err(ProposeError::NotLeader(_)) => Err(Error::NotReady("this node does not lead".to_owned())),
+            Err(error) => Err(Error::NoQuorum(format!("the level may still rise: {error:?}"))),
+        }
+    }
+
+    /// Makes this node offer only the present level, or again its highest one; returns the offered level.
+    ///
+    /// # Errors
+    /// [`Error::Fault`] when the setting cannot be written to disk.
+    pub async fn hold_level(&self, hold: bool) -> Result<u32, Error> {
+        let file = self.levels.hold.clone();
+        machine::blocking(move || file.set(hold)).await??;
+        Ok(self.offered_level())
+    }
+
+    /// Makes all reachable members hold the level, this one first. One is sufficient; the others keep the hold in force when
+    /// that one is removed.
+    ///
+    /// # Errors
+    /// As [`Replica::hold_level`], for this node.
+    pub async fn hold_everywhere(&self) -> Result<HoldLevelResponse, Error> {
+        self.hold_level(true).await?;
+        let asked = leader::others(&self.raft).map(|(member, _)| async move {
+            let held = self.calls.hold_level(&member, true).await;
+            held.err().map(|_| member.name)
+        });
+        let not_reached = join_all(asked).await.into_iter().flatten().collect();
+        Ok(HoldLevelResponse { level: self.state.level(), not_reached })
+    }
+
+    /// Checks that a node to be added supports the level of this cluster.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] if it does not.
+    pub fn supports_level(&self, answer: &AdoptResponse, name: &str) -> Result<(), Error> {
+        let level = self.state.level();
+        // Versions that do not report their levels do not support entries of changes.
+        let (lowest, highest) =
+            (answer.lowest_level.unwrap_or(0), answer.highest_level.unwrap_or(CHANGES - 1));
+        if (lowest..=highest).contains(&level) {
+            return Ok(());
+        }
+        Err(Error::ClusterState(format!(
+            "{name} runs a version that supports the levels {lowest} to {highest}, and this cluster is at level {level}. Install the \
+             version of the other nodes on it"
+        )))
+    }
+
+    /// Checks that a command may be proposed: an earlier version would drop fields unknown to it.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] when the level of the cluster is too low; [`Error::NoQuorum`] when that cannot be confirmed.
+    pub async fn level_allows(&self, command: &Command, deadline: tokio::time::Instant) -> Result<(), Error> {
+        if self.state.level() == level::HIGHEST {
+            return Ok(());
+        }
+        let needed = level::needed(command);
+        if needed > self.state.level() {
+            // This node may lag behind.
+            self.pass(deadline).await?;
+        }
+        if needed <= self.state.level() {
+            return Ok(());
+        }
+        Err(Error::ClusterState(format!(
+            "this needs level {needed} of the cluster, which is at level {}: some nodes run an earlier version that does not know it. \
+             Nothing was changed; `dancu cluster upgrade` shows what is missing",
+            self.state.level()
+        )))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn level_rises_to_what_all_members_offer() {
+        let offers = Offers::default();
+        let common = |members: &[u64]| offers.common(members).map(|(level, _)| level);
+        assert_eq!((common(&[]), common(&[1])), (None, None), "nobody was heard");
+        offers.note(1, 3);
+        offers.note(2, 2);
+        assert_eq!((common(&[1]), common(&[1, 2]), common(&[1, 2, 3])), (Some(3), Some(2), None));
+        assert!(offers.has(1, 3) && !offers.has(2, 3) && !offers.has(3, 0));
+        offers.note(2, 1);
+        assert_eq!(common(&[2, 1]), Some(1), "it went back to its former version");
+        offers.forget();
+        assert_eq!(common(&[1]), None);
+    }
+
+    #[test]
+    fn member_that_changes_its_offer_starts_over() {
+        let offers = Offers::default();
+        let since = |offers: &Offers| offers.offers.lock()[&1].since;
+        offers.note(1, 1);
+        let first = since(&offers);
+        offers.note(1, 1);
+        assert_eq!(since(&offers), first);
+        offers.note(1, 2);
+        while Moment::now() <= since(&offers) {}
+        offers.note(1, 1);
+        assert!(since(&offers) > first);
+    }
+}

@@ -1,0 +1,472 @@
+//! The life cycle of a node: it waits for a cluster, takes part in one, and stops in an orderly way.
+//!
+//! ```text
+//! start -> no IDENTITY in the folder -> waiting -- Peer.Adopt (by Init or AddNode of a cluster) --> replica
+//!       -> IDENTITY ------------------------------------------------------------------------------> replica
+//! ```
+//!
+//! The cluster assigns a node's id, never its configuration. So a node that lost its folder waits for a cluster again and
+//! cannot vote with its old id.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use dancu_domain::policy::Policies;
+use dancu_proto::cluster::{Member, NodeRole};
+use dancu_proto::registry::Checkpoint;
+use dancu_proto::store::{Command, Lineage, Reply};
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::machine::{self, Connection};
+use dancu_runtime::metrics::Metrics;
+use dancu_runtime::tls::{Circle, Principal, Tls, warn_of_plaintext};
+use futures::Stream;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tonic::transport::server::TcpIncoming;
+
+use crate::audit::Audit;
+use crate::raft::error::Error;
+use crate::raft::peer::server;
+use crate::raft::read::{ReadMode, Reading};
+use crate::raft::replica::Replica;
+use crate::raft::room::Measured;
+use crate::raft::{audit_sync, leader, restoration};
+use crate::receipt::{KeySet, Keyring};
+use crate::storage::data_dir::{DataDir, Identity};
+use crate::storage::lineage;
+use crate::storage::sealing::Masters;
+use crate::storage::state::{AppliedMark, Digest};
+
+/// The interval at which a snapshot is requested until there is one.
+const SNAPSHOT_ASKED: Duration = Duration::from_millis(500);
+
+/// Time for a stopping leader to transfer leadership.
+const HAND_OVER: Duration = Duration::from_secs(3);
+
+/// Time for peers' calls to end.
+const PEERS_END: Duration = Duration::from_secs(1);
+
+/// The node did not start. Each text says what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The data folder, the log or the state cannot be used.
+    #[error("{0}")]
+    Storage(#[from] crate::storage::error::StorageError),
+    /// The files of `peer_tls` cannot be used.
+    #[error("{0}")]
+    Tls(#[from] dancu_runtime::tls::TlsError),
+    /// The peer listener cannot be bound.
+    #[error(
+        "cannot listen for peers on {address}: {source}. Stop what uses the port, or change peer_listen."
+    )]
+    Listen {
+        address: std::net::SocketAddr,
+        /// The system's error.
+        source: std::io::Error,
+    },
+    /// The replica could not be opened.
+    #[error("{0}")]
+    Replica(String),
+}
+
+/// Identifies a node in its responses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct About {
+    /// The cluster's id; empty while the node waits.
+    pub cluster_id: String,
+    /// The node's name.
+    pub name: String,
+    /// The Raft term known to this node.
+    pub term: u64,
+}
+
+/// One node of a cluster.
+pub struct Node {
+    pub(super) config: NodeConfig,
+    member: Member,
+    metrics: Arc<Metrics>,
+    /// The TLS identity for peers; `None` without TLS.
+    pub(super) tls: Option<Arc<Tls>>,
+    /// The TLS identity for clients, set once it serves them.
+    pub(super) client_tls: OnceLock<Arc<Tls>>,
+    folder: tokio::sync::Mutex<DataDir>,
+    pub(super) room: Arc<Measured>,
+    replica: OnceLock<Arc<Replica>>,
+    /// Set by `hand_over`: clients must use other nodes from then on.
+    pub(super) stopping: OnceLock<()>,
+    /// Ends the peer listener and its streams.
+    peers_end: CancellationToken,
+    peers: tokio::sync::Mutex<Option<JoinHandle<()>>>,
+}
+
+impl Node {
+    /// Opens the data folder, listens for peers, and joins the folder's cluster, if it has one.
+    ///
+    /// # Errors
+    /// [`StartError`]. Nothing on disk is damaged.
+    pub async fn start(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
+        let me = Principal::node(&config.name);
+        let tls = config.peer_tls.as_deref().map(|folder| Tls::load(folder, Some(&me))).transpose()?;
+        // A waiting node does not use the master keys yet. Checked here, or an error would appear only when it joins a cluster.
+        Masters::of(&config.encryption)?;
+        restoration::check_finished(&config.data_dir)?;
+        let folder = DataDir::open(&config.data_dir, &config.name)?;
+        let address = config.peer_listen;
+        let listener =
+            TcpListener::bind(address).await.map_err(|source| StartError::Listen { address, source })?;
+        let bound = listener.local_addr().map_err(|source| StartError::Listen { address, source })?;
+        let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
+        match tls.map(Arc::new) {
+            Some(tls) => {
+                let secured = tls.accept(Circle::Peers, incoming, metrics.clone(), |_| ());
+                Self::start_on(config, metrics, folder, bound, secured, Some(tls)).await
+            }
+            None => {
+                warn_of_plaintext("nodes speak", "act as one", "peer_tls", bound);
+                Self::start_on(config, metrics, folder, bound, incoming, None).await
+            }
+        }
+    }
+
+    /// As [`Node::start`], with an open folder and the peer connections of `incoming` at the address `bound`, with TLS if `tls`
+    /// is given.
+    pub(crate) async fn start_on<I: Connection>(
+        config: NodeConfig,
+        metrics: Arc<Metrics>,
+        folder: DataDir,
+        bound: SocketAddr,
+        incoming: impl Stream<Item = io::Result<I>> + Send + 'static,
+        tls: Option<Arc<Tls>>,
+    ) -> Result<Arc<Self>, StartError> {
+        let identity = folder.identity();
+        let member = Member {
+            node_id: identity.as_ref().map_or(0, |identity| identity.node_id),
+            name: config.name.clone(),
+            role: role(config.role).into(),
+            peer_address: config.peer_address(bound),
+            client_address: config.client_address(config.client_listen),
+        };
+        let node = Arc::new(Self {
+            config,
+            member,
+            metrics,
+            tls,
+            client_tls: OnceLock::new(),
+            folder: tokio::sync::Mutex::new(folder),
+            room: Arc::default(),
+            replica: OnceLock::new(),
+            stopping: OnceLock::new(),
+            peers_end: CancellationToken::new(),
+            peers: tokio::sync::Mutex::default(),
+        });
+        match identity {
+            Some(identity) => node.take_part(identity).await?,
+            None => {
+                tracing::info!(peer_address = %node.member.peer_address, "waiting for a cluster: form one or add this node to one");
+            }
+        }
+        node.room.start(node.config.data_dir.clone(), node.metrics.clone(), node.peers_end.clone());
+        if let Some(tls) = &node.tls {
+            tls.watch(Circle::Peers, node.metrics.clone(), node.peers_end.clone());
+        }
+        let serving = tokio::spawn(server::serve(node.clone(), incoming, node.peers_end.clone()));
+        *node.peers.lock().await = Some(serving);
+        Ok(node)
+    }
+
+    async fn take_part(&self, identity: Identity) -> Result<(), StartError> {
+        tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id, "taking part in the cluster");
+        let member = Member { node_id: identity.node_id, ..self.member.clone() };
+        let replica =
+            Replica::open(&self.config, identity, member, self.metrics.clone(), self.tls.clone()).await?;
+        let twice = |_| StartError::Replica("this node already takes part in a cluster".to_owned());
+        self.replica.set(replica).map_err(twice)
+    }
+
+    /// Assigns an identity to a waiting node. Repeating it with the same identity changes nothing.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] when it has another identity.
+    pub async fn join(
+        self: &Arc<Self>,
+        cluster_id: String,
+        node_id: u64,
+        lineage: Lineage,
+    ) -> Result<(), Error> {
+        let letters = |id: &str| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+        if cluster_id.is_empty() || cluster_id.len() > 64 || !letters(&cluster_id) {
+            return Err(Error::invalid("cluster_id", "1 to 64 letters, digits and hyphens"));
+        }
+        // In its own task: a caller that disconnects must not leave an identity without a replica.
+        let node = self.clone();
+        let joining = tokio::spawn(async move { node.join_cluster(cluster_id, node_id, &lineage).await });
+        joining.await?
+    }
+
+    async fn join_cluster(&self, cluster_id: String, node_id: u64, lineage: &Lineage) -> Result<(), Error> {
+        let folder = self.folder.lock().await;
+        let identity = match folder.identity() {
+            Some(known) if known.cluster_id == cluster_id && known.node_id == node_id => {
+                if self.replica.get().is_some() {
+                    return Ok(());
+                }
+                known
+            }
+            Some(known) => {
+                return Err(Error::ClusterState(format!(
+                    "{} is already node {} of cluster {}; to use it elsewhere, stop it and give it an empty data folder",
+                    known.name, known.node_id, known.cluster_id
+                )));
+            }
+            None => {
+                let identity = Identity { cluster_id, node_id, name: self.member.name.clone() };
+                if !lineage.forks.is_empty() {
+                    lineage::write(folder.path(), lineage)?;
+                }
+                folder.join(identity.clone())?;
+                identity
+            }
+        };
+        self.take_part(identity).await.map_err(|error| Error::Fault(error.to_string()))
+    }
+
+    /// True when this node has any part of its cluster's log or state.
+    pub fn formed(&self) -> bool {
+        self.replica.get().is_some_and(|replica| {
+            replica.log.last().is_some()
+                || replica.log.vote().is_some()
+                || replica.state.applied().log_id.is_some()
+        })
+    }
+
+    /// This node's metrics.
+    pub fn metrics(&self) -> &Arc<Metrics> {
+        &self.metrics
+    }
+
+    /// This node's description; its id is 0 while it waits for a cluster.
+    pub fn member(&self) -> Member {
+        self.replica.get().map_or_else(|| self.member.clone(), |replica| replica.member.clone())
+    }
+
+    /// The replica, once the node has an identity.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] while it waits or stops.
+    pub fn replica(&self) -> Result<&Arc<Replica>, Error> {
+        let waiting =
+            "it waits for a cluster: form one with `dancu cluster init` or add it with `dancu cluster add`";
+        self.replica.get().ok_or_else(|| Error::NotReady(waiting.to_owned()))
+    }
+
+    /// The audit log; `None` while the node waits for a cluster, when it answers no reads, or when auditing is off.
+    pub fn audit(&self) -> Option<&Arc<Audit>> {
+        self.replica.get().and_then(|replica| replica.audit.as_ref())
+    }
+
+    /// The keys for signing receipts; `None` while the node waits for a cluster, or without an audit log.
+    pub fn receipts(&self) -> Option<&Arc<Keyring>> {
+        self.replica.get().and_then(|replica| replica.receipts.as_ref())
+    }
+
+    /// The public keys for all receipts of this cluster, as far as applied here: the key set to publish.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] while it waits for a cluster; [`Error::Fault`] when the disk fails.
+    pub async fn receipt_keys(&self) -> Result<KeySet, Error> {
+        let replica = self.replica()?;
+        let (state, cluster_id) = (replica.state.clone(), replica.signs_as().cluster_id);
+        let rows = machine::blocking(move || state.receipt_keys()).await??;
+        Ok(KeySet::of(cluster_id, rows))
+    }
+
+    /// The newest accepted checkpoint of a node's audit log. For its own log, this node first signs a new one by `deadline` if
+    /// there are uncovered records.
+    ///
+    /// # Errors
+    /// As [`Replica::write`] for this node's own log; [`Error::Fault`] when the disk fails.
+    pub async fn audit_checkpoint(
+        &self,
+        node_id: u64,
+        deadline: Instant,
+    ) -> Result<Option<Checkpoint>, Error> {
+        let replica = self.replica()?;
+        match &replica.audit {
+            Some(audit) if audit.owner().node_id == node_id => {
+                audit_sync::checkpoint(replica, audit, deadline).await
+            }
+            _ => Ok(replica.state.audit_checkpoint(node_id)?),
+        }
+    }
+
+    /// This node's identification in responses.
+    pub fn about(&self) -> About {
+        let cluster_id = self.replica.get().map(|replica| replica.identity.cluster_id.clone());
+        let term = self.replica.get().map_or(0, |replica| leader::term(&replica.raft));
+        About { cluster_id: cluster_id.unwrap_or_default(), name: self.member.name.clone(), term }
+    }
+
+    /// Follows the position up to which this node has applied the log.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] while the node waits for a cluster.
+    pub fn applied(&self) -> Result<watch::Receiver<AppliedMark>, Error> {
+        Ok(self.replica()?.state.watch())
+    }
+
+    /// True when the register of this node's cluster continues that of the given cluster at this revision.
+    pub fn goes_on_from(&self, cluster_id: &str, revision: u64) -> bool {
+        let has = |replica: &Arc<Replica>| {
+            replica.calls.me().lineage.has(&replica.identity.cluster_id, cluster_id, revision)
+        };
+        self.replica.get().is_some_and(has)
+    }
+
+    /// Applies a command and returns its reply; see [`Replica::write`].
+    ///
+    /// # Errors
+    /// See [`Replica::write`].
+    pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
+        self.replica()?.write(command, deadline).await
+    }
+
+    /// All agencies, procedures and policies, as applied here.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] while the node waits for a cluster.
+    pub fn policies(&self) -> Result<Arc<Policies>, Error> {
+        Ok(self.replica()?.state.view().policies().clone())
+    }
+
+    /// Waits until local state may be read; see [`Replica::read`].
+    ///
+    /// # Errors
+    /// See [`Replica::read`].
+    pub async fn read(&self, mode: ReadMode, deadline: Instant) -> Result<Reading, Error> {
+        self.metrics.count_read(match mode {
+            ReadMode::Linearizable => "linearizable",
+            ReadMode::AtLeast(_) => "at_least",
+            ReadMode::BoundedStale(_) => "bounded_stale",
+            ReadMode::AsOf(_) => "as_of",
+        });
+        self.replica()?.read(mode, deadline).await
+    }
+
+    /// Waits until this node goes out of service and returns the reason.
+    pub async fn out_of_service(&self) -> String {
+        loop {
+            match self.replica.get() {
+                Some(replica) => {
+                    let why = replica.fault.declared().await;
+                    replica.take_leave().await;
+                    return why;
+                }
+                None => tokio::time::sleep(Duration::from_secs(1)).await,
+            }
+        }
+    }
+
+    /// Sets the certificate shown to clients.
+    pub fn serves_clients_with(&self, tls: &Arc<Tls>) {
+        // Only the first call counts: a node has one listener for clients.
+        let _ = self.client_tls.set(tls.clone());
+    }
+
+    /// Builds a snapshot now and returns the index of its last entry.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`], [`Error::Fault`], or [`Error::Deadline`] when it is not built by `deadline`.
+    pub async fn trigger_snapshot(&self, deadline: Instant) -> Result<u64, Error> {
+        let replica = self.replica()?;
+        let wanted = replica.state.applied().log_id.map_or(0, |log_id| log_id.index);
+        replica.flush().await;
+        loop {
+            // Requested repeatedly, because Raft ignores a request while an earlier snapshot is being built.
+            replica.raft.trigger().snapshot().await.map_err(|fatal| Error::Fault(fatal.to_string()))?;
+            let left = deadline.saturating_duration_since(Instant::now());
+            let wait = replica.raft.wait(Some(left.min(SNAPSHOT_ASKED)));
+            let built = wait.metrics(
+                |metrics| metrics.snapshot.is_some_and(|log_id| log_id.index >= wanted),
+                "a snapshot of everything applied",
+            );
+            match built.await {
+                Ok(metrics) => return Ok(metrics.snapshot.map_or(0, |log_id| log_id.index)),
+                Err(_) if left > SNAPSHOT_ASKED => {}
+                Err(_) => return Err(Error::Deadline("the snapshot is still being built".to_owned())),
+            }
+        }
+    }
+
+    /// Waits for a revision and computes a digest of this node's whole state.
+    ///
+    /// # Errors
+    /// [`Error::Deadline`] when the revision is not applied by `deadline`; [`Error::Fault`] when the disk fails.
+    pub async fn digest(&self, at_least_revision: u64, deadline: Instant) -> Result<Digest, Error> {
+        let state = self.replica()?.state.clone();
+        let mut watch = state.watch();
+        let reached = watch.wait_for(|mark| mark.revision >= at_least_revision);
+        match tokio::time::timeout_at(deadline, reached).await {
+            Ok(Ok(_)) => {}
+            _ => {
+                return Err(Error::Deadline(format!("revision {at_least_revision} is not applied here yet")));
+            }
+        }
+        Ok(machine::blocking(move || state.digest()).await??)
+    }
+
+    /// Makes the health checks fail, and transfers leadership if this node leads.
+    pub async fn hand_over(&self) {
+        // A second call changes nothing.
+        let _ = self.stopping.set(());
+        let Some(replica) = self.replica.get() else { return };
+        if replica.leads() {
+            match tokio::time::timeout(HAND_OVER, replica.transfer(0)).await {
+                Ok(Ok(successor)) => tracing::info!(successor, "transferred leadership"),
+                Ok(Err(error)) => {
+                    tracing::warn!(%error, "the leader stops without a successor: the others elect a new one");
+                }
+                Err(_) => tracing::warn!("no successor in time: the others elect a new leader"),
+            }
+        }
+    }
+
+    /// Stops in an orderly way: transfers leadership first, then as [`Node::stop`].
+    pub async fn shutdown(&self) {
+        self.hand_over().await;
+        self.stop().await;
+    }
+
+    /// Stops peer calls, Raft and the log without transferring leadership, for nodes that all stop together. Acknowledged
+    /// writes are on disk.
+    pub async fn stop(&self) {
+        // May already be set.
+        let _ = self.stopping.set(());
+        if let Some(replica) = self.replica.get() {
+            // Before the peer listeners end: openraft reports an unanswered heartbeat as an error.
+            replica.timers.stop().await;
+        }
+        // Before Raft: a peer that appends to a stopped Raft causes errors in the log.
+        self.peers_end.cancel();
+        if let Some(serving) = self.peers.lock().await.take() {
+            let abort = serving.abort_handle();
+            if tokio::time::timeout(PEERS_END, serving).await.is_err() {
+                abort.abort();
+            }
+        }
+        if let Some(replica) = self.replica.get() {
+            replica.stop().await;
+        }
+    }
+}
+
+fn role(role: Role) -> NodeRole {
+    match role {
+        Role::Central => NodeRole::Central,
+        Role::Provincial => NodeRole::Provincial,
+    }
+}

@@ -1,0 +1,48 @@
+//! Passes the stores' observations to the metrics, so that the storage folder does not depend on metrics.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_runtime::metrics::Metrics;
+
+use crate::storage::log::LogObserver;
+use crate::storage::state::StateObserver;
+
+/// The observer for the stores of one node.
+pub struct Observer(pub Arc<Metrics>);
+
+impl LogObserver for Observer {
+    fn flushed(&self, entries: usize, bytes: usize, took: Duration) {
+        self.0.observe_fsync(took, entries);
+        self.0.log_bytes_total.inc_by(bytes as u64);
+    }
+
+    fn queue_depth(&self, ops: usize) {
+        self.0.log_queue_depth.set(ops as u64);
+    }
+}
+
+impl StateObserver for Observer {
+    fn applied(&self, entries: usize, took: Duration) {
+        self.0.observe_apply(took, entries);
+    }
+
+    fn compacted(&self, versions: u32) {
+        self.0.history_compacted_versions_total.inc_by(versions.into());
+    }
+
+    fn snapshot_progress(&self, progress: Option<(u64, u64)>) {
+        self.0.set_background("snapshot", progress);
+    }
+
+    fn decided_otherwise(&self, index: u64) {
+        // States that have parted differ at every later entry too.
+        if self.0.decisions_differ_total.inc() == 0 {
+            tracing::error!(
+                entry = index,
+                "the leader decided a log entry on another state than this node's, or differently by the same rules: the state of one of \
+                 them is wrong, or dancu has a bug. `dancu cluster status` shows which node leaves service"
+            );
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Connections to peers: opened on demand, separate for each purpose, closed when the peer is silent.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::cluster::Member;
+use dancu_proto::peer::peer_client::PeerClient;
+use dancu_proto::store::Lineage;
+use dancu_runtime::machine;
+use dancu_runtime::tls::Tls;
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::Endpoint;
+
+use crate::raft::acquaintances::Acquaintances;
+use crate::raft::peer::auth::Claim;
+use crate::raft::peer::route::{Addresses, Route};
+use crate::storage::data_dir::Identity;
+
+pub type Client = PeerClient<InterceptedService<Route, Claim>>;
+
+/// Maximum size of a message between peers: a replication request is about 1 MiB, a single entry may be larger.
+pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
+
+/// Time limit for establishing a TCP connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The interval of keepalive pings on a silent connection, and the time limit for the response. TCP alone would let a paused or
+/// cut-off peer hold a stream for many minutes.
+pub const KEEP_ALIVE: Duration = Duration::from_secs(2);
+
+/// The same for a connection that carries snapshots: over a slow line a ping waits behind the data.
+pub const BULK_KEEP_ALIVE: Duration = Duration::from_secs(20);
+
+/// Bytes of entries in flight on one append stream before HTTP/2 flow control stops the sender.
+const WINDOW_BYTES: u32 = 4 << 20;
+
+/// This node as its peers see it.
+#[derive(Clone)]
+pub struct Me {
+    /// The earlier clusters of this node's cluster, for nodes that join it.
+    pub lineage: Arc<Lineage>,
+    pub identity: Identity,
+    /// Its certificate; `None` without TLS.
+    pub tls: Option<Arc<Tls>>,
+    /// Its knowledge of other members' pasts; `None` before it belongs to a cluster.
+    pub acquaintances: Option<Arc<Acquaintances>>,
+    /// The peers' addresses.
+    pub addresses: Addresses,
+}
+
+impl Me {
+    /// A node that knows nothing of other members, with its certificate.
+    pub fn new(identity: Identity, tls: Option<Arc<Tls>>) -> Self {
+        let addresses = Addresses::default();
+        Self { identity, lineage: Arc::default(), tls, acquaintances: None, addresses }
+    }
+}
+
+/// The receiver of a client's calls.
+#[derive(Clone, Copy)]
+pub struct To<'a> {
+    /// The node's id; 0 before it has one.
+    pub id: u64,
+    /// The name that its certificate must have; any node's name while it is unknown.
+    pub name: Option<&'a str>,
+    /// host:port.
+    pub address: &'a str,
+}
+
+impl<'a> To<'a> {
+    /// A node of which only the address is known.
+    pub fn stranger(address: &'a str) -> Self {
+        Self { id: 0, name: None, address }
+    }
+
+    /// A member of the cluster.
+    pub fn member(id: u64, member: &'a Member) -> Self {
+        Self { id, name: Some(&member.name), address: &member.peer_address }
+    }
+}
+
+/// Creates a client for a node, which follows the node to a new address. It connects at the first call and reconnects when
+/// necessary. The connection ends when a ping is not answered `within` this time.
+///
+/// # Errors
+/// When the address is invalid.
+pub fn client(me: &Me, to: To<'_>, within: Duration) -> Result<Client, tonic::transport::Error> {
+    let (tls, name) = (me.tls.clone(), to.name.map(str::to_owned));
+    let connect = move |address: &str| {
+        let endpoint = Endpoint::from_shared(format!("http://{address}"))?
+            .connect_timeout(CONNECT_TIMEOUT)
+            .tcp_nodelay(true)
+            .http2_keep_alive_interval(KEEP_ALIVE)
+            .keep_alive_timeout(within)
+            .keep_alive_while_idle(true)
+            .initial_stream_window_size(WINDOW_BYTES)
+            .initial_connection_window_size(2 * WINDOW_BYTES);
+        Ok(match &tls {
+            Some(tls) => tls.connect_to_peer(&endpoint, name.as_deref()),
+            None => machine::connect_lazy(&endpoint),
+        })
+    };
+    let route = Route::new(to.id, to.address, me.addresses.clone(), connect)?;
+    let claimed = InterceptedService::new(route, Claim::new(&me.identity, to.id, me.acquaintances.clone()));
+    Ok(PeerClient::new(claimed)
+        .max_decoding_message_size(MAX_MESSAGE_BYTES)
+        .max_encoding_message_size(MAX_MESSAGE_BYTES))
+}

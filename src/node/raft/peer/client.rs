@@ -1,0 +1,365 @@
+//! Open connections to other members, and calls outside of openraft's interface: read index, forwarded writes, status.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::time::Duration;
+
+use dancu_proto::cluster::{Member, NodeStatus};
+use dancu_proto::peer::{
+    AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
+    ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse, ForwardRequest, HoldLevelRequest,
+    IdentifyRequest, IdentifyResponse, NodeStatusRequest, ReadAuditRequest, ReadAuditResponse,
+    ReadIndexRequest, ReadIndexResponse,
+};
+use dancu_proto::store::{Command, Reply};
+use parking_lot::Mutex;
+use prost::Message;
+use tokio::time::Instant;
+use tonic::{Code, Request, Status};
+
+use crate::raft::clocks::Clocks;
+use crate::raft::error::ProposeError;
+use crate::raft::levels::Offers;
+use crate::raft::peer::channel::{self, Client, KEEP_ALIVE, Me, To};
+use crate::raft::peer::persistent_stream::PersistentStream;
+use crate::raft::peer::round_trip::RoundTrips;
+
+/// Metadata of a refusal by a node that does not lead: the leader's id, if known.
+pub const LEADER_HINT: &str = "dancu-leader";
+
+/// Metadata of a refusal by the leader itself, before it appended anything. Without it the status may come from the transport,
+/// and the outcome of the write is unknown.
+const REFUSED: &str = "dancu-refused";
+
+/// Time limit for a node's status.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Time limit for comparing pasts. It allows for a new connection to a distant node, or over a busy line.
+const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Time limit for a node to store its identity.
+const ADOPT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Calls of this node to its peers: two connections to each, opened at the first call.
+pub struct PeerCalls {
+    me: Me,
+    peers: Mutex<HashMap<(u64, String), Peer>>,
+    /// The levels that the members offer, from their responses to this node as leader.
+    pub offers: Offers,
+    /// The voters' clocks, from their responses.
+    pub clocks: Clocks,
+}
+
+/// The connections to a peer, and idle streams kept for the next request.
+struct Peer {
+    client: Client,
+    read_index: Vec<PersistentStream<ReadIndexRequest, ReadIndexResponse>>,
+    /// Only for heartbeats, votes and `confirm`: small messages that must not wait behind others.
+    urgent: Client,
+    confirm: Vec<PersistentStream<ConfirmRequest, ConfirmResponse>>,
+    round_trips: RoundTrips,
+}
+
+/// Keeps the stream for the next request. After a failure the other streams of the same connection are dropped too.
+fn put_back<Req, Res>(
+    streams: &mut Vec<PersistentStream<Req, Res>>,
+    asked: Result<(Res, PersistentStream<Req, Res>), Status>,
+) -> Result<Res, Status> {
+    match asked {
+        Ok((answer, stream)) => {
+            streams.push(stream);
+            Ok(answer)
+        }
+        Err(status) => {
+            streams.clear();
+            Err(status)
+        }
+    }
+}
+
+/// A request with a time limit.
+fn timed<T>(message: T, limit: Duration) -> Request<T> {
+    let mut request = Request::new(message);
+    request.set_timeout(limit);
+    request
+}
+
+fn bad_address(error: &tonic::transport::Error) -> Status {
+    Status::unavailable(format!("the member's address cannot be used: {error}"))
+}
+
+impl PeerCalls {
+    /// For calls by `me`.
+    pub fn new(me: Me) -> Self {
+        Self { me, peers: Mutex::default(), offers: Offers::default(), clocks: Clocks::default() }
+    }
+
+    /// This node as its peers see it.
+    pub fn me(&self) -> &Me {
+        &self.me
+    }
+
+    fn with<T>(&self, member: &Member, act: impl FnOnce(&mut Peer) -> T) -> Result<T, Status> {
+        let mut peers = self.peers.lock();
+        let peer = match peers.entry((member.node_id, member.peer_address.clone())) {
+            Entry::Occupied(there) => there.into_mut(),
+            Entry::Vacant(free) => {
+                let connect = || channel::client(&self.me, To::member(member.node_id, member), KEEP_ALIVE);
+                let (client, urgent) =
+                    connect().and_then(|client| Ok((client, connect()?))).map_err(|e| bad_address(&e))?;
+                let round_trips = RoundTrips::default();
+                free.insert(Peer { client, read_index: Vec::new(), urgent, confirm: Vec::new(), round_trips })
+            }
+        };
+        Ok(act(peer))
+    }
+
+    fn to(&self, member: &Member) -> Result<Client, Status> {
+        self.with(member, |peer| peer.client.clone())
+    }
+
+    /// The connection for heartbeats and votes. It is open before an election needs it, because the voters constantly call each
+    /// other on it.
+    ///
+    /// # Errors
+    /// When the member's address is invalid.
+    pub fn urgent(&self, member: &Member) -> Result<Client, Status> {
+        self.with(member, |peer| peer.urgent.clone())
+    }
+
+    /// The round trips to the voters that answer, the shortest first.
+    pub fn round_trips(&self) -> Vec<Duration> {
+        self.distances().into_iter().map(|(round_trip, _)| round_trip).collect()
+    }
+
+    /// The round trips to the voters that answer, with their ids, the shortest first.
+    pub fn distances(&self) -> Vec<(Duration, u64)> {
+        let peers = self.peers.lock();
+        let known = peers.iter().filter_map(|((id, _), peer)| Some((peer.round_trips.median()?, *id)));
+        let mut known: Vec<_> = known.collect();
+        known.sort_unstable();
+        known
+    }
+
+    /// Asks the leader for a confirmed index. The caller sets the time limit; cancelling the request closes its stream.
+    ///
+    /// # Errors
+    /// The stream's status. The caller must send a new request and never use an old response.
+    pub async fn read_index(
+        &self,
+        leader: &Member,
+        request: ReadIndexRequest,
+    ) -> Result<ReadIndexResponse, Status> {
+        let (mut client, kept) = self.with(leader, |peer| (peer.client.clone(), peer.read_index.pop()))?;
+        let asked = match kept {
+            Some(kept) => kept.exchange(request).await,
+            None => {
+                PersistentStream::open(|asked| async move { client.read_index(asked).await }, request).await
+            }
+        };
+        self.with(leader, |peer| put_back(&mut peer.read_index, asked))?
+    }
+
+    /// Asks a voter for its vote, and for a read if the request says so. The caller sets the time limit, as for
+    /// [`PeerCalls::read_index`].
+    ///
+    /// # Errors
+    /// The stream's status.
+    pub async fn confirm(&self, voter: &Member, request: ConfirmRequest) -> Result<ConfirmResponse, Status> {
+        let (mut client, kept) = self.with(voter, |peer| (peer.urgent.clone(), peer.confirm.pop()))?;
+        // A new connection takes several round trips, so its first call is not measured.
+        let (begun, is_open) = (Instant::now(), kept.is_some());
+        let asked = match kept {
+            Some(kept) => kept.exchange(request).await,
+            None => PersistentStream::open(|asked| async move { client.confirm(asked).await }, request).await,
+        };
+        if let Ok((answer, _)) = &asked {
+            self.clocks.note(voter.node_id, answer.clock_ms);
+        }
+        self.with(voter, |peer| {
+            if is_open && asked.is_ok() {
+                peer.round_trips.note(begun.elapsed());
+            }
+            put_back(&mut peer.confirm, asked)
+        })?
+    }
+
+    /// Forwards a command to the leader, within `timeout`. Commands are not batched, because batching did not make them faster.
+    ///
+    /// # Errors
+    /// Only after a refusal by the leader itself is it certain that nothing was appended.
+    pub async fn forward(
+        &self,
+        leader: &Member,
+        command: Command,
+        timeout: Duration,
+    ) -> Result<Reply, ProposeError> {
+        let request = timed(ForwardRequest { command: Some(command.encode_to_vec().into()) }, timeout);
+        let mut client =
+            self.to(leader).map_err(|status| ProposeError::Unknown(status.message().to_owned()))?;
+        let response = client.forward(request).await.map_err(|status| refused(&status))?;
+        response
+            .into_inner()
+            .reply
+            .ok_or_else(|| ProposeError::Unknown("a response without a reply".to_owned()))
+    }
+
+    /// Forwards an operator's request to the leader, within `timeout`.
+    ///
+    /// # Errors
+    /// The call's status.
+    pub async fn admin(
+        &self,
+        leader: &Member,
+        request: AdminRequest,
+        timeout: Duration,
+    ) -> Result<AdminResponse, Status> {
+        let request = timed(request, timeout);
+        Ok(self.to(leader)?.admin(request).await?.into_inner())
+    }
+
+    /// Has a member hold the level of the cluster, or lift that; returns the highest level that it offers then.
+    ///
+    /// # Errors
+    /// The call's status; `UNIMPLEMENTED` from earlier versions.
+    pub async fn hold_level(&self, member: &Member, hold: bool) -> Result<u32, Status> {
+        let request = timed(HoldLevelRequest { hold }, STATUS_TIMEOUT);
+        Ok(self.to(member)?.hold_level(request).await?.into_inner().level)
+    }
+
+    /// Asks a member for records of its audit log, within `timeout`.
+    ///
+    /// # Errors
+    /// The call's status.
+    pub async fn read_audit(
+        &self,
+        member: &Member,
+        from: u64,
+        timeout: Duration,
+    ) -> Result<ReadAuditResponse, Status> {
+        let request = timed(ReadAuditRequest { from }, timeout);
+        Ok(self.to(member)?.read_audit(request).await?.into_inner())
+    }
+
+    /// Asks a member for its status.
+    ///
+    /// # Errors
+    /// The call's status.
+    pub async fn status(&self, member: &Member) -> Result<NodeStatus, Status> {
+        let request = timed(NodeStatusRequest {}, STATUS_TIMEOUT);
+        let call = self.to(member)?.node_status(request).await?;
+        call.into_inner().status.ok_or_else(|| Status::internal("a response without a status"))
+    }
+
+    /// Compares pasts with a member.
+    ///
+    /// # Errors
+    /// The call's status; `UNIMPLEMENTED` of earlier versions.
+    pub async fn identify(
+        &self,
+        member: &Member,
+        request: IdentifyRequest,
+    ) -> Result<IdentifyResponse, Status> {
+        let request = timed(request, IDENTIFY_TIMEOUT);
+        Ok(self.to(member)?.identify(request).await?.into_inner())
+    }
+
+    /// Sends this node's addresses to a voter, and asks whether this node is a member.
+    ///
+    /// # Errors
+    /// The call's status; `UNIMPLEMENTED` of earlier versions.
+    pub async fn announce(&self, voter: &Member, me: Member) -> Result<AnnounceResponse, Status> {
+        let request = timed(AnnounceRequest { member: Some(me) }, STATUS_TIMEOUT);
+        Ok(self.to(voter)?.announce(request).await?.into_inner())
+    }
+}
+
+/// Asks a node for its description, when `to` has no id, or assigns it this identity. It works for nodes without a cluster:
+/// they do not check the identification that other peer calls carry.
+///
+/// # Errors
+/// The call's status; `ALREADY_EXISTS` when the node has another identity.
+pub async fn adopt(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Status> {
+    let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
+    let lineage = (to.id != 0 && !me.lineage.forks.is_empty()).then(|| me.lineage.as_ref().clone());
+    let request =
+        timed(AdoptRequest { cluster_id: cluster_id.to_owned(), node_id: to.id, lineage }, ADOPT_TIMEOUT);
+    Ok(client.adopt(request).await?.into_inner())
+}
+
+/// Tells a node that its cluster has ended. It is of another cluster, so that this call carries no claim that it checks.
+///
+/// # Errors
+/// The call's status; `PERMISSION_DENIED` when it does not take this node's word, `UNIMPLEMENTED` of earlier versions.
+pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceResponse, Status> {
+    let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
+    let request = timed(request, ADOPT_TIMEOUT);
+    Ok(client.fence(request).await?.into_inner())
+}
+
+/// Converts a status from the leader's `Forward`, or from the transport on this side.
+fn refused(status: &Status) -> ProposeError {
+    let hint = || status.metadata().get(LEADER_HINT).and_then(|id| id.to_str().ok()?.parse().ok());
+    let stated = status.metadata().contains_key(REFUSED);
+    match status.code() {
+        Code::FailedPrecondition if stated => ProposeError::NotLeader(hint()),
+        Code::ResourceExhausted if stated => ProposeError::Overloaded,
+        Code::Unimplemented if stated => ProposeError::TooNew,
+        Code::Unavailable if stated => ProposeError::InDoubt(status.message().to_owned()),
+        _ => ProposeError::Unknown(format!("the leader did not answer: {}", status.message())),
+    }
+}
+
+/// The opposite conversion: the status that `Forward` returns for an error.
+pub fn refusal(error: &ProposeError) -> Status {
+    let stated = |mut status: Status| {
+        status.metadata_mut().insert(REFUSED, 1.into());
+        status
+    };
+    match error {
+        ProposeError::NotLeader(leader) => {
+            let mut status = stated(Status::failed_precondition("this node does not lead"));
+            if let Some(id) = leader {
+                status.metadata_mut().insert(LEADER_HINT, (*id).into());
+            }
+            status
+        }
+        ProposeError::Overloaded => {
+            stated(Status::resource_exhausted("the leader's queue is full: nothing was applied"))
+        }
+        ProposeError::TooNew => {
+            stated(Status::unimplemented("the command has fields that this version does not know"))
+        }
+        ProposeError::InDoubt(why) => stated(Status::unavailable(why.clone())),
+        ProposeError::Unknown(why) => Status::aborted(why.clone()),
+        ProposeError::Stopped(why) => Status::unavailable(why.clone()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusal_survives_the_round_trip() {
+        use ProposeError::{InDoubt, NotLeader, Overloaded, TooNew};
+        let cases = [NotLeader(Some(7)), NotLeader(None), Overloaded, TooNew, InDoubt("x".to_owned())];
+        for error in cases {
+            assert_eq!(refused(&refusal(&error)), error);
+        }
+    }
+
+    #[test]
+    fn other_failures_leave_the_outcome_unknown() {
+        let transport = [
+            Status::unavailable("x"),
+            Status::cancelled("x"),
+            Status::deadline_exceeded("x"),
+            Status::resource_exhausted("too many reset streams"),
+        ];
+        for status in transport {
+            assert!(matches!(refused(&status), ProposeError::Unknown(_)), "{:?}", status.code());
+        }
+        assert!(matches!(refused(&refusal(&ProposeError::Unknown("x".into()))), ProposeError::Unknown(_)));
+    }
+}

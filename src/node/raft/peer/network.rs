@@ -1,0 +1,409 @@
+//! openraft's network interface.
+//!
+//! Each [`Network`] serves one purpose towards one node. The append stream has its own connection and lives as long as openraft
+//! keeps it; requests are sent while earlier responses are pending. For openraft a heartbeat is a separate call; here it uses a
+//! stream that stays open between heartbeats, which saves the cost of a call. openraft creates a new network for each vote; all
+//! share the node's urgent connection, because otherwise each vote would first wait for a handshake.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use dancu_proto::cluster::Member;
+use dancu_proto::peer;
+use dancu_runtime::background;
+use futures::{Stream, StreamExt};
+use openraft::OptionalSend;
+use openraft::base::{BoxFuture, BoxStream};
+use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{
+    Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption,
+    RaftNetworkFactory,
+};
+use openraft::raft::{
+    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderError,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+};
+use prost::Message;
+use tokio_util::task::AbortOnDropHandle;
+use tonic::{Code, Status};
+
+use crate::raft::context::Parts;
+use crate::raft::convert::{self, Malformed};
+use crate::raft::leadership::AdvertisedCommit;
+use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
+use crate::raft::peer::commit_piggyback;
+use crate::raft::peer::persistent_stream::PersistentStream;
+use crate::raft::peer::snapshot::Transfer;
+use crate::raft::peer::stream_end::{too_far_behind, until_aborted, until_purged, with_response_limit};
+use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
+use crate::storage::state::Snapshot;
+use crate::testing::defect::{self, Defect};
+
+/// A follower's response.
+pub(super) type AppendAnswer = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+
+/// Creates the networks of this node.
+pub struct NetworkFactory(pub Parts);
+
+impl NetworkFactory {
+    fn network(&self, target: u64, node: &Member, appends: Appends) -> Network {
+        let Self(parts) = self;
+        let client = channel::client(parts.calls.me(), To::member(target, node), KEEP_ALIVE)
+            .map_err(|e| e.to_string());
+        let urgent = parts.calls.urgent(node).map_err(|status| status.message().to_owned());
+        Network { target, client, urgent, appends, kept: None, parts: parts.clone() }
+    }
+}
+
+impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
+    type Network = Network;
+
+    async fn new_client(&mut self, target: u64, node: &Member) -> Network {
+        self.network(target, node, Appends::Streamed)
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &Member) -> Network {
+        self.network(target, node, Appends::OneByOne)
+    }
+
+    async fn new_snapshot_client(&mut self, target: u64, node: &Member) -> Network {
+        let network = self.network(target, node, Appends::Streamed);
+        // The tasks of a connection run where it is made.
+        let _background = background::handle().enter();
+        let client = channel::client(self.0.calls.me(), To::member(target, node), BULK_KEEP_ALIVE);
+        Network { client: client.map_err(|error| error.to_string()), ..network }
+    }
+}
+
+/// How a network sends append requests.
+#[derive(Clone, Copy)]
+enum Appends {
+    /// Many requests on one stream.
+    Streamed,
+    /// One at a time: heartbeats.
+    OneByOne,
+}
+
+/// The connection to one node.
+pub struct Network {
+    target: u64,
+    /// Its own connection, for entries and snapshots.
+    client: Result<Client, String>,
+    /// The node's shared connection, for heartbeats and votes.
+    urgent: Result<Client, String>,
+    appends: Appends,
+    /// The stream kept open between heartbeats.
+    kept: Option<PersistentStream<peer::AppendRequest, peer::AppendResponse>>,
+    parts: Parts,
+}
+
+impl Network {
+    fn client(&self) -> Result<Client, RPCError<TypeConfig>> {
+        usable(&self.client)
+    }
+
+    fn urgent(&self) -> Result<Client, RPCError<TypeConfig>> {
+        usable(&self.urgent)
+    }
+
+    /// Returns an error if this node must not ask for votes.
+    async fn stand(&self) -> Result<(), RPCError<TypeConfig>> {
+        if self.parts.may_stand().await {
+            return Ok(());
+        }
+        let why = "this node lacks an entry that is known to be committed, so it cannot lead";
+        Err(RPCError::Unreachable(Unreachable::from_string(why)))
+    }
+
+    /// One request and its response on the kept stream.
+    async fn exchange(&mut self, request: peer::AppendRequest) -> AppendAnswer {
+        let exchanged = match self.kept.take() {
+            Some(stream) => stream.exchange(request).await,
+            None => {
+                let mut client = self.urgent()?;
+                PersistentStream::open(|requests| async move { client.append(requests).await }, request).await
+            }
+        };
+        let (answer, stream) = exchanged.map_err(|status| failed(&status))?;
+        self.parts.calls.offers.note(self.target, answer.level);
+        let answer = append_answer(answer)?;
+        if answer.is_ok() {
+            // After a refusal the peer closes its side.
+            self.kept = Some(stream);
+        }
+        Ok(answer)
+    }
+}
+
+fn usable(client: &Result<Client, String>) -> Result<Client, RPCError<TypeConfig>> {
+    client.clone().map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))
+}
+
+/// The response of a unary call. openraft limits its time.
+async fn answered<T>(
+    call: impl Future<Output = Result<tonic::Response<T>, Status>>,
+) -> Result<T, RPCError<TypeConfig>> {
+    call.await.map(tonic::Response::into_inner).map_err(|status| failed(&status))
+}
+
+/// Converts a failed call for openraft, which backs off from an unreachable node and retries at once after other errors.
+fn failed(status: &Status) -> RPCError<TypeConfig> {
+    match status.code() {
+        Code::Unavailable | Code::FailedPrecondition => RPCError::Unreachable(Unreachable::new(status)),
+        _ => RPCError::Network(NetworkError::new(status)),
+    }
+}
+
+fn malformed(malformed: &Malformed) -> RPCError<TypeConfig> {
+    RPCError::Network(NetworkError::new(malformed))
+}
+
+/// Converts a request. Every commit index sent to followers passes through here, also in heartbeats.
+fn append_request(
+    request: &AppendEntriesRequest<TypeConfig>,
+    advertised: &AdvertisedCommit,
+) -> peer::AppendRequest {
+    advertised.note(request.leader_commit.as_ref().map(|id| id.index));
+    let entries = request.entries.iter().map(|entry| convert::entry(entry).encode_to_vec().into());
+    peer::AppendRequest {
+        vote: Some(convert::vote(&request.vote)),
+        prev: request.prev_log_id.as_ref().map(convert::log_id),
+        entries: entries.collect(),
+        commit: request.leader_commit.as_ref().map(convert::log_id),
+        keep_from: None,
+        state: None,
+    }
+}
+
+fn append_answer(response: peer::AppendResponse) -> AppendAnswer {
+    use peer::append_response::Result as Answer;
+    Ok(match response.result {
+        Some(Answer::Done(done)) => Ok(done.log_id.as_ref().map(convert::raft_log_id)),
+        Some(Answer::Conflict(id)) => Err(StreamAppendError::Conflict(convert::raft_log_id(&id))),
+        Some(Answer::HigherVote(vote)) => Err(StreamAppendError::HigherVote(convert::raft_vote(&vote))),
+        None => return Err(malformed(&Malformed("append response"))),
+    })
+}
+
+impl NetStreamAppend<TypeConfig> for Network {
+    fn stream_append<'s, S>(
+        &'s mut self,
+        input: S,
+        _option: RPCOption,
+    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendAnswer>, RPCError<TypeConfig>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
+    {
+        Box::pin(async move {
+            match self.appends {
+                Appends::Streamed => {
+                    let log = self.parts.log.clone();
+                    let mut input = until_purged(input, move || log.purged().map(|id| id.index));
+                    // openraft waits for its back-off before it yields the first request. The call starts only then, or this
+                    // node would connect to an unreachable one without any pause.
+                    let Some(first) = input.next().await else {
+                        return Ok(Box::pin(futures::stream::empty()) as BoxStream<'s, AppendAnswer>);
+                    };
+                    let vote = convert::vote(&first.vote);
+                    let outgoing = futures::stream::iter([first]).chain(input);
+                    if defect::has(Defect::AckBeforeCommit) {
+                        return Ok(unasked_answers(self.client()?, outgoing, self.parts.advertised.clone()));
+                    }
+                    let (advertised, sent) = (self.parts.advertised.clone(), Arc::new(AtomicU64::new(0)));
+                    let (counted, agreement) = (sent.clone(), self.parts.agreement.clone());
+                    let outgoing = commit_piggyback::along(outgoing).map(move |request| {
+                        counted.fetch_add(1, Ordering::Relaxed);
+                        let state = agreement.mark();
+                        peer::AppendRequest { state, ..append_request(&request, &advertised) }
+                    });
+                    let answers = self.client()?.append(outgoing).await.map_err(|status| failed(&status))?;
+                    let (acquaintances, calls) = (self.parts.acquaintances.clone(), self.parts.calls.clone());
+                    let target = self.target;
+                    let answers = answers.into_inner().map(move |answer| match answer {
+                        Ok(answer) => {
+                            calls.offers.note(target, answer.level);
+                            append_answer(answer).inspect(|answer| {
+                                if let Ok(Some(id)) = answer {
+                                    acquaintances.acknowledged(target, vote, convert::log_id(id));
+                                }
+                            })
+                        }
+                        Err(status) => Err(failed(&status)),
+                    });
+                    let answers = with_response_limit(answers, sent);
+                    let aborted = self.parts.catching_up.aborted(self.target);
+                    Ok(Box::pin(until_aborted(answers, aborted)) as BoxStream<'s, AppendAnswer>)
+                }
+                Appends::OneByOne => {
+                    let answers = futures::stream::unfold((self, input), |(network, mut input)| async move {
+                        let request = input.next().await?;
+                        let keep_from = network.parts.catching_up.kept_from();
+                        let request = append_request(&request, &network.parts.advertised);
+                        let state = network.parts.agreement.mark();
+                        let request = peer::AppendRequest { keep_from, state, ..request };
+                        let answer = network.exchange(request).await;
+                        Some((answer, (network, input)))
+                    });
+                    Ok(Box::pin(answers) as BoxStream<'s, AppendAnswer>)
+                }
+            }
+        })
+    }
+}
+
+/// [`Defect::AckBeforeCommit`]: acknowledges each request when it is sent; only a follower's refusals are used.
+fn unasked_answers(
+    mut client: Client,
+    requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static,
+    advertised: AdvertisedCommit,
+) -> BoxStream<'static, AppendAnswer> {
+    let (answered, answers) = tokio::sync::mpsc::unbounded_channel();
+    let sent = answered.clone();
+    tokio::spawn(async move {
+        let requests = requests.map(move |request| {
+            let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+            let _ = sent.send(Ok(Ok(last)));
+            append_request(&request, &advertised)
+        });
+        match client.append(requests).await {
+            Ok(answers) => {
+                let mut answers = answers.into_inner();
+                while let Some(answer) = answers.next().await {
+                    let answer = answer.map_err(|status| failed(&status)).and_then(append_answer);
+                    if !matches!(answer, Ok(Ok(_))) {
+                        let _ = answered.send(answer);
+                    }
+                }
+            }
+            Err(status) => drop(answered.send(Err(failed(&status)))),
+        }
+    });
+    Box::pin(tokio_stream::wrappers::UnboundedReceiverStream::new(answers))
+}
+
+fn vote_request(rpc: &VoteRequest<TypeConfig>) -> peer::VoteRequest {
+    peer::VoteRequest {
+        vote: Some(convert::vote(&rpc.vote)),
+        last_log_id: rpc.last_log_id.as_ref().map(convert::log_id),
+        leadership_transfer: rpc.leadership_transfer,
+    }
+}
+
+fn vote_response(response: &peer::VoteResponse) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+    let vote = convert::required_vote(response.vote.as_ref()).map_err(|e| malformed(&e))?;
+    let last_log_id = response.last_log_id.as_ref().map(convert::raft_log_id);
+    Ok(VoteResponse { vote, vote_granted: response.granted, last_log_id })
+}
+
+impl NetVote<TypeConfig> for Network {
+    async fn vote(
+        &mut self,
+        rpc: VoteRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.stand().await?;
+        let mut client = self.urgent()?;
+        vote_response(&answered(client.vote(vote_request(&rpc))).await?)
+    }
+
+    async fn pre_vote(
+        &mut self,
+        rpc: VoteRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.stand().await?;
+        let mut client = self.urgent()?;
+        vote_response(&answered(client.pre_vote(vote_request(&rpc))).await?)
+    }
+}
+
+impl NetSnapshot<TypeConfig> for Network {
+    type SnapshotData = Snapshot;
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: RaftSnapshot,
+        cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
+        _option: RPCOption,
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        // openraft gives each attempt the newest snapshot, and assumes that the follower then has all of that one. So
+        // interrupted transfers are retried here, with the snapshot of which the follower already has a part.
+        let snapshot = self.parts.catching_up.sends(self.target, snapshot.snapshot);
+        let aborted = self.parts.catching_up.aborted(self.target);
+        let transfer = Transfer {
+            to: self.target,
+            client: self.client()?,
+            vote: convert::vote(&vote),
+            snapshot: snapshot.clone(),
+            fault: self.parts.fault.clone(),
+            metrics: self.parts.metrics.clone(),
+        };
+        let sending = background::handle().spawn(async move { transfer.run().await });
+        let sending = AbortOnDropHandle::new(sending);
+        tokio::select! {
+            biased;
+            closed = cancel => Err(StreamingError::Closed(closed)),
+            () = aborted.cancelled() => Err(StreamingError::Unreachable(too_far_behind())),
+            sent = sending => match sent.unwrap_or_else(|ended| Err(Status::internal(ended.to_string()))) {
+                Ok(vote) => {
+                    self.parts.catching_up.installed(self.target, &snapshot);
+                    Ok(SnapshotResponse::new(convert::raft_vote(&vote)))
+                }
+                Err(status) => Err(failed(&status).into()),
+            },
+        }
+    }
+}
+
+impl NetTransferLeader<TypeConfig> for Network {
+    async fn transfer_leader(
+        &mut self,
+        req: TransferLeaderRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
+        let message = peer::TransferLeaderRequest {
+            from_leader: Some(convert::vote(req.from_leader())),
+            to_node_id: *req.to_node_id(),
+            last_log_id: req.last_log_id().map(convert::log_id),
+        };
+        let mut client = self.urgent()?;
+        let response = answered(client.transfer_leader(message)).await?;
+        Ok(match response.refused.as_str() {
+            "" => Ok(()),
+            _ => {
+                Err(TransferLeaderError::LogNotFlushed { expected: req.last_log_id().copied(), actual: None })
+            }
+        })
+    }
+}
+
+impl NetBackoff<TypeConfig> for Network {
+    fn backoff(&self) -> Option<Backoff> {
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::store;
+
+    use super::*;
+
+    #[test]
+    fn every_append_request_notes_its_commit_index() {
+        let id = |index| convert::raft_log_id(&store::LogId { term: 3, leader_id: 1, index });
+        let request = |committed: Option<u64>| AppendEntriesRequest::<TypeConfig> {
+            vote: Vote::new_committed(3, 1),
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: committed.map(id),
+        };
+        let advertised = AdvertisedCommit::default();
+        append_request(&request(None), &advertised);
+        assert_eq!(advertised.read_index(4), 4);
+        let sent = append_request(&request(Some(9)), &advertised);
+        assert_eq!((sent.commit.map(|id| id.index), advertised.read_index(4)), (Some(9), 9));
+    }
+}

@@ -1,0 +1,89 @@
+//! Progress of a snapshot transfer, for the logs of both nodes and the status of the receiver.
+
+use std::time::Duration;
+
+use dancu_proto::store::SnapshotManifest;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// Minimum time between two log lines about a transfer.
+const SAID_EVERY: Duration = Duration::from_secs(30);
+
+/// The progress of a transfer.
+#[derive(Clone, Debug)]
+pub struct Progress {
+    /// Index of the last log entry in the snapshot.
+    pub index: u64,
+    /// Bytes of the snapshot.
+    pub total: u64,
+    /// Bytes that the receiver has.
+    pub have: u64,
+    said: Instant,
+}
+
+impl Progress {
+    /// For a transfer that starts or resumes, with this many bytes of each file present.
+    pub fn new(manifest: &SnapshotManifest, have: &[u64]) -> Self {
+        let index = manifest.applied.as_ref().and_then(|applied| applied.log_id).map_or(0, |id| id.index);
+        let total = manifest.files.iter().map(|file| file.size).sum();
+        Self { index, total, have: have.iter().sum(), said: Instant::now() }
+    }
+
+    /// Adds received bytes. True when a log line is due.
+    pub fn add(&mut self, bytes: usize) -> bool {
+        self.have += bytes as u64;
+        let due = self.said.elapsed() >= SAID_EVERY;
+        if due {
+            self.said = Instant::now();
+        }
+        due
+    }
+
+    /// For a log line: `35 % of 10240 MiB`.
+    pub fn said(&self) -> String {
+        let percent = u128::from(self.have) * 100 / u128::from(self.total.max(1));
+        format!("{percent} % of {} MiB", self.total.div_ceil(1 << 20))
+    }
+}
+
+/// The snapshot that this node is receiving, if any.
+#[derive(Default)]
+pub struct Receiving(Mutex<Option<Progress>>);
+
+impl Receiving {
+    /// Notes that a transfer starts or resumes.
+    pub fn begins(&self, progress: Progress) {
+        *self.0.lock() = Some(progress);
+    }
+
+    /// Adds received bytes. Returns the progress when a log line is due.
+    pub fn add(&self, bytes: usize) -> Option<Progress> {
+        self.0.lock().as_mut().and_then(|progress| progress.add(bytes).then(|| progress.clone()))
+    }
+
+    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None` once it has everything in
+    /// the snapshot, from whatever source.
+    pub fn now(&self, applied: u64) -> Option<Progress> {
+        self.0.lock().clone().filter(|progress| progress.index > applied)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::store::SnapshotFile;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn log_lines_are_rate_limited() {
+        let file = |size| SnapshotFile { size, ..SnapshotFile::default() };
+        let manifest = SnapshotManifest { files: vec![file(300), file(100)], ..SnapshotManifest::default() };
+        let mut progress = Progress::new(&manifest, &[100, 0]);
+        assert_eq!(progress.said(), "25 % of 1 MiB");
+        assert!(!progress.add(99));
+        tokio::time::advance(SAID_EVERY).await;
+        assert!(progress.add(1));
+        assert!(!progress.add(0));
+        assert_eq!(progress.said(), "50 % of 1 MiB");
+    }
+}

@@ -1,0 +1,476 @@
+//! The receiving side of [`super`]: checks each call's identification and passes it to Raft.
+
+mod acknowledging;
+mod admission;
+mod forwarding;
+mod reading;
+
+use parking_lot::Mutex;
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::ready;
+use futures::{Stream, StreamExt, TryStreamExt};
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::raft::{StreamAppendError, StreamAppendResult, TransferLeaderRequest};
+use tokio_util::sync::CancellationToken;
+use tonic::{Request, Response, Status, Streaming};
+
+pub use self::acknowledging::Installing;
+use dancu_domain::level::{HIGHEST, LOWEST};
+use dancu_proto::peer::peer_server::{Peer, PeerServer};
+use dancu_proto::peer::{
+    AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse, AppendDone,
+    AppendRequest, AppendResponse, ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse,
+    ForwardRequest, ForwardResponse, HoldLevelRequest, HoldLevelResponse, IdentifyRequest, IdentifyResponse,
+    NodeStatusRequest, NodeStatusResponse, OfferSnapshotRequest, OfferSnapshotResponse, ReadAuditRequest,
+    ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
+    TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
+};
+use dancu_proto::store::SnapshotManifest;
+use dancu_runtime::cork::Corked;
+use dancu_runtime::machine::Connection;
+
+use self::acknowledging::{AwaitedAnswers, Unanswered, with_commit};
+use crate::raft::convert::{self, Malformed};
+use crate::raft::error::Error;
+use crate::raft::identify::Admitted;
+use crate::raft::node::Node;
+use crate::raft::peer::append::{Reader, Refusals};
+use crate::raft::peer::channel::MAX_MESSAGE_BYTES;
+use crate::raft::peer::progress::Progress;
+use crate::raft::peer::{auth, snapshot};
+use crate::raft::replica::Replica;
+use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
+use crate::raft::{audit_sync, leader};
+use crate::storage::error::StorageError;
+use crate::storage::state::{Incoming, Snapshot};
+
+/// Bytes of entries in flight on one append stream.
+const WINDOW_BYTES: u32 = 4 << 20;
+
+/// The interval of keepalive pings on a silent connection. On a slow line a ping waits behind a snapshot, so the time limit for
+/// its response is longer.
+const KEEP_ALIVE: Duration = Duration::from_secs(5);
+
+/// Maximum number of cancelled requests that wait to be read; with more the connection ends. A node that was paused finds all that its
+/// peers have sent and cancelled meanwhile. The default, 20, protects from strangers, and peers have certificates.
+const CANCELLED: usize = 10_000;
+
+/// Serves peers until `end`, which also ends their append streams, because those never end by themselves.
+pub async fn serve<I: Connection>(
+    node: Arc<Node>,
+    incoming: impl Stream<Item = io::Result<I>> + Send,
+    end: CancellationToken,
+) {
+    let service = PeerServer::new(PeerService {
+        node,
+        offered: Mutex::default(),
+        installing: Arc::default(),
+        refusals: Refusals::default(),
+        end: end.clone(),
+    })
+    .max_decoding_message_size(MAX_MESSAGE_BYTES)
+    .max_encoding_message_size(MAX_MESSAGE_BYTES);
+    let served = tonic::transport::Server::builder()
+        .initial_stream_window_size(WINDOW_BYTES)
+        .initial_connection_window_size(2 * WINDOW_BYTES)
+        .http2_keepalive_interval(Some(KEEP_ALIVE))
+        .http2_keepalive_timeout(Some(4 * KEEP_ALIVE))
+        .http2_max_pending_accept_reset_streams(Some(CANCELLED))
+        .add_service(service)
+        .serve_with_incoming_shutdown(incoming.map_ok(Corked::new), end.cancelled_owned());
+    if let Err(error) = served.await {
+        tracing::error!(%error, "the peer listener stopped");
+    }
+}
+
+/// The responses on a stream.
+type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+
+struct PeerService {
+    node: Arc<Node>,
+    /// The last offered snapshot, until its data arrives.
+    offered: Mutex<Option<Offered>>,
+    /// Locked while a snapshot is checked and installed.
+    installing: Arc<tokio::sync::Mutex<()>>,
+    /// Append requests that were unreadable.
+    refusals: Refusals,
+    /// Cancelled when the node stops.
+    end: CancellationToken,
+}
+
+/// A snapshot offered by the leader.
+enum Offered {
+    /// Its data is still to come.
+    Arriving(Box<Incoming>),
+    /// It is complete here: the response to an earlier transfer was lost.
+    Here(Snapshot),
+}
+
+impl Offered {
+    fn id(&self) -> &str {
+        match self {
+            Offered::Arriving(incoming) => &incoming.manifest().id,
+            Offered::Here(held) => &held.manifest().id,
+        }
+    }
+}
+
+fn not_ready(error: &Error) -> Status {
+    Status::unavailable(error.to_string())
+}
+
+fn malformed(error: &Malformed) -> Status {
+    Status::invalid_argument(error.to_string())
+}
+
+fn fatal(error: impl std::fmt::Display) -> Status {
+    Status::unavailable(error.to_string())
+}
+
+fn append_response(result: StreamAppendResult<TypeConfig>, level: u32) -> AppendResponse {
+    use append_response::Result as Answer;
+    let answer = match result {
+        Ok(log_id) => Answer::Done(AppendDone { log_id: log_id.as_ref().map(convert::log_id) }),
+        Err(StreamAppendError::Conflict(log_id)) => Answer::Conflict(convert::log_id(&log_id)),
+        Err(StreamAppendError::HigherVote(vote)) => Answer::HigherVote(convert::vote(&vote)),
+    };
+    AppendResponse { result: Some(answer), level }
+}
+
+fn raft_vote_request(request: &VoteRequest) -> Result<openraft::raft::VoteRequest<TypeConfig>, Status> {
+    Ok(openraft::raft::VoteRequest {
+        vote: convert::required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?,
+        last_log_id: request.last_log_id.as_ref().map(convert::raft_log_id),
+        leadership_transfer: request.leadership_transfer,
+    })
+}
+
+fn vote_response(response: &openraft::raft::VoteResponse<TypeConfig>) -> Response<VoteResponse> {
+    Response::new(VoteResponse {
+        vote: Some(convert::vote(&response.vote)),
+        granted: response.vote_granted,
+        last_log_id: response.last_log_id.as_ref().map(convert::log_id),
+    })
+}
+
+#[tonic::async_trait]
+impl Peer for PeerService {
+    type AppendStream = Answers<AppendResponse>;
+
+    async fn append(
+        &self,
+        request: Request<Streaming<AppendRequest>>,
+    ) -> Result<Response<Self::AppendStream>, Status> {
+        let (replica, from) = self.admit_central(&request)?.recognised().await?;
+        let receiver = replica.clone();
+        let catching_up = replica.catching_up.clone();
+        let requests = request.into_inner().inspect_ok(move |request| {
+            if let Some(index) = request.keep_from {
+                catching_up.note_kept_by_leader(index);
+            }
+        });
+        let reader = Arc::new(Reader::new(replica.clone(), from, self.refusals.clone()));
+        let read = reader.clone();
+        let requests = requests
+            .scan((), move |(), request| ready(read.read(request).filter(|(it, _)| receiver.accepts(it))));
+        let unanswered = Arc::new(Unanswered::default());
+        let (adding, installing) = (unanswered.clone(), replica.installing.clone());
+        let requests = requests.then(move |(request, state)| {
+            let (adding, installing) = (adding.clone(), installing.clone());
+            async move {
+                let request = with_commit(request, state.as_ref());
+                adding.add(&installing, state).await;
+                request
+            }
+        });
+        let gone = CancellationToken::new();
+        let requests = requests.take_until(self.end.clone().cancelled_owned());
+        let answers = replica.raft.stream_append(requests.take_until(gone.clone().cancelled_owned()));
+        let follower = replica.clone();
+        let answers = answers.then(move |answer| {
+            let (follower, unanswered) = (follower.clone(), unanswered.clone());
+            async move {
+                let answer = answer.map_err(fatal)?;
+                unanswered.acknowledge(&follower, from, answer.as_ref().ok().copied().flatten()).await?;
+                Ok(append_response(answer, follower.offered_level()))
+            }
+        });
+        let answers = AwaitedAnswers::new(answers, gone);
+        // The leader gets the reason for the missing responses.
+        let refusal = futures::stream::once(async move { reader.refusal() });
+        let answers = answers.chain(refusal.filter_map(|refusal| ready(refusal.map(Err))));
+        // A node that leaves service acknowledges nothing more.
+        let (stopping, fault) = (replica.stopping.clone(), replica.fault.clone());
+        let answers = answers.take_until(async move {
+            tokio::select! {
+                () = stopping.cancelled() => {}
+                _ = fault.declared() => {}
+            }
+        });
+        Ok(Response::new(Box::pin(answers)))
+    }
+
+    async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
+        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let response = replica.raft.vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
+        Ok(vote_response(&response))
+    }
+
+    async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
+        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let response = replica.raft.pre_vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
+        Ok(vote_response(&response))
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<dancu_proto::peer::TransferLeaderRequest>,
+    ) -> Result<Response<TransferLeaderResponse>, Status> {
+        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let message = request.get_ref();
+        let from = convert::required_vote(message.from_leader.as_ref()).map_err(|e| malformed(&e))?;
+        let last = message.last_log_id.as_ref().map(convert::raft_log_id);
+        let transfer = TransferLeaderRequest::new(from, message.to_node_id, last);
+        let answer = replica.raft.handle_transfer_leader(transfer).await.map_err(fatal)?;
+        let refused = answer.err().map(|why| why.to_string()).unwrap_or_default();
+        Ok(Response::new(TransferLeaderResponse { refused }))
+    }
+
+    async fn offer_snapshot(
+        &self,
+        request: Request<OfferSnapshotRequest>,
+    ) -> Result<Response<OfferSnapshotResponse>, Status> {
+        let (replica, from) = self.admit_central(&request)?.recognised().await?;
+        let OfferSnapshotRequest { vote, manifest } = request.into_inner();
+        let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
+        if vote < replica.raft.metrics().borrow_watched().vote {
+            return Err(Status::failed_precondition("this node follows a later leader"));
+        }
+        let manifest = manifest.ok_or_else(|| Status::invalid_argument("the offer has no manifest"))?;
+        supported(&replica, &manifest)?;
+        let (id, files) = (manifest.id.clone(), manifest.files.len());
+        // An installation may be in progress for a sender that lost its connection before the response.
+        let _installed = self.installing.lock().await;
+        let held = replica.state.snapshot().filter(|held| held.manifest().id == manifest.id);
+        let (have, offered) = if let Some(held) = held {
+            (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(held))
+        } else {
+            let state = replica.state.clone();
+            let incoming = snapshot::blocking(move || state.receive(manifest)).await?;
+            let progress = Progress::new(incoming.manifest(), incoming.have());
+            tracing::info!(
+                from,
+                snapshot = id,
+                files,
+                here = progress.said(),
+                "another node offers a snapshot"
+            );
+            replica.receiving.begins(progress);
+            (incoming.have().to_vec(), Offered::Arriving(Box::new(incoming)))
+        };
+        *self.offered.lock() = Some(offered);
+        Ok(Response::new(OfferSnapshotResponse { have }))
+    }
+
+    async fn send_snapshot(
+        &self,
+        request: Request<Streaming<SnapshotChunk>>,
+    ) -> Result<Response<SendSnapshotResponse>, Status> {
+        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let mut chunks = request.into_inner();
+        let Some(snapshot_chunk::Part::Start(start)) = chunks.message().await?.and_then(|first| first.part)
+        else {
+            return Err(Status::invalid_argument("a snapshot stream must begin with its start"));
+        };
+        let offered = self.offered.lock().take();
+        let offered = offered.filter(|offered| offered.id() == start.id);
+        let offered = offered.ok_or_else(|| Status::failed_precondition("this snapshot was not offered"))?;
+        let metrics = self.node.metrics();
+        let count = |bytes: usize| {
+            metrics.snapshot_received_bytes_total.inc_by(bytes as u64);
+            if let Some(progress) = replica.receiving.add(bytes) {
+                tracing::info!(snapshot = start.id, here = progress.said(), "receiving a snapshot");
+            }
+        };
+        let vote = convert::required_vote(start.vote.as_ref()).map_err(|e| malformed(&e))?;
+        let received = match offered {
+            Offered::Arriving(incoming) => {
+                Offered::Arriving(snapshot::receive(*incoming, chunks, count).await?.into())
+            }
+            here @ Offered::Here(_) => here,
+        };
+        // In its own task, so that a broken connection does not waste the whole transfer.
+        let (installing, metrics) = (self.installing.clone().lock_owned().await, metrics.clone());
+        let installed = tokio::spawn(async move {
+            let response = install(&replica, vote, received).await;
+            metrics.snapshots_installed_total.inc_by(u64::from(response.is_ok()));
+            drop(installing);
+            response
+        });
+        installed.await.map_err(fatal)?.map(Response::new)
+    }
+
+    type ReadIndexStream = Answers<ReadIndexResponse>;
+
+    async fn read_index(
+        &self,
+        request: Request<Streaming<ReadIndexRequest>>,
+    ) -> Result<Response<Self::ReadIndexStream>, Status> {
+        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let questions = request.into_inner().take_until(self.end.clone().cancelled_owned());
+        let answers = questions.then(move |asked| {
+            let replica = replica.clone();
+            async move { reading::read_index(&replica, from, &asked?).await }
+        });
+        Ok(Response::new(Box::pin(answers)))
+    }
+
+    type ConfirmStream = Answers<ConfirmResponse>;
+
+    async fn confirm(
+        &self,
+        request: Request<Streaming<ConfirmRequest>>,
+    ) -> Result<Response<Self::ConfirmStream>, Status> {
+        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let questions = request.into_inner().take_until(self.end.clone().cancelled_owned());
+        let answers = questions.map(move |asked| reading::confirm(&replica, from, &asked?));
+        Ok(Response::new(Box::pin(answers)))
+    }
+
+    async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardResponse>, Status> {
+        let (replica, _) = self.admit_member(&request)?.recognised().await?;
+        forwarding::propose(&replica, request).await
+    }
+
+    async fn admin(&self, request: Request<AdminRequest>) -> Result<Response<AdminResponse>, Status> {
+        let (replica, _) = self.admit_member(&request)?.recognised().await?;
+        if !replica.leads() {
+            return Err(Status::failed_precondition("this node does not lead"));
+        }
+        match replica.lead_admin(request.get_ref()).await {
+            Ok(Some(response)) => Ok(Response::new(response)),
+            Ok(None) => Err(Status::failed_precondition("this node no longer leads")),
+            Err(error) => {
+                Ok(Response::new(AdminResponse { refused: error.to_string(), ..AdminResponse::default() }))
+            }
+        }
+    }
+
+    async fn adopt(&self, request: Request<AdoptRequest>) -> Result<Response<AdoptResponse>, Status> {
+        let AdoptRequest { cluster_id, node_id, lineage } = request.into_inner();
+        if node_id != 0 {
+            let adopted = self.node.join(cluster_id, node_id, lineage.unwrap_or_default()).await;
+            adopted.map_err(|error| Status::already_exists(error.to_string()))?;
+        }
+        let (cluster_id, formed) = (self.node.about().cluster_id, self.node.formed());
+        let lineage = self.node.replica().ok().map(|replica| replica.calls.me().lineage.as_ref().clone());
+        Ok(Response::new(AdoptResponse {
+            member: Some(self.node.member()),
+            cluster_id,
+            formed,
+            lineage,
+            lowest_level: Some(LOWEST),
+            highest_level: Some(HIGHEST),
+        }))
+    }
+
+    async fn hold_level(
+        &self,
+        request: Request<HoldLevelRequest>,
+    ) -> Result<Response<HoldLevelResponse>, Status> {
+        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let hold = request.into_inner().hold;
+        tracing::info!(from, hold, "an operator holds the level of the cluster, or ends that");
+        let level = replica.hold_level(hold).await.map_err(fatal)?;
+        Ok(Response::new(HoldLevelResponse { level }))
+    }
+
+    async fn read_audit(
+        &self,
+        request: Request<ReadAuditRequest>,
+    ) -> Result<Response<ReadAuditResponse>, Status> {
+        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let position = request.into_inner().from;
+        audit_sync::read(&replica, from, position).await.map(Response::new)
+    }
+
+    async fn identify(
+        &self,
+        request: Request<IdentifyRequest>,
+    ) -> Result<Response<IdentifyResponse>, Status> {
+        let Admitted { replica, from, claimed } = self.admit_to_any(&request)?;
+        replica.answer_identify(from, claimed, request.into_inner()).await.map(Response::new)
+    }
+
+    async fn node_status(
+        &self,
+        request: Request<NodeStatusRequest>,
+    ) -> Result<Response<NodeStatusResponse>, Status> {
+        if let Ok(replica) = self.node.replica() {
+            auth::check(request.metadata(), &replica.identity)?;
+        }
+        Ok(Response::new(NodeStatusResponse { status: Some(self.node.status()) }))
+    }
+
+    async fn announce(
+        &self,
+        request: Request<AnnounceRequest>,
+    ) -> Result<Response<AnnounceResponse>, Status> {
+        let (replica, from, known) = self.admit_former(&request)?;
+        match request.into_inner().member {
+            Some(member) if !known.retired => replica.hear(from, member),
+            _ => {}
+        }
+        Ok(Response::new(AnnounceResponse { removed: known.retired }))
+    }
+
+    async fn fence(&self, request: Request<FenceRequest>) -> Result<Response<FenceResponse>, Status> {
+        // A node that waits for a cluster is of none that could have ended.
+        let Ok(replica) = self.node.replica() else { return Ok(Response::new(FenceResponse::default())) };
+        if request.get_ref().cluster_id != replica.identity.cluster_id {
+            self.check_central(replica, &request)?;
+        }
+        let FenceRequest { cluster_id, lineage } = request.into_inner();
+        let refused = replica.end_cluster(&cluster_id, &lineage.unwrap_or_default()).await;
+        Ok(Response::new(FenceResponse { refused }))
+    }
+}
+
+/// Takes this node out of service if its version does not support the level of a snapshot, which has committed entries only.
+fn supported(replica: &Replica, manifest: &SnapshotManifest) -> Result<(), Status> {
+    let Some(applied) = &manifest.applied else { return Ok(()) };
+    let checked = StorageError::check_level("the snapshot of the leader", applied.level, &applied.raised_by);
+    checked.map_err(|error| {
+        replica.fault.declare(error.to_string());
+        Status::failed_precondition(error.to_string())
+    })
+}
+
+/// Checks a complete snapshot and makes it this node's state.
+async fn install(replica: &Replica, vote: Vote, received: Offered) -> Result<SendSnapshotResponse, Status> {
+    let snapshot = match received {
+        Offered::Arriving(mut incoming) => snapshot::blocking(move || incoming.finish()).await?,
+        Offered::Here(held) => held,
+    };
+    tracing::info!(snapshot = snapshot.manifest().id, "the snapshot is complete: installing it");
+    let meta = convert::snapshot_meta(snapshot.manifest()).map_err(|e| malformed(&e))?;
+    if !replica.agrees_with(&convert::vote(&vote), meta.last_log_id.as_ref().map(convert::log_id)) {
+        return Err(Status::unavailable("this node is out of service"));
+    }
+    let response = replica.installing.install(replica, vote, RaftSnapshot { meta, snapshot }).await?;
+    replica.agreement.installed();
+    Ok(SendSnapshotResponse { vote: Some(convert::vote(&response.vote)) })
+}
+
+/// Checks what may have changed since a stream was opened.
+fn still_admitted(replica: &Replica, from: u64) -> Result<(), Status> {
+    replica.in_service().map_err(|error| not_ready(&error))?;
+    match leader::is_member(&replica.raft, from) {
+        true => Ok(()),
+        false => Err(Status::permission_denied(format!("node {from} is no longer a member of this cluster"))),
+    }
+}

@@ -1,0 +1,326 @@
+//! Snapshot transfer: the manifest first, then the parts that the receiver lacks, in chunks.
+//!
+//! The receiver reports how much of each file it has, so a broken connection costs only the chunks in flight. The sender
+//! continues with the same snapshot until it has arrived, however many connections and hours that takes and however many newer
+//! snapshots exist by then. Only silence ends an attempt. The receiver verifies the length and checksum of every file before it
+//! installs the snapshot, and the sender while it reads. Damage on the sender's disk takes it out of service, so that it does
+//! not send the same damaged data forever.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::peer::{OfferSnapshotRequest, SnapshotChunk, SnapshotData, SnapshotStart, snapshot_chunk};
+use dancu_proto::store::{self, SnapshotFile};
+use dancu_runtime::background::{self, Pace};
+use dancu_runtime::machine;
+use dancu_runtime::metrics::Metrics;
+use futures::future::{Either, select};
+use prost::bytes::Bytes;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Code, Status, Streaming};
+
+use crate::raft::fault::Fault;
+use crate::raft::peer::channel::Client;
+use crate::raft::peer::progress::Progress;
+use crate::storage::state::{Incoming, ReceiveError, Snapshot};
+
+/// Maximum bytes of data in a message.
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// Number of messages read ahead of the network. With the one being sent, this bounds the memory of a transfer.
+const CHUNKS_AHEAD: usize = 4;
+
+/// How long the receiver may accept no chunk. A line with 35 kbit/s is fast enough.
+const SILENCE: Duration = Duration::from_secs(60);
+
+/// The minimum speed, in bytes a second, at which the receiver verifies its files before the installation: a slow disk, and a node that
+/// rests while callers wait.
+const READ_BACK: u64 = 1 << 20;
+
+/// Pause before the next attempt: after one that transferred data, and after one that did not.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+
+/// How long a snapshot is kept for a node that receives nothing. After that it is sent the newest one.
+const KEPT: Duration = Duration::from_hours(24);
+
+/// A snapshot transfer to a node.
+pub struct Transfer {
+    /// The node.
+    pub to: u64,
+    /// The connection to it.
+    pub client: Client,
+    /// The leader's vote.
+    pub vote: store::Vote,
+    pub snapshot: Arc<Snapshot>,
+    /// Declared when the snapshot on disk is damaged.
+    pub fault: Fault,
+    /// Counts the bytes sent.
+    pub metrics: Arc<Metrics>,
+}
+
+/// The reason why an attempt ended early.
+enum Broken {
+    /// The connection or the receiver failed. The received data is kept. Contains how many bytes the receiver had before, if
+    /// known.
+    Off(Status, Option<u64>),
+    /// This snapshot cannot be sent.
+    Final(Status),
+}
+
+impl Transfer {
+    /// Sends the snapshot. Returns the receiver's vote once it has installed it.
+    ///
+    /// # Errors
+    /// When the receiver refuses this snapshot, when it received nothing for a day, or when the snapshot is damaged, which is
+    /// declared as a fault of this node.
+    pub async fn run(&self) -> Result<store::Vote, Status> {
+        let (mut had, mut moved) = (None, Instant::now());
+        loop {
+            let (status, has) = match self.attempt().await {
+                Ok(vote) => return Ok(vote),
+                Err(Broken::Final(status)) => return Err(status),
+                Err(Broken::Off(status, has)) => (status, has),
+            };
+            let pause = if has > had {
+                (had, moved) = (has, Instant::now());
+                PAUSE.0
+            } else {
+                PAUSE.1
+            };
+            if moved.elapsed() > KEPT {
+                return Err(status);
+            }
+            tracing::debug!(to = self.to, why = status.message(), "a snapshot transfer was interrupted");
+            sleep(pause).await;
+        }
+    }
+
+    async fn attempt(&self) -> Result<store::Vote, Broken> {
+        let mut client = self.client.clone();
+        let manifest = self.snapshot.offer();
+        let start = SnapshotStart { id: manifest.id.clone(), vote: Some(self.vote) };
+        let offer = OfferSnapshotRequest { vote: Some(self.vote), manifest: Some(manifest) };
+        let offered = timeout(SILENCE, client.offer_snapshot(offer)).await.unwrap_or_else(|_| Err(silent()));
+        let have = match offered {
+            Ok(answer) => answer.into_inner().have,
+            Err(status) if is_refusal(&status) => return Err(Broken::Final(status)),
+            Err(status) => return Err(Broken::Off(status, None)),
+        };
+        let mut progress = Progress::new(self.snapshot.manifest(), &have);
+        let had = Some(progress.have);
+        tracing::info!(to = self.to, snapshot = start.id, has = progress.said(), "sending a snapshot");
+
+        let (chunks, outgoing) = mpsc::channel(CHUNKS_AHEAD);
+        let calling = pin!(client.send_snapshot(ReceiverStream::new(outgoing)));
+        let reading = pin!(self.read_chunks(start, &have, chunks, &mut progress));
+        let answer = match select(reading, calling).await {
+            Either::Left((Ok(true), calling)) => {
+                let total = self.snapshot.manifest().files.iter().map(|file| file.size).sum::<u64>();
+                let patience = SILENCE + Duration::from_secs(total / READ_BACK);
+                timeout(patience, calling).await.unwrap_or_else(|_| Err(silent()))
+            }
+            Either::Left((Ok(false), _)) => Err(silent()),
+            Either::Left((Err(error), _)) => {
+                self.fault.declare(format!("a snapshot of its state could not be read: {error}"));
+                return Err(Broken::Final(Status::internal("the sender's snapshot is damaged")));
+            }
+            // The receiver or the connection ended the call early.
+            Either::Right((answer, _)) => answer,
+        };
+        let vote = answer.map_err(|status| Broken::Off(status, had))?.into_inner().vote;
+        vote.ok_or_else(|| Broken::Off(Status::internal("snapshot response without a vote"), had))
+    }
+
+    /// Reads the parts that the receiver lacks and passes them to the connection. False when the connection accepted nothing
+    /// for too long.
+    async fn read_chunks(
+        &self,
+        start: SnapshotStart,
+        have: &[u64],
+        chunks: mpsc::Sender<SnapshotChunk>,
+        progress: &mut Progress,
+    ) -> io::Result<bool> {
+        let taken = async |part| {
+            let sending = async {
+                if chunks.send(SnapshotChunk { part: Some(part) }).await.is_err() {
+                    // The call has ended; its response has the reason.
+                    std::future::pending::<()>().await;
+                }
+            };
+            timeout(SILENCE, sending).await.is_ok()
+        };
+        if !taken(snapshot_chunk::Part::Start(start)).await {
+            return Ok(false);
+        }
+        for (position, described) in self.snapshot.manifest().files.iter().enumerate() {
+            let have = have.get(position).copied().unwrap_or(0);
+            if have >= described.size {
+                continue;
+            }
+            let number = u32::try_from(position).map_err(io::Error::other)?;
+            let mut reader = FileReader::new(&self.snapshot.folder().join(&described.name), described, have);
+            let mut pace = Pace::default();
+            loop {
+                pace.rest().await;
+                let read = move || (pace.piece(|| reader.next()), reader, pace);
+                let part;
+                (part, reader, pace) = machine::blocking(read).await.map_err(io::Error::other)?;
+                let Some((offset, bytes)) = part? else { break };
+                let length = bytes.len();
+                let data = SnapshotData { file: number, offset, bytes: Bytes::from(bytes) };
+                if !taken(snapshot_chunk::Part::Data(data)).await {
+                    return Ok(false);
+                }
+                self.metrics.snapshot_sent_bytes_total.inc_by(length as u64);
+                if progress.add(length) {
+                    tracing::info!(to = self.to, has = progress.said(), "sending a snapshot");
+                }
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn silent() -> Status {
+    Status::deadline_exceeded("the receiver was silent for too long")
+}
+
+/// True when the receiver refuses this particular snapshot, in response to an offer.
+fn is_refusal(status: &Status) -> bool {
+    matches!(status.code(), Code::Internal | Code::InvalidArgument | Code::PermissionDenied)
+}
+
+/// Reads a whole file, for its checksum, and returns the part after `have`.
+struct FileReader {
+    path: PathBuf,
+    described: SnapshotFile,
+    have: u64,
+    file: Option<File>,
+    checksum: crc32fast::Hasher,
+    offset: u64,
+}
+
+impl FileReader {
+    fn new(path: &Path, described: &SnapshotFile, have: u64) -> Self {
+        let (path, described, checksum) = (path.to_owned(), described.clone(), crc32fast::Hasher::new());
+        Self { path, described, have, file: None, checksum, offset: 0 }
+    }
+
+    /// The next piece and its offset; `None` at the end. The last piece is returned only if the whole file is undamaged.
+    fn next(&mut self) -> io::Result<Option<(u64, Vec<u8>)>> {
+        let file = match &mut self.file {
+            Some(file) => file,
+            None => self.file.insert(File::open(&self.path)?),
+        };
+        while self.offset < self.described.size {
+            let end = if self.offset < self.have { self.have } else { self.described.size };
+            let length = CHUNK_BYTES.min(usize::try_from(end - self.offset).unwrap_or(CHUNK_BYTES));
+            let mut bytes = vec![0; length];
+            file.read_exact(&mut bytes)?;
+            self.checksum.update(&bytes);
+            let begin = self.offset;
+            self.offset += length as u64;
+            if self.offset == self.described.size && self.checksum.clone().finalize() != self.described.crc32
+            {
+                let changed = "a file has changed since it was written";
+                return Err(io::Error::new(io::ErrorKind::InvalidData, changed));
+            }
+            if begin >= self.have {
+                return Ok(Some((begin, bytes)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Writes the chunks of a stream into `incoming` until it is complete. Calls `received` with the length of each.
+///
+/// # Errors
+/// When the stream breaks. The received data is kept for the next attempt.
+pub async fn receive(
+    mut incoming: Incoming,
+    mut chunks: Streaming<SnapshotChunk>,
+    received: impl Fn(usize),
+) -> Result<Incoming, Status> {
+    let mut pace = Pace::default();
+    while let Some(chunk) = chunks.message().await? {
+        let Some(snapshot_chunk::Part::Data(data)) = chunk.part else {
+            return Err(Status::invalid_argument("a snapshot chunk without data"));
+        };
+        let length = data.bytes.len();
+        pace.rest().await;
+        (incoming, pace) = blocking(move || {
+            pace.piece(|| incoming.write(data.file as usize, data.offset, &data.bytes))?;
+            Ok((incoming, pace))
+        })
+        .await?;
+        received(length);
+    }
+    match incoming.is_whole() {
+        true => Ok(incoming),
+        false => Err(Status::aborted("the sender stopped before it had sent everything")),
+    }
+}
+
+/// Runs disk work in the background.
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ReceiveError> + Send + 'static,
+) -> Result<T, Status> {
+    let done = background::run(work).await.map_err(|e| Status::internal(e.to_string()))?;
+    done.map_err(|error| Status::internal(error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn missing_parts_are_sent_and_damage_is_detected() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let path = folder.path().join("000007.sst");
+        let content: Vec<u8> = (0..3 * CHUNK_BYTES + 5).map(|i| (i / 7) as u8).collect();
+        fs::write(&path, &content).expect("written");
+        let described = SnapshotFile {
+            name: "000007.sst".to_owned(),
+            size: content.len() as u64,
+            crc32: crc32fast::hash(&content),
+        };
+        for have in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 9, content.len() - 1] {
+            let mut got = content[..have].to_vec();
+            let mut reader = FileReader::new(&path, &described, have as u64);
+            while let Some((offset, bytes)) = reader.next().expect("read") {
+                assert_eq!(offset, got.len() as u64);
+                got.extend(bytes);
+            }
+            assert!(got == content, "from {have}");
+        }
+
+        // Damage is found even in the part that the receiver already has.
+        let mut damaged = content.clone();
+        damaged[3] ^= 1;
+        fs::write(&path, &damaged).expect("written");
+        for have in [0, CHUNK_BYTES as u64] {
+            let mut reader = FileReader::new(&path, &described, have);
+            let error = loop {
+                match reader.next() {
+                    Ok(Some((offset, bytes))) => {
+                        assert!(offset + (bytes.len() as u64) < described.size, "the end is not sent");
+                    }
+                    Ok(None) => panic!("the damage was not noticed"),
+                    Err(error) => break error,
+                }
+            };
+            assert_eq!(error.kind(), io::ErrorKind::InvalidData);
+        }
+        fs::write(&path, &content[..9]).expect("written");
+        assert!(FileReader::new(&path, &described, 0).next().is_err());
+    }
+}

@@ -1,0 +1,116 @@
+//! The conditions under which the leader ends the stream of entries to a follower. openraft then begins another one, or sends
+//! a snapshot.
+
+use std::future::ready;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures::{Stream, StreamExt};
+use openraft::errors::{RPCError, Unreachable};
+use openraft::raft::AppendEntriesRequest;
+use tokio_util::sync::CancellationToken;
+
+use crate::raft::peer::network::AppendAnswer;
+use crate::raft::types::TypeConfig;
+
+/// How long a follower's response may be pending. A follower with a hanging disk keeps its connection, and openraft would keep
+/// the whole log for it until this leader's disk is full.
+const OWED: Duration = Duration::from_secs(30);
+
+/// The error that ends a transfer to a node when the log that it needs is purged.
+pub fn too_far_behind() -> Unreachable<TypeConfig> {
+    Unreachable::from_string("the follower is too far behind and gets the newest snapshot")
+}
+
+/// The requests up to one without entries because those that follow its previous one are purged.
+///
+/// This happens when `trimming` has given up on a follower. openraft then sends a snapshot. But it may also resume what it sent
+/// before, and would go on with that forever, also when the follower has the snapshot and needs the entries after it. When the
+/// stream ends, openraft looks for something newer to send, and pauses if there is nothing.
+pub fn until_purged(
+    requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
+    purged: impl Fn() -> Option<u64>,
+) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin {
+    requests.take_while(move |request| {
+        let lacks_entries = request.entries.is_empty() && request.prev_log_id.map(|id| id.index) < purged();
+        ready(!lacks_entries)
+    })
+}
+
+/// The responses, and an error when one is pending for too long. Requests are counted as they are sent.
+pub fn with_response_limit(
+    answers: impl Stream<Item = AppendAnswer> + Send,
+    sent: Arc<AtomicU64>,
+) -> impl Stream<Item = AppendAnswer> + Send {
+    let answers = Box::pin(answers);
+    futures::stream::unfold(Some((answers, sent, 0)), |state| async move {
+        let (mut answers, sent, answered) = state?;
+        loop {
+            let is_owed = sent.load(Ordering::Relaxed) > answered;
+            match tokio::time::timeout(OWED, answers.next()).await {
+                Ok(answer) => return answer.map(|answer| (answer, Some((answers, sent, answered + 1)))),
+                Err(_) if is_owed => {
+                    let why = "the follower accepts entries without responding: its disk may hang";
+                    return Some((Err(RPCError::Unreachable(Unreachable::from_string(why))), None));
+                }
+                Err(_) => {}
+            }
+        }
+    })
+}
+
+/// The responses, and an error when the leader gives up on the follower: openraft keeps the log for a stream as long as it
+/// continues.
+pub fn until_aborted(
+    answers: impl Stream<Item = AppendAnswer> + Send,
+    aborted: CancellationToken,
+) -> impl Stream<Item = AppendAnswer> + Send {
+    let end = aborted.clone();
+    let last = async move { end.is_cancelled().then(|| Err(RPCError::Unreachable(too_far_behind()))) };
+    answers.take_until(aborted.cancelled_owned()).chain(futures::stream::once(last).filter_map(ready))
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::store;
+    use openraft::EntryPayload;
+
+    use super::*;
+    use crate::raft::convert;
+    use crate::raft::types::{Entry, Vote};
+
+    #[tokio::test]
+    async fn stream_ends_at_a_request_whose_entries_are_purged() {
+        let id = |index| convert::raft_log_id(&store::LogId { term: 3, leader_id: 1, index });
+        let request = |prev: Option<u64>, entries| AppendEntriesRequest::<TypeConfig> {
+            vote: Vote::new_committed(3, 1),
+            prev_log_id: prev.map(id),
+            entries,
+            leader_commit: None,
+        };
+        let blank = |index| Entry { log_id: id(index), payload: EntryPayload::Blank };
+        for (purged, sent) in [(None, 4), (Some(4), 3), (Some(5), 3), (Some(6), 1)] {
+            // The entry of the first one was read before the purge.
+            let requests = [(Some(5), vec![blank(6)]), (Some(5), vec![]), (Some(6), vec![]), (None, vec![])];
+            let requests = futures::stream::iter(requests.map(|(prev, entries)| request(prev, entries)));
+            assert_eq!(until_purged(requests, || purged).count().await, sent, "purged: {purged:?}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn stream_to_an_unresponsive_follower_ends() {
+        let (answer, answers) = tokio::sync::mpsc::unbounded_channel();
+        let sent = Arc::new(AtomicU64::new(0));
+        let answers = tokio_stream::wrappers::UnboundedReceiverStream::new(answers);
+        let mut answers = std::pin::pin!(with_response_limit(answers, sent.clone()));
+        assert!(tokio::time::timeout(10 * OWED, answers.next()).await.is_err(), "nothing was asked");
+        sent.store(1, Ordering::Relaxed);
+        answer.send(Ok(Ok(None))).unwrap();
+        assert!(matches!(answers.next().await, Some(Ok(Ok(None)))));
+        sent.store(2, Ordering::Relaxed);
+        let owed = tokio::time::timeout(3 * OWED, answers.next()).await;
+        assert!(matches!(owed, Ok(Some(Err(RPCError::Unreachable(_))))));
+        assert!(answers.next().await.is_none());
+    }
+}

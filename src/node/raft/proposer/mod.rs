@@ -1,0 +1,164 @@
+//! Turns waiting commands into log entries: commands that arrive while an entry is in flight are collected for the next one.
+//!
+//! ```text
+//! submit -> bounded queue -> [permit of max_entries_in_flight] -> decided -> one store::Changes -> openraft -> replies, one each
+//!             mod                                                 decisions                        worker
+//! ```
+//!
+//! There is no timer: an idle leader proposes the first command at once, and a busy one proposes all commands collected
+//! meanwhile. If the voters are far away, the next entry does not wait for the response: it leaves 10 ms after the previous
+//! one. A command is dropped if its caller disconnects before it is proposed.
+//!
+//! The queue is limited by commands, by bytes, and by time. Under overload the accepted writes still get their replies soon,
+//! and the others are refused at once with a retry delay.
+//!
+//! Until all members support entries of changes ([`CHANGES`](dancu_domain::level::CHANGES)), an entry contains the commands,
+//! as a `store::Batch`, and every node decides them.
+
+mod decisions;
+mod worker;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_domain::command::entropy_bytes;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, Reply};
+use dancu_runtime::config::RaftConfig;
+use dancu_runtime::load_shed::{QueueDelay, Ticket};
+use dancu_runtime::metrics::Metrics;
+use prost::Message;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use self::decisions::Decisions;
+use self::worker::{Inbox, Worker};
+use crate::raft::context::Context;
+use crate::raft::error::ProposeError;
+
+/// This many writes may always wait, however long: as many single writes as fit into one entry. With fewer, the measured rate
+/// would be that of small entries, which says little about larger ones. A leader without any measurement accepts only this
+/// many.
+const ALWAYS: usize = 256;
+
+struct Waiting {
+    command: Command,
+    bytes: usize,
+    reply: oneshot::Sender<Result<Reply, ProposeError>>,
+    /// Its position in the queue, and its share of `write_queue_bytes`; none for the cluster's own commands.
+    place: Option<(Ticket, OwnedSemaphorePermit)>,
+}
+
+impl Waiting {
+    fn units(&self) -> usize {
+        self.place.as_ref().map_or(0, |(ticket, _)| ticket.units())
+    }
+
+    fn answer(self, answer: Result<Reply, ProposeError>) {
+        // First, because the caller may send its next write before this thread continues.
+        drop(self.place);
+        // The caller may have disconnected.
+        drop(self.reply.send(answer));
+    }
+}
+
+/// The write queue in front of the leader's log.
+#[derive(Clone)]
+pub struct Proposer {
+    queue: mpsc::Sender<Waiting>,
+    room: Arc<Semaphore>,
+    delay: Arc<QueueDelay>,
+    max_wait: Duration,
+    metrics: Arc<Metrics>,
+}
+
+impl Proposer {
+    /// Starts the task that proposes; it ends when the last handle is dropped.
+    pub fn start(context: &Context, config: RaftConfig, stopping: CancellationToken) -> Self {
+        let (queue, waiting) = mpsc::channel(config.write_queue_commands);
+        let room = Arc::new(Semaphore::new(config.write_queue_bytes.min(Semaphore::MAX_PERMITS)));
+        let delay = QueueDelay::new(ALWAYS);
+        let max_wait = Duration::from_millis(config.write_queue_ms);
+        let worker = Worker {
+            decisions: Decisions::new(context.clone(), &config),
+            context: context.clone(),
+            stopping,
+            delay: delay.clone(),
+            config,
+            inbox: Inbox::new(waiting),
+        };
+        tokio::spawn(worker.run());
+        Self { queue, room, delay, max_wait, metrics: context.metrics.clone() }
+    }
+
+    /// Proposes a command of the cluster itself and waits for its reply. It is accepted even if the queue is full. It has no
+    /// request id, so its reply is not stored.
+    ///
+    /// # Errors
+    /// `NotLeader`, `Unknown`, `Stopped`.
+    pub async fn propose_own(&self, op: impl Into<Option<Op>>) -> Result<Reply, ProposeError> {
+        let (reply, answer) = oneshot::channel();
+        let command = Command { op: op.into(), ..Command::default() };
+        let bytes = command.encoded_len();
+        self.queue.send(Waiting { command, bytes, reply, place: None }).await.map_err(|_| stopping())?;
+        answer.await.unwrap_or_else(|_| Err(unanswered()))
+    }
+
+    /// Proposes a command on this node and waits for its reply until `deadline`.
+    ///
+    /// # Errors
+    /// See [`ProposeError`]: only `NotLeader` and `Overloaded` guarantee that nothing was appended.
+    pub async fn submit(&self, command: Command, deadline: Instant) -> Result<Reply, ProposeError> {
+        let (reply, answer) = oneshot::channel();
+        let bytes = command.encoded_len();
+        let share =
+            u32::try_from(bytes).ok().and_then(|bytes| self.room.clone().try_acquire_many_owned(bytes).ok());
+        let share = share.ok_or_else(|| self.overloaded())?;
+        let ticket =
+            self.delay.ticket(writes_of(&command), self.max_wait).ok_or_else(|| self.overloaded())?;
+        let waiting = Waiting { command, bytes, reply, place: Some((ticket, share)) };
+        self.queue.try_send(waiting).map_err(|refused| match refused {
+            mpsc::error::TrySendError::Full(_) => self.overloaded(),
+            mpsc::error::TrySendError::Closed(_) => stopping(),
+        })?;
+        self.metrics.write_queue_depth.set(self.depth());
+        match tokio::time::timeout_at(deadline, answer).await {
+            Ok(answer) => answer.unwrap_or_else(|_| Err(unanswered())),
+            Err(_) => Err(ProposeError::Unknown("the write was not confirmed in time".to_owned())),
+        }
+    }
+
+    fn overloaded(&self) -> ProposeError {
+        self.metrics.overloaded_total.inc();
+        ProposeError::Overloaded
+    }
+
+    fn depth(&self) -> u64 {
+        (self.queue.max_capacity() - self.queue.capacity()) as u64
+    }
+}
+
+fn stopping() -> ProposeError {
+    ProposeError::Stopped("the node is stopping".to_owned())
+}
+
+/// The node stopped, or aborted the write.
+fn unanswered() -> ProposeError {
+    ProposeError::Unknown("the node stopped while the write was in progress".to_owned())
+}
+
+/// The number of records that a command writes, which determines how long it takes.
+fn writes_of(command: &Command) -> usize {
+    match &command.op {
+        Some(Op::WriteSet(set)) => set.writes.len().max(1),
+        _ => 1,
+    }
+}
+
+/// The command with as many random bytes as its decision needs. They come only from here.
+#[expect(clippy::disallowed_methods, reason = "random bytes that go into the log")]
+fn with_entropy(command: Command) -> Command {
+    let entropy: Vec<u8> = (0..entropy_bytes(&command)).map(|_| rand::random()).collect();
+    Command { entropy: entropy.into(), ..command }
+}

@@ -1,0 +1,271 @@
+//! The task behind the write queue: it makes entries of waiting commands, and replies of the entries' results.
+
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use dancu_domain::level::CHANGES;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Batch, Command, LogId, Reply};
+use dancu_runtime::config::RaftConfig;
+use dancu_runtime::load_shed::QueueDelay;
+use openraft::errors::{ClientWriteError, Fatal};
+use openraft::impls::ProgressResponder;
+use prost::Message;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::decisions::{Decisions, Ready};
+use super::{Waiting, unanswered, with_entropy};
+use crate::raft::context::Context;
+use crate::raft::convert;
+use crate::raft::error::ProposeError;
+use crate::raft::types::{Proposal, TypeConfig};
+use crate::storage::state::Outcome;
+use crate::testing::defect::{self, Defect};
+
+/// An entry in flight for this long has a long round trip, and the next one is sent without waiting for it.
+const LONG: Duration = Duration::from_millis(10);
+
+/// Maximum number of entries in flight over a long round trip: with one per [`LONG`], enough for a round trip of 600 ms.
+const ON_THE_LINE: usize = 64;
+
+/// Makes entries, one after the other.
+pub struct Worker {
+    pub context: Context,
+    /// Aborts writes in progress.
+    pub stopping: CancellationToken,
+    pub decisions: Decisions,
+    pub delay: Arc<QueueDelay>,
+    pub config: RaftConfig,
+    pub inbox: Inbox,
+}
+
+/// The commands to be proposed.
+pub struct Inbox {
+    queue: mpsc::Receiver<Waiting>,
+    /// Commands that did not fit into an entry; they come first.
+    held: VecDeque<Waiting>,
+    /// Commands whose entry had no effect, to be decided again.
+    again: (mpsc::UnboundedSender<Waiting>, mpsc::UnboundedReceiver<Waiting>),
+}
+
+impl Inbox {
+    /// Empty.
+    pub fn new(queue: mpsc::Receiver<Waiting>) -> Self {
+        Self { queue, held: VecDeque::new(), again: mpsc::unbounded_channel() }
+    }
+
+    /// The next command; `None` once the proposer is dropped.
+    async fn next(&mut self) -> Option<Waiting> {
+        if let Some(waiting) = self.held.pop_front() {
+            return Some(waiting);
+        }
+        tokio::select! {
+            biased;
+            Some(waiting) = self.again.1.recv() => Some(waiting),
+            waiting = self.queue.recv() => waiting,
+        }
+    }
+
+    fn next_now(&mut self) -> Option<Waiting> {
+        let taken = self.held.pop_front().or_else(|| self.again.1.try_recv().ok());
+        taken.or_else(|| self.queue.try_recv().ok())
+    }
+}
+
+/// An entry to be appended.
+struct Made {
+    proposal: Proposal,
+    /// The position at which the entry takes effect, if it depends on one.
+    id: Option<LogId>,
+    /// The replies, and the commands as submitted; `None` when each node decides them.
+    decided: Option<(Vec<Reply>, Vec<Command>)>,
+    /// To be set if the entry does not take effect.
+    is_over: Arc<AtomicBool>,
+}
+
+/// The commands of an entry that was appended.
+struct UnderWay {
+    waiting: Vec<Waiting>,
+    /// The leader's replies; `None` when each node decides the commands.
+    replies: Option<Vec<Reply>>,
+    is_over: Arc<AtomicBool>,
+    delay: Arc<QueueDelay>,
+    again: mpsc::UnboundedSender<Waiting>,
+}
+
+impl UnderWay {
+    fn end(self, outcome: Result<Outcome, ProposeError>) {
+        match outcome {
+            Ok(Outcome { took_effect: true, replies }) => {
+                self.delay.done(self.waiting.iter().map(Waiting::units).sum());
+                let replies = self.replies.unwrap_or(replies);
+                self.waiting.into_iter().zip(replies).for_each(|(it, reply)| it.answer(Ok(reply)));
+            }
+            Ok(_) => {
+                self.is_over.store(true, Ordering::Release);
+                // Sending fails when the node has stopped; the callers then get that error.
+                self.waiting.into_iter().for_each(|it| drop(self.again.send(it)));
+            }
+            Err(error) => {
+                self.is_over.store(true, Ordering::Release);
+                self.waiting.into_iter().for_each(|it| it.answer(Err(error.clone())));
+            }
+        }
+    }
+}
+
+impl Worker {
+    /// Runs until the proposer is dropped.
+    pub async fn run(mut self) {
+        let in_flight = Arc::new(Semaphore::new(self.config.max_entries_in_flight));
+        let on_the_line = Arc::new(Semaphore::new(ON_THE_LINE));
+        while let Some(first) = self.inbox.next().await {
+            let Ok(permit) = in_flight.clone().acquire_owned().await else { return };
+            let batch = self.gather(first);
+            self.context.metrics.write_queue_depth.set(self.inbox.queue.len() as u64);
+            if !batch.is_empty() {
+                self.propose(batch, permit, on_the_line.clone()).await;
+            }
+        }
+    }
+
+    /// The waiting commands, up to the limits of one entry. Some commands need an entry of their own.
+    fn gather(&mut self, first: Waiting) -> Vec<Waiting> {
+        let (mut batch, mut bytes): (Vec<Waiting>, _) = (Vec::new(), 0);
+        let mut next = Some(first);
+        while let Some(waiting) = next {
+            if !waiting.reply.is_closed() {
+                bytes += waiting.bytes;
+                let stands_alone =
+                    [Some(&waiting), batch.first()].into_iter().flatten().any(|it| is_alone(&it.command));
+                if !batch.is_empty() && (stands_alone || bytes > self.config.max_entry_bytes) {
+                    self.inbox.held.push_front(waiting);
+                    break;
+                }
+                batch.push(waiting);
+                if batch.len() >= self.config.max_commands_per_entry {
+                    break;
+                }
+            }
+            next = self.inbox.next_now();
+        }
+        batch
+    }
+
+    async fn propose(
+        &mut self,
+        mut waiting: Vec<Waiting>,
+        permit: OwnedSemaphorePermit,
+        on_the_line: Arc<Semaphore>,
+    ) {
+        let commands = waiting.iter_mut().map(|it| with_entropy(std::mem::take(&mut it.command))).collect();
+        let stopping = self.stopping.clone();
+        let appended = async {
+            let made = self.make(commands).await?;
+            let writing = self.append(made.proposal, made.id.as_ref()).await?;
+            Ok((writing, made.decided, made.is_over))
+        };
+        let appended = tokio::select! {
+            biased;
+            () = stopping.cancelled() => Err(unanswered()),
+            appended = appended => appended,
+        };
+        let (writing, decided, is_over) = match appended {
+            Ok(appended) => appended,
+            Err(error) => return waiting.into_iter().for_each(|it| it.answer(Err(error.clone()))),
+        };
+        let mut known = None;
+        if let Some((replies, commands)) = decided {
+            waiting.iter_mut().zip(commands).for_each(|(it, command)| it.command = command);
+            let without_room = waiting.split_off(replies.len());
+            without_room.into_iter().rev().for_each(|it| self.inbox.held.push_front(it));
+            known = Some(replies);
+        }
+        self.context.metrics.observe_proposal(waiting.len());
+        let (delay, again) = (self.delay.clone(), self.inbox.again.0.clone());
+        let under_way = UnderWay { waiting, replies: known, is_over, delay, again };
+        tokio::spawn(async move {
+            let make_way = async move {
+                sleep(LONG).await;
+                let place = on_the_line.acquire_owned().await;
+                drop(permit);
+                place
+            };
+            let mut written = pin!(async {
+                tokio::select! {
+                    biased;
+                    () = stopping.cancelled() => Err(unanswered()),
+                    written = writing => written,
+                }
+            });
+            let is_early = under_way.replies.is_some() && defect::has(Defect::ReplyBeforeCommit);
+            let outcome = tokio::select! {
+                biased;
+                () = std::future::ready(()), if is_early => Ok(Outcome { replies: Vec::new(), took_effect: true }),
+                outcome = &mut written => outcome,
+                _place = make_way => written.await,
+            };
+            under_way.end(outcome);
+        });
+    }
+
+    /// Appends an entry after all earlier ones. An entry that depends on its position in the log is refused when another
+    /// leadership has begun.
+    ///
+    /// # Errors
+    /// `Unknown` when Raft has ended.
+    async fn append(
+        &self,
+        proposal: Proposal,
+        place: Option<&LogId>,
+    ) -> Result<impl Future<Output = Result<Outcome, ProposeError>> + use<>, ProposeError> {
+        let (responder, answer) = ProgressResponder::complete_only();
+        let mut request = self.context.raft.write(proposal).responder(responder);
+        if let Some(place) = place {
+            request = request.with_leader(convert::raft_log_id(place).leader_id);
+        }
+        request.await.map_err(ended)?;
+        Ok(async move {
+            match answer.await {
+                Ok(Ok(response)) => Ok(response.data),
+                Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(ProposeError::NotLeader(to.leader_id)),
+                Ok(Err(refusal)) => Err(ProposeError::Unknown(refusal.to_string())),
+                Err(_) => Err(ended(Fatal::Stopped)),
+            }
+        })
+    }
+
+    /// Makes an entry of commands, or of their changes once all members support that.
+    async fn make(&mut self, commands: Vec<Command>) -> Result<Made, ProposeError> {
+        // Without the clocks of a majority this node does not lead, or could not get anything committed.
+        let proposed_at_ms = self.context.entry_time().await.ok_or(ProposeError::NotLeader(None))?;
+        // An entry that raises the level has no command that nodes of several versions would decide.
+        let is_empty = commands.iter().all(|command| command.op.is_none());
+        let level = if is_empty { self.context.calls.offers.raises_to() } else { 0 };
+        let raised_by = if level == 0 { String::new() } else { env!("CARGO_PKG_VERSION").to_owned() };
+        let request_window_ms = self.config.request_window_ms;
+        let batch = Batch { proposed_at_ms, request_window_ms, commands, level, raised_by };
+        if self.context.state.level() < CHANGES {
+            let proposal = Proposal::Batch(batch.encode_to_vec().into());
+            return Ok(Made { proposal, id: None, decided: None, is_over: Arc::default() });
+        }
+        let Ready { decided, commands, is_over } = self.decisions.decide(batch).await?;
+        let proposal = Proposal::Changes(decided.changes.into());
+        Ok(Made { proposal, id: Some(decided.id), decided: Some((decided.replies, commands)), is_over })
+    }
+}
+
+/// Raft has ended. The entry may have been appended and sent before.
+fn ended(fatal: Fatal<TypeConfig>) -> ProposeError {
+    ProposeError::Unknown(fatal.to_string())
+}
+
+/// Whether a command needs an entry of its own: a compaction, and an empty command, whose entry may raise the level.
+fn is_alone(command: &Command) -> bool {
+    matches!(command.op, Some(Op::CompactHistory(_)) | None)
+}

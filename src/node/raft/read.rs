@@ -1,0 +1,208 @@
+//! The four read modes.
+//!
+//! Answers as of an instant are final, so such a read may have to wait.
+//!
+//! Each entry has the time at which its leader proposed it, and time never decreases along the log. So once this node has
+//! applied an entry with a later time, no leader can write at or before the instant any more. In a busy cluster the next entry
+//! has a later time. In an idle cluster there is no next entry, so the read proposes one without effect.
+//!
+//! ```text
+//! as of T ---> applied a time > T? ---> yes: read the revision of T        for an old instant: at once, even while cut off
+//!                    | no
+//!              barrier, then check again                                   this node was behind
+//!                    | no
+//!              an entry without effect, then check again                   one for all reads that wait here
+//!                    | no: the leader's clock is behind
+//!              wait for the difference, and propose another one
+//! ```
+
+use std::time::Duration;
+
+use dancu_proto::registry::Consistency;
+use dancu_proto::store::Command;
+use dancu_runtime::machine::now_ms;
+use tokio::time::Instant;
+
+use crate::raft::error::Error;
+use crate::raft::fault::Fault;
+use crate::raft::replica::Replica;
+use crate::storage::state::{AsOf, StateStore};
+
+/// How long a bounded-stale read waits for a round when this node's copy is too old. Short, so that a node that is cut off
+/// fails quickly.
+const ONE_ROUND: Duration = Duration::from_secs(1);
+
+/// The read mode.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReadMode {
+    /// Reflects every write acknowledged anywhere before the read began.
+    Linearizable,
+    /// Reflects at least this revision.
+    AtLeast(u64),
+    /// Is at most this old.
+    BoundedStale(Duration),
+    /// The registry at an earlier position.
+    AsOf(AsOf),
+}
+
+/// Permission to read local state, and the metadata for the response.
+pub struct Reading {
+    /// The state to read.
+    pub state: StateStore,
+    /// The position in the history; `None` for the present.
+    pub at: Option<AsOf>,
+    /// The read mode served.
+    pub served: Consistency,
+    /// Upper bound of the answer's age in milliseconds; `u32::MAX` when unknown.
+    pub staleness_bound_ms: u32,
+    /// Receives a disk failure during the read.
+    pub fault: Fault,
+}
+
+impl Replica {
+    /// Waits until local state may be read in `mode`.
+    ///
+    /// # Errors
+    /// [`Error::NoQuorum`] when the barrier did not return by `deadline`, [`Error::StalenessExceeded`],
+    /// [`Error::RevisionFuture`], [`Error::RevisionLost`], [`Error::Fault`].
+    pub async fn read(&self, mode: ReadMode, deadline: Instant) -> Result<Reading, Error> {
+        self.in_service()?;
+        let reading = match mode {
+            ReadMode::Linearizable => {
+                self.pass(deadline).await?;
+                self.reading(None, Consistency::Linearizable, 0)
+            }
+            ReadMode::AtLeast(revision) => {
+                // Boxed, like the last case: most reads are linearizable and would reserve room for it.
+                Box::pin(self.reach(revision, deadline)).await?;
+                self.exists(revision)?;
+                self.reading(None, Consistency::AtLeast, self.staleness_bound_ms())
+            }
+            ReadMode::BoundedStale(max) => {
+                let bound_ms = self.within(max, deadline).await?;
+                self.reading(None, Consistency::BoundedStale, bound_ms)
+            }
+            ReadMode::AsOf(at) => {
+                match at {
+                    AsOf::Revision(revision) => Box::pin(self.reach(revision, deadline)).await?,
+                    AsOf::Instant(ms) => Box::pin(self.reach_instant(ms, deadline)).await?,
+                }
+                self.reading(Some(at), Consistency::AsOf, self.staleness_bound_ms())
+            }
+        };
+        // A fault may have been declared while this read waited.
+        self.in_service()?;
+        Ok(reading)
+    }
+
+    fn reading(&self, at: Option<AsOf>, served: Consistency, staleness_bound_ms: u32) -> Reading {
+        Reading { state: self.state.clone(), at, served, staleness_bound_ms, fault: self.fault.clone() }
+    }
+
+    pub(super) async fn pass(&self, deadline: Instant) -> Result<(), Error> {
+        if self.barrier.pass(deadline).await {
+            return Ok(());
+        }
+        self.in_service()?;
+        Err(unconfirmed())
+    }
+
+    async fn reach(&self, revision: u64, deadline: Instant) -> Result<(), Error> {
+        let mut watch = self.state.watch();
+        let there = async { watch.wait_for(|mark| mark.revision >= revision).await.is_ok() };
+        tokio::select! {
+            biased;
+            // Usually it arrives soon: a follower learns of a commit slightly later than the writer.
+            true = there => return Ok(()),
+            passed = self.pass(deadline) => passed?,
+        }
+        let current = self.state.watch().borrow().revision;
+        if current < revision { Err(Error::RevisionFuture { current }) } else { Ok(()) }
+    }
+
+    /// Checks that a revision was not lost with an earlier cluster. The present revision is higher than all that were.
+    fn exists(&self, revision: u64) -> Result<(), Error> {
+        let last = self.state.view().policies().last_before_lost(revision);
+        last.map_or(Ok(()), |last| Err(Error::RevisionLost { revision, last }))
+    }
+
+    async fn within(&self, max: Duration, deadline: Instant) -> Result<u32, Error> {
+        let fresh = |replica: &Self| replica.barrier.age().is_some_and(|age| age <= max);
+        if !fresh(self) {
+            // The age is measured afterwards: a round that ends too late does not help.
+            self.barrier.pass(deadline.min(Instant::now() + ONE_ROUND)).await;
+        }
+        let bound_ms = self.staleness_bound_ms();
+        if fresh(self) { Ok(bound_ms) } else { Err(Error::StalenessExceeded { bound_ms }) }
+    }
+}
+
+impl Replica {
+    /// Waits until no write at or before an instant is possible any more and all such writes are applied here.
+    ///
+    /// # Errors
+    /// [`Error::RevisionFuture`] for a future instant, by this node's clock or by the time of the log; [`Error::NoQuorum`] when
+    /// the instant is not in the past for the cluster by `deadline`.
+    async fn reach_instant(&self, instant_ms: u64, deadline: Instant) -> Result<(), Error> {
+        if self.is_over(instant_ms) {
+            return Ok(());
+        }
+        self.pass(deadline).await?;
+        if self.is_over(instant_ms) {
+            return Ok(());
+        }
+        let now_ms = now_ms();
+        if instant_ms > now_ms {
+            return Err(self.to_come());
+        }
+        // An entry proposed within the same millisecond would not be later.
+        let mut pause = Duration::from_millis(u64::from(instant_ms == now_ms));
+        loop {
+            tokio::time::sleep(pause).await;
+            self.move_time(instant_ms, deadline).await?;
+            let time_ms = self.state.watch().borrow().time_ms;
+            if time_ms > instant_ms {
+                return Ok(());
+            }
+            pause = (2 * pause).max(Duration::from_millis(instant_ms - time_ms + 1));
+            if Instant::now() + pause >= deadline {
+                return Err(self.to_come());
+            }
+        }
+    }
+
+    fn is_over(&self, instant_ms: u64) -> bool {
+        self.state.watch().borrow().time_ms > instant_ms
+    }
+
+    fn to_come(&self) -> Error {
+        Error::RevisionFuture { current: self.state.watch().borrow().revision }
+    }
+
+    /// Proposes an entry only for its time, unless an entry later than the instant arrives first.
+    async fn move_time(&self, instant_ms: u64, deadline: Instant) -> Result<(), Error> {
+        // One read at a time; the others usually find the entry applied.
+        let Ok(_turn) = tokio::time::timeout_at(deadline, self.turns.moving_time.lock()).await else {
+            return Err(unconfirmed());
+        };
+        if self.is_over(instant_ms) {
+            return Ok(());
+        }
+        // An empty command is rejected when applied, by all versions alike.
+        let written = self.write(Command::default(), deadline).await;
+        if !self.is_over(instant_ms) {
+            self.pass(deadline).await?;
+        }
+        match written {
+            // If the queue is full, other writes provide later times.
+            Err(error) if !self.is_over(instant_ms) => Err(error),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The error for a read that needs a majority and did not get one.
+fn unconfirmed() -> Error {
+    let hint = "no leader confirmed this node's state in time; use BOUNDED_STALE for an older answer that states its age";
+    Error::NoQuorum(hint.to_owned())
+}

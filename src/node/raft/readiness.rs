@@ -1,0 +1,98 @@
+//! Readiness of a node, for load balancers and the health service.
+//!
+//! | probe | passes while the node |
+//! |---|---|
+//! | `/readyz`; gRPC health of "" and of each service | answers linearizable calls |
+//! | `/readyz/stale`; gRPC health of "stale" | answers BOUNDED_STALE reads, however old its state is, even when cut off from the central nodes |
+//!
+//! **Grace period.** An election interrupts linearizable calls at all nodes at once. If all became unready for that moment, a
+//! load balancer would have no node left. So a node stays ready until no majority has confirmed it for three times
+//! `raft.election_timeout_max_ms`, and at least ten seconds. It is ready again at the first confirmation. Every other reason
+//! makes it unready at once.
+
+use std::time::Duration;
+
+use dancu_runtime::config::RaftConfig;
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::tls::Tls;
+
+use crate::raft::error::Error;
+use crate::raft::node::Node;
+
+/// The minimum grace period.
+const LEAST_GRACE: Duration = Duration::from_secs(10);
+
+/// The grace period without a leader.
+fn grace(config: &RaftConfig) -> Duration {
+    LEAST_GRACE.max(Duration::from_millis(config.election_timeout_max_ms) * 3)
+}
+
+fn has_ended(tls: &Tls) -> bool {
+    tls.expires() <= now_ms() / 1000
+}
+
+impl Node {
+    /// Checks that this node answers linearizable calls.
+    ///
+    /// # Errors
+    /// The reason why not, in a text that stays the same while the reason does.
+    pub fn readiness(&self) -> Result<(), String> {
+        // First, because no leader confirms such a node.
+        let in_service = self.replica().ok().filter(|replica| replica.in_service().is_ok());
+        if let Some(why) = in_service.and_then(|replica| replica.agreement.doubt(&replica.raft)) {
+            return Err(why);
+        }
+        self.serves_stale()?;
+        let grace = grace(&self.config.raft);
+        let age = self.replica().ok().and_then(|replica| replica.barrier.age());
+        match age {
+            Some(age) if age <= grace => Ok(()),
+            _ => Err(format!(
+                "no leader has confirmed this node for {} s: it answers only BOUNDED_STALE reads",
+                grace.as_secs()
+            )),
+        }
+    }
+
+    /// Checks that this node answers stale reads.
+    ///
+    /// # Errors
+    /// As [`Node::readiness`].
+    pub fn serves_stale(&self) -> Result<(), String> {
+        if self.stopping.get().is_some() {
+            return Err("this node is stopping".to_owned());
+        }
+        let replica = self.replica().map_err(|error| match error {
+            Error::NotReady(why) => why,
+            other => other.to_string(),
+        })?;
+        replica.in_service().map_err(|error| error.to_string())?;
+        let certificates = [("client_tls", self.client_tls.get()), ("peer_tls", self.tls.as_ref())];
+        for (key, tls) in certificates {
+            if tls.is_some_and(|tls| has_ended(tls)) {
+                return Err(format!(
+                    "the certificate in {key} has expired: renew it with `dancu certs renew`"
+                ));
+            }
+        }
+        if self.metrics().audit_closed.get() != 0 {
+            return Err(
+                "this node cannot write its audit log, so it answers no reads: see the node's log".to_owned()
+            );
+        }
+        let confirmed = replica.barrier.age().map(drop);
+        confirmed.ok_or_else(|| "no leader has confirmed this node's state yet".to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn grace_period_is_longer_than_an_election() {
+        let with = |election_timeout_max_ms| RaftConfig { election_timeout_max_ms, ..RaftConfig::default() };
+        assert_eq!(grace(&with(1_200)), Duration::from_secs(10));
+        assert_eq!(grace(&with(4_000)), Duration::from_secs(12));
+    }
+}

@@ -1,0 +1,147 @@
+//! The node's key for signing receipts. A node signs only with a key that the cluster has accepted.
+//!
+//! ```text
+//! started, or rotated -> a normal write -> every node knows the key -> this node signs with it
+//! ```
+//!
+//! A node that is cut off continues to sign with its accepted key, even after a restart. A new key needs a majority, and until
+//! it is accepted the node signs no receipts.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use dancu_proto::registry::{ErrorReason, Rejection};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, NewReceiptKey, ReceiptKey, reply};
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine;
+use tokio::time::Instant;
+
+use crate::raft::error::Error;
+use crate::raft::node::Node;
+use crate::raft::replica::Replica;
+use crate::receipt::Keyring;
+use crate::storage::data_dir::Identity;
+
+/// Time for the cluster to accept a key; after that the node retries.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The interval at which a node checks whether its key is accepted.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The node's key, generated when it has none. With an unusable key the node does everything except signing.
+pub async fn open(config: &NodeConfig, identity: &Identity) -> Option<Arc<Keyring>> {
+    let (data, cluster_id, node_id) =
+        (config.data_dir.clone(), identity.cluster_id.clone(), identity.node_id);
+    let opened = machine::blocking(move || Keyring::open(&data, &cluster_id, node_id)).await;
+    match opened {
+        Ok(Ok(keyring)) => Some(Arc::new(keyring)),
+        Ok(Err(error)) => {
+            tracing::error!(
+                %error,
+                "this node signs no receipts. Move its key file away and restart it: it generates a new key, and receipts signed \
+                 before stay valid"
+            );
+            None
+        }
+        Err(error) => {
+            tracing::error!(%error, "this node cannot sign receipts");
+            None
+        }
+    }
+}
+
+/// Starts the task that has the cluster accept the key. It ends with the replica.
+pub fn start(replica: &Arc<Replica>) {
+    if replica.receipts.is_some() {
+        tokio::spawn(propose(Arc::downgrade(replica)));
+    }
+}
+
+async fn propose(replica: Weak<Replica>) {
+    loop {
+        let Some(replica) = replica.upgrade() else { return };
+        let Some(keyring) = &replica.receipts else { return };
+        if replica.in_service().is_ok() {
+            let _one_at_a_time = replica.turns.agreeing.lock().await;
+            if let Err(error) = agree(&replica, keyring, Instant::now() + TIMEOUT).await {
+                tracing::debug!(%error, "the cluster has not accepted the receipt key yet; it will be retried");
+            }
+        }
+        drop(replica);
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Has the cluster accept the key, if it has not yet. Call it with `Replica::agreeing` held.
+async fn agree(replica: &Replica, keyring: &Arc<Keyring>, deadline: Instant) -> Result<(), Error> {
+    let Some(key) = keyring.proposal() else { return Ok(()) };
+    // Only this node proposes its keys, so its last key in this state is its last key everywhere, even while it is cut off.
+    if last(replica)?.is_some_and(|last| last.public_key == key.public_key) {
+        keyring.agreed(&key);
+        return Ok(());
+    }
+    let Some(refused) = proposed(replica, keyring, &key, deadline).await? else { return Ok(()) };
+    if refused.reason() != ErrorReason::ReceiptKeyRefused {
+        return Err(Error::ClusterState(refused.detail));
+    }
+    // The key file is an old copy, or the clock was set back before a restart. The next key ends the use of the current one.
+    tracing::warn!(why = refused.detail, "the cluster refused this node's receipt key: generating another");
+    renew(replica, keyring).await?;
+    let Some(key) = keyring.proposal() else { return Ok(()) };
+    let refused = proposed(replica, keyring, &key, deadline).await?;
+    refused.map_or(Ok(()), |rejection| Err(Error::ClusterState(rejection.detail)))
+}
+
+/// Proposes a key. `None` when the cluster accepted it.
+async fn proposed(
+    replica: &Replica,
+    keyring: &Keyring,
+    key: &NewReceiptKey,
+    deadline: Instant,
+) -> Result<Option<Rejection>, Error> {
+    let op = Some(Op::ReceiptKey(key.clone()));
+    let reply = replica.write(Command { op, ..Command::default() }, deadline).await?;
+    match reply.reply {
+        Some(reply::Reply::ReceiptKeyTaken(_)) => {
+            keyring.agreed(key);
+            Ok(None)
+        }
+        Some(reply::Reply::Rejected(rejection)) => Ok(Some(rejection)),
+        other => Err(Error::refused(other)),
+    }
+}
+
+/// This node's last key, as known here.
+fn last(replica: &Replica) -> Result<Option<ReceiptKey>, Error> {
+    let rows = replica.state.receipt_keys()?;
+    let own = rows.into_iter().find(|(id, _)| *id == replica.identity.node_id);
+    Ok(own.and_then(|(_, mut row)| row.keys.pop()))
+}
+
+async fn renew(replica: &Replica, keyring: &Arc<Keyring>) -> Result<(), Error> {
+    let after_ms = last(replica)?.map_or(0, |last| last.since_ms);
+    let keyring = keyring.clone();
+    Ok(machine::blocking(move || keyring.renew(after_ms)).await??)
+}
+
+impl Node {
+    /// Generates a new key for signing receipts and has the cluster accept it. Returns its id and the start of its use.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] when this node signs no receipts; [`Error::NoQuorum`] when the cluster does not accept the key by
+    /// `deadline`. This node then signs no receipts until it does.
+    pub async fn rotate_receipt_key(&self, deadline: Instant) -> Result<(String, u64), Error> {
+        let replica = self.replica()?;
+        let Some(keyring) = &replica.receipts else {
+            let why = "this node cannot sign receipts, because it has no audit log";
+            return Err(Error::ClusterState(why.to_owned()));
+        };
+        let _one_at_a_time = replica.turns.agreeing.lock().await;
+        renew(replica, keyring).await?;
+        agree(replica, keyring, deadline).await?;
+        let (kid, since_ms) = keyring.current();
+        tracing::info!(kid, "signs receipts with a new key");
+        Ok((kid, since_ms))
+    }
+}

@@ -1,0 +1,201 @@
+//! Recovery after the permanent loss of a majority of the voters: the folder of one stopped node becomes the only voter of a
+//! new cluster, which has that node's data.
+//!
+//! ```text
+//! old cluster   1 x   2 x   3 ...8,812              x: disk lost
+//!                            |
+//!                     recover apply                 all entries of the log count, even those that a majority may not have
+//!                            |
+//! new cluster                3 ...8,813 -> 4, 5 ..  replicas with the same history join by `recover join`, others empty
+//! ```
+//!
+//! | file | part |
+//! |---|---|
+//! | `plan` | the choice of the node that starts the new cluster |
+//! | `apply` | making that node the only voter; also for a state made from files |
+//! | `joining` | the other nodes join with their data |
+//! | `gate` | agencies are refused until an operator has confirmed the recovery |
+
+mod apply;
+mod gate;
+mod joining;
+mod plan;
+#[cfg(test)]
+mod tests;
+
+use prost::Message;
+
+pub use self::apply::{apply, found};
+pub use self::joining::{JoinError, Joined, join};
+pub use self::plan::{Fate, Found, KnownFork, KnownMember, NoPlan, Place, Plan, plan};
+use dancu_proto::cluster::{Member, NodeRole};
+use dancu_proto::store::entry::Payload;
+use dancu_proto::store::{Applied, Entry, Lineage, LogId, Membership, Vote};
+use dancu_runtime::config::NodeConfig;
+
+use crate::storage::data_dir::{DataDir, Identity};
+use crate::storage::error::StorageError;
+use crate::storage::log::{LogEntry, LogView};
+use crate::storage::sealing::{Keyring, Masters};
+use crate::storage::{lineage, state};
+
+/// Bytes of entries read at once.
+const PIECE: usize = 2 << 20;
+
+/// The content of a stopped node's folder.
+#[derive(Debug)]
+pub struct Survivor {
+    /// The node's identity.
+    pub identity: Identity,
+    /// The earlier clusters of its register.
+    pub lineage: Lineage,
+    pub vote: Option<Vote>,
+    /// The last entry of its log. Continue from the survivor with the highest term here, and among equals the highest index.
+    pub last: Option<LogId>,
+    /// The last entry known to be committed.
+    pub committed: Option<LogId>,
+    /// The register as on disk; later entries are applied at the next start.
+    pub applied: Applied,
+    /// The members after the last change of them in the log.
+    pub membership: Membership,
+}
+
+impl Survivor {
+    /// Number of entries that may or may not have been acknowledged.
+    pub fn uncertain(&self) -> u64 {
+        let end = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
+        end(self.last).saturating_sub(end(self.committed).max(end(self.applied.log_id)))
+    }
+
+    /// The node's description in the old cluster, but with the central role.
+    pub fn member(&self) -> Option<Member> {
+        let held = self.membership.members.iter().find(|member| member.node_id == self.identity.node_id)?;
+        held.member.clone().map(|member| Member { role: NodeRole::Central.into(), ..member })
+    }
+
+    /// The same in a form for people and for other machines.
+    pub fn found(&self) -> Found {
+        let place = |id: Option<LogId>| id.map(Place::from);
+        let voter_sets: Vec<_> = self.membership.voter_sets.iter().map(|set| set.node_ids.clone()).collect();
+        let members = self.membership.members.iter().map(|numbered| {
+            let member = numbered.member.clone().unwrap_or_default();
+            KnownMember {
+                node_id: numbered.node_id,
+                role: if member.role() == NodeRole::Central { "central" } else { "provincial" }.to_owned(),
+                voter: voter_sets.iter().flatten().any(|voter| *voter == numbered.node_id),
+                name: member.name,
+                peer_address: member.peer_address,
+                client_address: member.client_address,
+            }
+        });
+        let forks = self.lineage.forks.iter().map(|fork| KnownFork {
+            cluster_id: fork.cluster_id.clone(),
+            revision: fork.revision,
+            last: place(fork.last),
+            at_ms: fork.at_ms,
+        });
+        Found {
+            cluster_id: self.identity.cluster_id.clone(),
+            node_id: self.identity.node_id,
+            name: self.identity.name.clone(),
+            term: self.vote.map(|vote| vote.term),
+            last: place(self.last),
+            committed: place(self.committed),
+            uncertain_entries: self.uncertain(),
+            applied: place(self.applied.log_id),
+            revision: self.applied.revision,
+            persons: self.applied.persons,
+            members: members.collect(),
+            lineage: forks.collect(),
+            voter_sets,
+        }
+    }
+}
+
+/// The description of a node from its configuration, as the first central one of a cluster.
+pub fn described(config: &NodeConfig, node_id: u64) -> Member {
+    Member {
+        node_id,
+        name: config.name.clone(),
+        role: NodeRole::Central.into(),
+        peer_address: config.peer_address(config.peer_listen),
+        client_address: config.client_address(config.client_listen),
+    }
+}
+
+/// The result of a recovery.
+#[derive(Debug)]
+pub struct Recovered {
+    /// The node's new identity.
+    pub identity: Identity,
+    /// The register's revision.
+    pub revision: u64,
+    /// Number of people.
+    pub persons: u64,
+}
+
+/// Locks the folder of a stopped node. Its name is read from the folder if the caller does not know it.
+fn locked(config: &NodeConfig) -> Result<(DataDir, Identity), StorageError> {
+    let path = &config.data_dir;
+    let nobody = || StorageError::Identity {
+        path: path.clone(),
+        detail: "it does not contain a node of a cluster. Name the data folder of a node that was a member"
+            .to_owned(),
+    };
+    Identity::read(path)?.ok_or_else(nobody)?;
+    let folder = DataDir::open(path, &config.name)?;
+    let identity = folder.identity().ok_or_else(nobody)?;
+    Ok((folder, identity))
+}
+
+/// Reads the folder of a stopped node without changing it. Blocks.
+///
+/// # Errors
+/// `Locked` while a process uses it; `Identity` if it has no node of a cluster; errors of damaged, missing or unknown files.
+pub fn look(config: &NodeConfig) -> Result<Survivor, StorageError> {
+    let (_folder, identity) = locked(config)?;
+    survivor(config, identity)
+}
+
+/// The same for a locked folder.
+fn survivor(config: &NodeConfig, identity: Identity) -> Result<Survivor, StorageError> {
+    let data = &config.data_dir;
+    let log = LogView::open(data, Keyring::open_to_read(data, Masters::of(&config.encryption)?)?)?;
+    let applied = state::look(data)?;
+    let held = applied.membership.as_ref().and_then(|stored| stored.membership.clone());
+    let from = applied.log_id.map_or(0, |id| id.index + 1);
+    let later = last_membership(from, |from| log.read_from(from, PIECE))?;
+    Ok(Survivor {
+        identity,
+        lineage: lineage::read(data)?,
+        vote: log.vote(),
+        last: log.last(),
+        committed: log.committed(),
+        membership: later.or(held).unwrap_or_default(),
+        applied,
+    })
+}
+
+fn decoded(entry: &LogEntry) -> Result<Entry, StorageError> {
+    let what = || format!("entry {} of the log", entry.id.index);
+    Entry::decode(&entry.bytes[..])
+        .map_err(|error| StorageError::corrupt(what(), format!("it cannot be decoded ({error})")))
+}
+
+/// The last change of members in the entries from `from` on.
+fn last_membership(
+    mut from: u64,
+    read: impl Fn(u64) -> Result<Vec<LogEntry>, StorageError>,
+) -> Result<Option<Membership>, StorageError> {
+    let mut last = None;
+    loop {
+        let entries = read(from)?;
+        let Some(end) = entries.last() else { return Ok(last) };
+        from = end.id.index + 1;
+        for entry in &entries {
+            if let Some(Payload::Membership(membership)) = decoded(entry)?.payload {
+                last = Some(membership);
+            }
+        }
+    }
+}

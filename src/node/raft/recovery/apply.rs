@@ -1,0 +1,282 @@
+//! Makes a stopped node the first and only voter of a new cluster, with the node's data.
+//!
+//! After each step the command can be run again, and a node started on the folder does no harm:
+//!
+//! | step | a node started on the folder |
+//! |---|---|
+//! | 1. `lineage` has the old cluster | belongs to the old cluster, as before |
+//! | 2. IDENTITY has the new cluster | is refused by the others, and cannot win an election |
+//! | 3. all entries of the log are applied | the same |
+//! | 4. the log ends with a vote, a membership of this node alone, and the start of the new cluster | leads the new cluster |
+//! | 5. everything is applied, in a snapshot | the same |
+//!
+//! A state made from files, without a cluster, becomes a first node in the same way: its log starts with step 4.
+//!
+//! The identity changes first, because nodes of the old cluster that return with a majority must never meet a second leader in
+//! it. The log is kept, so that slightly lagging replicas can get the missing entries from it (`joining`).
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, mpsc};
+
+use bytes::Bytes;
+use dancu_domain::level::HIGHEST;
+use dancu_proto::cluster::{LostChange, Member};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::entry::Payload;
+use dancu_proto::store::{
+    Batch, BeginCluster, Command, Entry, Fork, Lineage, LogId, Membership, NumberedMember, Vote, VoterSet,
+};
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::{self, now_ms};
+use dancu_runtime::metrics::Metrics;
+use prost::Message;
+
+use super::{PIECE, Recovered, decoded, described, last_membership, locked};
+use crate::raft::leader::voters_of;
+use crate::raft::stores;
+use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
+use crate::storage::error::StorageError;
+use crate::storage::lineage;
+use crate::storage::log::{LogEntry, LogStore};
+use crate::storage::state::StateStore;
+
+/// Makes the folder of a stopped node the first and only voter of a new cluster. `member` is its description there.
+/// `lost_changes` are shown to the operator who admits agencies. Resumes when run again after an interruption.
+///
+/// # Errors
+/// As [`super::look`], and when the node is already the only voter. Nothing is changed unless the stores are usable.
+pub async fn apply(
+    config: &NodeConfig,
+    member: Member,
+    lost_changes: Vec<LostChange>,
+) -> Result<Recovered, StorageError> {
+    let (folder, _) = locked(config)?;
+    let (log, state) = stores::open(config, &Arc::new(Metrics::new())).await?;
+    let beginning = Beginning { folder, log, state, member };
+    let node = machine::blocking(move || beginning.run(lost_changes)).await??;
+    // Root may have made it.
+    give_to_owner(&config.data_dir)?;
+    Ok(node)
+}
+
+/// The id of the first node of a cluster.
+const FIRST: u64 = 1;
+
+/// Makes the folder, with a state made without a log, the first node and only voter of a new cluster.
+///
+/// # Errors
+/// When a store is unusable, or the disk fails. The folder stays unfinished then.
+pub async fn found(config: &NodeConfig, folder: DataDir) -> Result<Recovered, StorageError> {
+    let member = described(config, FIRST);
+    let identity = Identity { cluster_id: new_cluster_id(), node_id: FIRST, name: config.name.clone() };
+    folder.join(identity)?;
+    let (log, state) = stores::open(config, &Arc::new(Metrics::new())).await?;
+    let founding = machine::blocking(move || {
+        let beginning = Beginning { folder, log, state, member };
+        beginning.take_over(None, vec![beginning.alone()])?;
+        beginning.apply_all()?;
+        // New nodes get a snapshot, because the log lacks the entries behind the state.
+        let node = beginning.settle(Log::Goes, None)?;
+        beginning.folder.complete()?;
+        Ok::<_, StorageError>(node)
+    });
+    let node = founding.await??;
+    give_to_owner(&config.data_dir)?;
+    Ok(node)
+}
+
+/// A cluster id that no other cluster has.
+fn new_cluster_id() -> String {
+    #[expect(clippy::disallowed_methods, reason = "made once, then kept")]
+    uuid::Uuid::new_v4().to_string()
+}
+
+/// Whether the log is kept after the snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Log {
+    Stays,
+    Goes,
+}
+
+struct Beginning {
+    folder: DataDir,
+    log: LogStore,
+    state: StateStore,
+    member: Member,
+}
+
+impl Beginning {
+    fn run(&self, lost_changes: Vec<LostChange>) -> Result<Recovered, StorageError> {
+        let end = self.log.last();
+        let end = end.ok_or_else(|| self.refused("its log is empty, so there is nothing to recover"))?;
+        let mut lineage = self.leave(end)?;
+        let last = lineage.forks.last().and_then(|fork| fork.last).unwrap_or_default();
+        if end == last {
+            self.apply_all()?;
+            if let Some(fork) = lineage.forks.last_mut() {
+                fork.chain_hash = self.state.applied().chain_hash;
+            }
+            // Read now, because this hash is no longer available once the log continues.
+            lineage::write(self.folder.path(), &lineage)?;
+            let begin = self.begin(&lineage, lost_changes)?;
+            self.take_over(Some(last), vec![self.alone(), begin])?;
+        }
+        self.apply_all()?;
+        self.settle(Log::Stays, Some(lineage))
+    }
+
+    /// Makes a snapshot of the state and closes the log.
+    fn settle(&self, log: Log, lineage: Option<Lineage>) -> Result<Recovered, StorageError> {
+        self.state.freeze()?.finish()?;
+        let applied = self.state.applied();
+        self.log.save_committed(applied.log_id);
+        if let Some(upto) = applied.log_id.filter(|_| log == Log::Goes) {
+            self.log.purge(upto);
+        }
+        self.log.close();
+        if let Some(why) = self.log.failed() {
+            return Err(StorageError::stopped(why));
+        }
+        let mut revision = applied.revision;
+        if let Some(mut lineage) = lineage {
+            let recovery =
+                self.state.view().policies().recovery().and_then(|recovery| recovery.lineage.clone());
+            let begun = recovery.and_then(|recovery| recovery.forks.last().cloned());
+            // Last: a fork with its revision marks the recovery as complete.
+            if let Some(fork) = lineage.forks.last_mut() {
+                fork.revision = Some(applied.revision);
+                // The last entry may come from an earlier version, which lacked this command.
+                if let Some(begun) = begun.filter(|begun| begun.cluster_id == fork.cluster_id) {
+                    *fork = begun;
+                }
+                revision = fork.revision();
+            }
+            lineage::write(self.folder.path(), &lineage)?;
+        }
+        let identity = self.folder.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
+        Ok(Recovered { identity, revision, persons: applied.persons })
+    }
+
+    fn refused(&self, detail: &str) -> StorageError {
+        StorageError::Identity { path: self.folder.path().to_owned(), detail: detail.to_owned() }
+    }
+
+    /// Moves the node from its cluster to a new one, unless an earlier run did. Returns the earlier clusters.
+    fn leave(&self, end: LogId) -> Result<Lineage, StorageError> {
+        let data = self.folder.path();
+        let identity = self.folder.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
+        let alone = self.is_alone()?;
+        let mut lineage = lineage::read(data)?;
+        // A fork without a revision belongs to an unfinished recovery.
+        if let Some(begun) = lineage.forks.last().filter(|fork| fork.revision.is_none()) {
+            let (last, has_left) = (begun.last.unwrap_or_default(), begun.cluster_id != identity.cluster_id);
+            match end.index.checked_sub(last.index) {
+                Some(0) if has_left && end == last => return Ok(lineage),
+                // An entry left by a version without the second fork.
+                Some(1 | 2) if has_left && alone => return Ok(lineage),
+                _ if has_left => {}
+                _ => drop(lineage.forks.pop()),
+            }
+        }
+        if alone {
+            return Err(self.refused(
+                "this node is the only voter of its cluster already, so nothing is lost. Start it, and add others with \
+                 `dancu cluster add`",
+            ));
+        }
+        lineage.forks.push(Fork {
+            cluster_id: identity.cluster_id.clone(),
+            last: Some(end),
+            at_ms: now_ms(),
+            ..Fork::default()
+        });
+        lineage::write(data, &lineage)?;
+        self.folder.go_on_as(Identity { cluster_id: new_cluster_id(), ..identity })?;
+        Ok(lineage)
+    }
+
+    /// The members after the last change in the log.
+    fn membership(&self) -> Result<Membership, StorageError> {
+        let applied = self.state.applied();
+        let from = applied.log_id.map_or(0, |id| id.index + 1);
+        let later = last_membership(from, |from| self.log.read(from, u64::MAX, PIECE))?;
+        Ok(later.or_else(|| applied.membership.and_then(|stored| stored.membership)).unwrap_or_default())
+    }
+
+    /// True if this node is the only voter there.
+    fn is_alone(&self) -> Result<bool, StorageError> {
+        Ok(voters_of(&self.membership()?) == BTreeSet::from([self.member.node_id]))
+    }
+
+    /// A membership with only this node.
+    fn alone(&self) -> Payload {
+        let node_id = self.member.node_id;
+        Payload::Membership(Membership {
+            voter_sets: vec![VoterSet { node_ids: vec![node_id] }],
+            members: vec![NumberedMember { node_id, member: Some(self.member.clone()) }],
+        })
+    }
+
+    /// The start of a cluster with these predecessors. It gets the highest level at once, like a newly formed cluster.
+    fn begin(&self, lineage: &Lineage, lost_changes: Vec<LostChange>) -> Result<Payload, StorageError> {
+        let before = self.membership()?;
+        let voters = voters_of(&before);
+        let is_other = |member: &&NumberedMember| {
+            member.node_id != self.member.node_id && voters.contains(&member.node_id)
+        };
+        let begin = BeginCluster {
+            lineage: Some(lineage.clone()),
+            lost_changes,
+            former_voters: before
+                .members
+                .iter()
+                .filter(is_other)
+                .filter_map(|it| it.member.clone())
+                .collect(),
+        };
+        let command = Command { op: Some(Op::BeginCluster(begin)), ..Command::default() };
+        // With the time of the previous entry, because this machine's clock may be wrong.
+        let batch = Batch {
+            commands: vec![command],
+            level: HIGHEST,
+            raised_by: env!("CARGO_PKG_VERSION").to_owned(),
+            ..Batch::default()
+        };
+        Ok(Payload::Batch(batch.encode_to_vec().into()))
+    }
+
+    /// Appends these entries to the log after the given last one, as if this node had been elected and had proposed them.
+    fn take_over(&self, last: Option<LogId>, payloads: Vec<Payload>) -> Result<(), StorageError> {
+        let me = self.member.node_id;
+        let before = last.map_or(0, |last| last.term).max(self.log.vote().map_or(0, |vote| vote.term));
+        let (term, first) = (before + 1, last.map_or(0, |last| last.index + 1));
+        let entries = payloads.into_iter().zip(first..).map(|(payload, index)| {
+            let id = LogId { term, leader_id: me, index };
+            let entry = Entry { log_id: Some(id), payload: Some(payload) };
+            LogEntry { id, bytes: Bytes::from(entry.encode_to_vec()) }
+        });
+        let entries = entries.collect();
+        let (done, told) = mpsc::channel();
+        self.log.save_vote(Vote { term, node_id: me, committed: true }, Box::new(|_| ()));
+        // Writes complete in order, so this callback is sufficient for both.
+        self.log.append(entries, Box::new(move |outcome| drop(done.send(outcome))));
+        match told.recv() {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(error)) => Err(StorageError::stopped(error.to_string())),
+            Err(_) => Err(StorageError::stopped("the log ended before it was written")),
+        }
+    }
+
+    /// Applies all remaining entries of the log.
+    fn apply_all(&self) -> Result<(), StorageError> {
+        loop {
+            let from = self.state.last_applied().map_or(0, |id| id.index + 1);
+            let entries = self.log.read(from, u64::MAX, PIECE)?;
+            if entries.is_empty() {
+                return Ok(());
+            }
+            let entries = entries.iter().map(decoded).collect::<Result<Vec<_>, _>>()?;
+            self.state.apply(&entries)?;
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! Recoveries killed at each step and then repeated.
+
+mod histories;
+
+use std::path::Path;
+use std::process::Command as Process;
+use std::sync::Arc;
+
+use dancu_domain::level::HIGHEST;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{CreatePerson, Write};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Batch, Blank, Command, Fork, NumberedMember, VoterSet};
+use dancu_runtime::config::Role;
+use dancu_testkit::fixtures::{context, plain_person};
+
+use super::joining::take_part;
+use super::*;
+use crate::storage::log::{LogOptions, LogStore};
+use crate::storage::state::{StateOptions, StateStore};
+use crate::testing::failpoint::{Failpoint, ends_before};
+
+/// The environment variable with the folder to recover.
+const FOLDER: &str = "DANCU_RECOVER_FOLDER";
+
+/// The failpoints between the steps of a recovery.
+const POINTS: [Failpoint; 5] = [
+    Failpoint::FileWritten,
+    Failpoint::FileNamed,
+    Failpoint::LogDurable,
+    Failpoint::ApplyWritten,
+    Failpoint::SnapshotNamed,
+];
+
+/// The only node left of three.
+const ME: u64 = 3;
+
+fn config(data: &Path) -> NodeConfig {
+    NodeConfig::loopback("central-3", Role::Central, data)
+}
+
+fn entry(index: u64, payload: Payload) -> Entry {
+    Entry { log_id: Some(LogId { term: 7, leader_id: 1, index }), payload: Some(payload) }
+}
+
+/// The folder of a killed voter. Its last entry has a person, and it is unknown whether the entry was committed.
+fn left_behind(data: &Path) {
+    let folder = DataDir::open(data, "central-3").unwrap();
+    let identity = Identity { cluster_id: "old".to_owned(), node_id: ME, name: "central-3".to_owned() };
+    folder.join(identity).unwrap();
+    let member = |node_id| NumberedMember {
+        node_id,
+        member: Some(Member { node_id, name: format!("central-{node_id}"), ..Member::default() }),
+    };
+    let membership = Membership {
+        voter_sets: vec![VoterSet { node_ids: vec![1, 2, ME] }],
+        members: [1, 2, ME].map(member).into(),
+    };
+    let create = CreatePerson { person: Some(plain_person("An", "001090000001")), accept_existing: false };
+    let op = Some(Op::Write(Write { write: Some(Kind::Create(create.into())) }));
+    let command = Command { context: Some(context()), op, ..Command::default() };
+    let batch =
+        Batch { proposed_at_ms: 9, request_window_ms: 1000, commands: vec![command], ..Batch::default() };
+    let entries = [
+        entry(0, Payload::Membership(membership)),
+        entry(1, Payload::Blank(Blank {})),
+        entry(2, Payload::Batch(batch.encode_to_vec().into())),
+    ];
+    let log = LogStore::open(data, &LogOptions::default(), Arc::new(())).unwrap();
+    log.save_vote(Vote { term: 7, node_id: 1, committed: true }, Box::new(|_| ()));
+    let encoded = |entry: &Entry| LogEntry { id: entry.log_id.unwrap(), bytes: entry.encode_to_vec().into() };
+    log.append(entries.iter().map(encoded).collect(), Box::new(|outcome| outcome.unwrap()));
+    log.save_committed(entries[1].log_id);
+    let state = StateStore::open(data, &StateOptions::default(), Arc::new(())).unwrap();
+    state.apply(&entries[..2]).unwrap();
+    log.close();
+}
+
+/// Does nothing unless started by the test that kills it.
+#[tokio::test]
+async fn recovers_a_folder() {
+    let Ok(data) = std::env::var(FOLDER) else { return };
+    let config = config(Path::new(&data));
+    apply(&config, described(&config, ME), Vec::new()).await.unwrap();
+}
+
+#[tokio::test]
+async fn recovery_killed_at_any_point_succeeds_when_repeated() {
+    let folder = tempfile::tempdir().unwrap();
+    let left = folder.path().join("left");
+    left_behind(&left);
+    let found = look(&config(&left)).unwrap();
+    assert_eq!((found.last.unwrap().index, found.uncertain(), found.applied.revision), (2, 1, 0));
+    assert_eq!(found.membership.members.len(), 3);
+    let mut kills = 0;
+    for point in POINTS {
+        for pass in 1.. {
+            let data = folder.path().join(format!("{}-{pass}", point.name()));
+            assert!(Process::new("cp").arg("-r").args([&left, &data]).status().unwrap().success());
+            let ended = ends_before("raft::recovery::tests::recovers_a_folder", (FOLDER, &data), point, pass);
+            let config = config(&data);
+            let again = apply(&config, described(&config, ME), Vec::new()).await;
+            if ended {
+                // The recovery was already complete.
+                let refused = again.unwrap_err();
+                assert!(refused.to_string().contains("only voter"), "{point:?}:{pass}: {refused}");
+            } else {
+                kills += 1;
+            }
+            holds_all(&config, &format!("{point:?}:{pass}"));
+            std::fs::remove_dir_all(&data).unwrap();
+            if ended {
+                break;
+            }
+        }
+    }
+    assert!(kills > 7, "killed {kills} times only");
+}
+
+/// Checks that the folder belongs to the only voter of another cluster, has the person, and uses new revisions.
+fn holds_all(config: &NodeConfig, case: &str) {
+    let found = look(config).unwrap();
+    assert_ne!(found.identity.cluster_id, "old", "{case}");
+    assert_eq!((found.identity.node_id, found.uncertain()), (ME, 0), "{case}");
+    assert!(found.applied.revision > 1_000_000, "{case}: no revision means two things");
+    assert_eq!((found.applied.persons, found.applied.level), (1, HIGHEST), "{case}");
+    assert_eq!(found.applied.log_id, found.last, "{case}");
+    let ids: Vec<u64> = found.membership.members.iter().map(|member| member.node_id).collect();
+    assert_eq!(ids, [ME], "{case}");
+    let first = &found.lineage.forks[0];
+    assert_eq!((first.cluster_id.as_str(), found.lineage.origin("new")), ("old", "old"), "{case}");
+    let last = found.lineage.forks.last().unwrap();
+    assert_eq!((last.revision, last.resumed_at), (Some(1), found.applied.revision), "{case}");
+    assert_eq!(last.chain_hash.len(), 32, "{case}");
+}
+
+/// The variable that names the folder of a replica that joins.
+const JOINER: &str = "DANCU_JOIN_FOLDER";
+
+/// The new cluster continues the replica's own after this entry.
+fn ended_at(index: u64) -> Lineage {
+    let last = Some(LogId { term: 7, leader_id: 1, index });
+    Lineage { forks: vec![Fork { cluster_id: "old".to_owned(), last, revision: Some(1), ..Fork::default() }] }
+}
+
+fn joined(data: &Path, lineage: &Lineage) -> Result<Joined, StorageError> {
+    take_part(&config(data), "new".to_owned(), lineage)
+}
+
+/// Does nothing unless the test started it that kills it.
+#[test]
+fn joins_with_a_folder() {
+    if let Ok(data) = std::env::var(JOINER) {
+        joined(Path::new(&data), &ended_at(2)).unwrap();
+    }
+}
+
+#[test]
+fn join_killed_at_any_point_succeeds_when_repeated() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut kills = 0;
+    for point in [Failpoint::FileWritten, Failpoint::FileNamed] {
+        for pass in 1.. {
+            let data = folder.path().join(format!("{}-{pass}", point.name()));
+            left_behind(&data);
+            let ended =
+                ends_before("raft::recovery::tests::joins_with_a_folder", (JOINER, &data), point, pass);
+            kills += u32::from(!ended);
+            assert_eq!(joined(&data, &ended_at(2)).unwrap().identity.cluster_id, "new", "{point:?}:{pass}");
+            let found = look(&config(&data)).unwrap();
+            assert_eq!((found.identity.node_id, found.last.unwrap().index), (ME, 2), "{point:?}:{pass}");
+            assert_eq!(found.lineage, ended_at(2), "{point:?}:{pass}");
+            if ended {
+                break;
+            }
+        }
+    }
+    assert!(kills > 2, "killed {kills} times only");
+}
+
+#[test]
+fn replica_with_another_history_is_refused_and_not_changed() {
+    let folder = tempfile::tempdir().unwrap();
+    let data = folder.path().join("left");
+    left_behind(&data);
+    let mut other_tables = ended_at(1);
+    other_tables.forks[0].chain_hash = vec![7; 32].into();
+    let mut stranger = ended_at(2);
+    stranger.forks[0].cluster_id = "another".to_owned();
+    let cases = [
+        (ended_at(0), "committed without the node"),
+        (other_tables, "tables differ"),
+        (stranger, "does not continue that one"),
+        (Lineage::default(), "does not continue that one"),
+    ];
+    for (lineage, why) in cases {
+        let refused = joined(&data, &lineage).unwrap_err().to_string();
+        assert!(refused.contains(why) && refused.contains("Nothing was changed"), "{refused}");
+        let found = look(&config(&data)).unwrap();
+        assert_eq!((found.identity.cluster_id.as_str(), found.lineage), ("old", Lineage::default()), "{why}");
+    }
+    // One that lacks entries is no other past.
+    assert_eq!(joined(&data, &ended_at(9)).unwrap().lacks, 7);
+}

@@ -1,0 +1,240 @@
+//! Creates the first node of a cluster from a backup.
+//!
+//! | step | a node started on the folder |
+//! |---|---|
+//! | 1. `restoring` marks the folder | is refused |
+//! | 2. the state is restored into a snapshot; the log starts after it; `restoring` has the cluster of the backup | the same |
+//! | 3. IDENTITY has a new node id of that cluster | is refused; `recovery` accepts the folder as that of a stopped node |
+//! | 4. `recovery` makes the node the only voter of a new cluster | leads the new cluster |
+//! | 5. `restoring` is deleted | the same |
+//!
+//! An interrupted restore resumes when it is run again.
+
+#[cfg(test)]
+mod tests;
+
+use std::ffi::OsStr;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+
+use dancu_proto::cluster::LostChange;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::metrics::Metrics;
+use serde::{Deserialize, Serialize};
+
+use crate::backup::{self, BackupError, Progress, Restored, Since, Source, Target, Withdrawn};
+use crate::raft::recovery::{self, Recovered};
+use crate::raft::stores::Opening;
+use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
+use crate::storage::error::StorageError;
+use crate::storage::files::{self, write_atomically};
+use crate::storage::lineage;
+
+/// The file that marks a folder with an unfinished restore.
+const MARKER: &str = "restoring";
+
+/// The same while it is written: see `write_atomically`.
+const UNFINISHED_MARKER: &str = "restoring.tmp";
+
+/// What there is to know of a restored state. The content of the marker until the restore is finished.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Noted {
+    /// The cluster of the backup.
+    cluster_id: String,
+    /// The changes after an earlier instant that must not be lost, and those that operators must examine.
+    pub withdrawn: Withdrawn,
+    /// The damaged objects of the backup, whose content others had too.
+    #[serde(default)]
+    pub damaged: Vec<String>,
+}
+
+/// Restores the target into the data folder of a configuration, as the only node of a new cluster.
+///
+/// # Errors
+/// [`BackupError`]. The backup is unchanged, and so is any folder without an unfinished restore.
+pub async fn restore(
+    config: &NodeConfig,
+    source: &Source,
+    target: Target,
+    progress: impl FnMut(Progress),
+) -> Result<(Recovered, Noted), BackupError> {
+    let data = &config.data_dir;
+    let marker = data.join(MARKER);
+    if !marker.exists() {
+        check_empty(data)?;
+    }
+    let folder = DataDir::open(data, &config.name)?;
+    let identity = match folder.identity() {
+        Some(identity) => identity,
+        None => {
+            write_atomically(&marker, b"")?;
+            let (restored, node_id, withdrawn) = restored_state(config, source, target, progress).await?;
+            let identity = Identity { cluster_id: restored.cluster_id, node_id, name: config.name.clone() };
+            lineage::write(data, &restored.lineage)?;
+            let (cluster_id, damaged) = (identity.cluster_id.clone(), source.left_out());
+            let noted = Noted { cluster_id, withdrawn, damaged };
+            write_atomically(&marker, &serde_json::to_vec(&noted).expect("texts can be written as JSON"))?;
+            folder.join(identity.clone())?;
+            identity
+        }
+    };
+    drop(folder);
+    let noted = fs::read(&marker).map_err(StorageError::io("read", &marker))?;
+    let noted: Noted = serde_json::from_slice(&noted)
+        .map_err(|error| StorageError::corrupt(marker.display().to_string(), error.to_string()))?;
+    let recovered = match lineage::read(data)?.forks.last() {
+        // Only the marker was left to delete.
+        Some(fork) if fork.cluster_id == noted.cluster_id && fork.revision.is_some() => {
+            let (found, revision) = (recovery::look(config)?, fork.revision());
+            Recovered { identity: found.identity, revision, persons: found.applied.persons }
+        }
+        _ => {
+            let member = recovery::described(config, identity.node_id);
+            let lost = lost_changes(&noted.withdrawn);
+            recovery::apply(config, member, lost).await?
+        }
+    };
+    give_to_owner(data)?;
+    fs::remove_file(&marker).map_err(StorageError::io("remove", &marker))?;
+    Ok((recovered, noted))
+}
+
+/// The changes shown to an operator before agencies are admitted.
+fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
+    let Withdrawn {
+        suspended_agencies,
+        withdrawn_consents,
+        withdrawn_policies,
+        changed_policies,
+        papers_in_force,
+        unknown,
+    } = withdrawn;
+    let change = |kind: &str, id: &str, what: &str| LostChange {
+        kind: kind.to_owned(),
+        id: id.to_owned(),
+        what: what.to_owned(),
+    };
+    let agencies =
+        suspended_agencies.iter().map(|id| change("agency", id, "suspended later: suspended again"));
+    let consents =
+        withdrawn_consents.iter().map(|id| change("consent", id, "withdrawn later: withdrawn again"));
+    let again = withdrawn_policies.iter().map(|id| change("policy", id, "withdrawn later: withdrawn again"));
+    let policies =
+        changed_policies.iter().map(|id| change("policy", id, "changed later: back to the earlier version"));
+    let papers = papers_in_force.iter().map(|paper| {
+        let whose = format!("of person {}", paper.person_uid);
+        change(&paper.kind, &whose, "suspended or revoked later: valid again")
+    });
+    let rest = (!unknown.is_empty()).then(|| change("everything else", "", unknown));
+    policies.chain(papers).chain(agencies).chain(consents).chain(again).chain(rest).collect()
+}
+
+/// Refuses to start a node on a folder with an unfinished restore.
+///
+/// # Errors
+/// [`StorageError::Identity`], with what to do.
+pub fn check_finished(data: &Path) -> Result<(), StorageError> {
+    if !data.join(MARKER).exists() {
+        return Ok(());
+    }
+    let detail =
+        "an earlier restore into it is unfinished. Run `dancu restore` again, or empty the folder".to_owned();
+    Err(StorageError::Identity { path: data.to_owned(), detail })
+}
+
+/// Checks that the folder is empty: a restore never overwrites a node.
+fn check_empty(data: &Path) -> Result<(), BackupError> {
+    let listed = match fs::read_dir(data) {
+        Ok(listed) => listed,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(StorageError::io("list", data)(error).into()),
+    };
+    // A separate file system has the second one.
+    let ours = |name: &OsStr| ["LOCK", "lost+found", UNFINISHED_MARKER].iter().any(|it| name == *it);
+    for entry in listed {
+        let name = entry.map_err(StorageError::io("list", data))?.file_name();
+        if !ours(&name) {
+            return Err(BackupError::Input(format!(
+                "{} is in use: {} is in it. Nothing was changed. Restore into an empty folder",
+                data.display(),
+                name.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the remains of an earlier attempt, except for transfers, which resume, and the keys for their values.
+fn clear(data: &Path) -> Result<(), StorageError> {
+    ["state", "snapshots", "raft", "raft.mark"].iter().try_for_each(|name| files::remove(&data.join(name)))
+}
+
+/// Restores the state into the stores of the folder. Also returns the next unused node id of that cluster.
+async fn restored_state(
+    config: &NodeConfig,
+    source: &Source,
+    target: Target,
+    mut progress: impl FnMut(Progress),
+) -> Result<(Restored, u64, Withdrawn), BackupError> {
+    let opening = Opening::new(config, &Arc::new(Metrics::new())).await?;
+    let since = since(config, &opening, source, target, &mut progress).await;
+    if !matches!(since, Ok((None, _))) {
+        clear(&config.data_dir)?;
+    }
+    let state = opening.state()?;
+    let restored = backup::restore(source, &state, target, progress).await?;
+    let mut withdrawn = Withdrawn::default();
+    let mut unknown = match since {
+        Ok((since, unknown)) => {
+            if let Some(since) = since {
+                withdrawn = since.carry_into(&state)?;
+            }
+            unknown
+        }
+        Err(error) => vec![error.to_string()],
+    };
+    unknown.extend(Some(withdrawn.unknown).filter(|why| !why.is_empty()));
+    withdrawn.unknown = unknown.join("; ");
+    state.freeze()?.finish()?;
+    let applied = state.applied();
+    // Not earlier, because the log of an interrupted attempt ends behind its state.
+    let log = opening.log()?;
+    if let Some(upto) = applied.log_id {
+        log.purge(upto);
+        log.save_committed(Some(upto));
+    }
+    log.close();
+    match log.failed() {
+        Some(why) => Err(StorageError::stopped(why).into()),
+        None => Ok((restored, applied.next_node_id, withdrawn)),
+    }
+}
+
+/// Changes in the newest state of the register that a restore of an earlier one must not lose; none when the newest one is restored. Also
+/// why there may be others. Uses the folder, which must then be cleared.
+async fn since(
+    config: &NodeConfig,
+    opening: &Opening,
+    source: &Source,
+    target: Target,
+    progress: &mut impl FnMut(Progress),
+) -> Result<(Option<Since>, Vec<String>), BackupError> {
+    let (later, mut unknown) = source.latest().await?;
+    if target == Target::Newest && later.is_none() {
+        return Ok((None, unknown));
+    }
+    let (newest, base) = (later.as_ref().unwrap_or(source), source.plan(target).await?.base);
+    clear(&config.data_dir)?;
+    let state = opening.state()?;
+    if let Err(error) = backup::restore(newest, &state, Target::Newest, &mut *progress).await {
+        // The end may be damaged, which may be why an earlier instant is restored. What was withdrawn until then is known.
+        unknown.push(error.to_string());
+        let end = newest.end().await?.map(|end| end.index);
+        if let Some(index) = end.filter(|end| state.last_applied().is_none_or(|id| id.index < *end)) {
+            backup::restore(newest, &state, Target::Index(index), progress).await?;
+        }
+    }
+    Ok((Some(Since::of(&state, base.point)?), unknown))
+}

@@ -1,0 +1,211 @@
+//! Restores killed at each step and then repeated; folders in use.
+
+use std::fs;
+use std::path::Path;
+
+use dancu_proto::cluster::Member;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{Agency, CreatePerson, SuspendAgencyRequest, Write};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::entry::Payload;
+use dancu_proto::store::put_policy_item::Item;
+use dancu_proto::store::{
+    Batch, Command, Entry, Fork, Lineage, LogId, Membership, NumberedMember, PutPolicyItem, VoterSet,
+};
+use dancu_runtime::config::Role;
+use dancu_testkit::fixtures::{context, plain_person};
+use prost::Message;
+
+use super::*;
+use crate::backup::{Archive, Newest, Place, PrivateKey};
+use crate::storage::log::{LogEntry, LogOptions, LogStore};
+use crate::storage::state::{StateOptions, StateStore};
+use crate::testing::failpoint::{Failpoint, ends_before};
+
+/// The environment variable with the folder of the process to be killed.
+const FOLDER: &str = "DANCU_RESTORE_FOLDER";
+
+/// The failpoints between the steps of a restore.
+const POINTS: [Failpoint; 6] = [
+    Failpoint::FileWritten,
+    Failpoint::ReceiveNamed,
+    Failpoint::InstallSwapped,
+    Failpoint::ApplyWritten,
+    Failpoint::SnapshotNamed,
+    Failpoint::LogDurable,
+];
+
+fn entry(index: u64, payload: Payload) -> Entry {
+    Entry { log_id: Some(LogId { term: 7, leader_id: 1, index }), payload: Some(payload) }
+}
+
+fn creation(index: u64) -> Entry {
+    let person = plain_person("An", &format!("001090{index:06}"));
+    let create = CreatePerson { person: Some(person), accept_existing: false };
+    let op = Some(Op::Write(Write { write: Some(Kind::Create(create.into())) }));
+    let context = dancu_proto::registry::RequestContext { request_id: format!("r{index}"), ..context() };
+    let command = Command { context: Some(context), op, ..Command::default() };
+    let batch =
+        Batch { proposed_at_ms: index, request_window_ms: 1000, commands: vec![command], ..Batch::default() };
+    entry(index, Payload::Batch(batch.encode_to_vec().into()))
+}
+
+/// Three voters.
+fn members() -> Payload {
+    let member = |node_id| NumberedMember {
+        node_id,
+        member: Some(Member { node_id, name: format!("central-{node_id}"), ..Member::default() }),
+    };
+    Payload::Membership(Membership {
+        voter_sets: vec![VoterSet { node_ids: vec![1, 2, 3] }],
+        members: [1, 2, 3].map(member).into(),
+    })
+}
+
+/// Creates the backup of a cluster of three nodes with five people, and its key, in a folder.
+async fn leave_backup(folder: &Path) {
+    let (data, to) = (folder.join("old"), folder.join("backup"));
+    fs::create_dir(&data).unwrap();
+    fs::create_dir(&to).unwrap();
+    let log = LogStore::open(&data, &LogOptions::default(), Arc::new(())).unwrap();
+    let state = StateStore::open(&data, &StateOptions::default(), Arc::new(())).unwrap();
+    let text = PrivateKey::generate().unwrap();
+    fs::write(folder.join("backup.key"), &text).unwrap();
+    let key = PrivateKey::parse(&text).unwrap().public();
+    let archive = Archive::of(&Place::open(to.to_str().unwrap()).unwrap(), "old", &key);
+    for entry in std::iter::once(entry(0, members())).chain((1..=5).map(creation)) {
+        let encoded = LogEntry { id: entry.log_id.unwrap(), bytes: entry.encode_to_vec().into() };
+        log.append(vec![encoded], Box::new(|done| done.unwrap()));
+        state.apply(&[entry]).unwrap();
+        if state.applied().revision == 2 {
+            let snapshot = state.freeze().unwrap().finish().unwrap();
+            archive.write_base(&key, &Lineage::default(), &snapshot, |_, _| ()).await.unwrap();
+        }
+    }
+    let end = state.applied();
+    archive.write_segment(&key, &log, 0, &end).await.unwrap();
+    let newest = Newest { index: 5, revision: 5, at_ms: end.time_ms, node: "central-1".to_owned() };
+    archive.put_newest(&newest).await.unwrap();
+}
+
+async fn source(folder: &Path) -> Source {
+    let key = PrivateKey::parse(&fs::read_to_string(folder.join("backup.key")).unwrap()).unwrap();
+    Source::find(&Place::open(folder.join("backup").to_str().unwrap()).unwrap(), key, None).await.unwrap()
+}
+
+fn config(folder: &Path) -> NodeConfig {
+    NodeConfig::loopback("central-9", Role::Central, &folder.join("new"))
+}
+
+async fn restored(folder: &Path, target: Target) -> Result<Recovered, BackupError> {
+    restore(&config(folder), &source(folder).await, target, |_| ()).await.map(|(recovered, _)| recovered)
+}
+
+/// Does nothing unless started by the test that kills it.
+#[tokio::test]
+async fn restores_a_folder() {
+    if let Ok(folder) = std::env::var(FOLDER) {
+        restored(Path::new(&folder), Target::Newest).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn restore_killed_at_any_point_succeeds_when_repeated() {
+    let folder = tempfile::tempdir().unwrap();
+    leave_backup(folder.path()).await;
+    let mut kills = 0;
+    for point in POINTS {
+        for doublings in 0.. {
+            let pass = 1 << doublings;
+            let at = format!("{point:?}:{pass}");
+            let test = "raft::restoration::tests::restores_a_folder";
+            let whole = ends_before(test, (FOLDER, folder.path()), point, pass);
+            if !whole {
+                kills += 1;
+                let again = restored(folder.path(), Target::Newest).await;
+                let recovered = again.unwrap_or_else(|error| panic!("{at}: {error}"));
+                assert_eq!((recovered.revision, recovered.persons), (5, 5), "{at}");
+            }
+            let found = recovery::look(&config(folder.path())).unwrap();
+            assert_ne!(found.identity.cluster_id, "old", "{at}");
+            assert_eq!((found.identity.node_id, found.applied.persons), (4, 5), "{at}");
+            assert_eq!(found.lineage.forks.last().unwrap().revision, Some(5), "{at}");
+            fs::remove_dir_all(folder.path().join("new")).unwrap();
+            if whole {
+                break;
+            }
+        }
+    }
+    assert!(kills > 7, "killed {kills} times only");
+}
+
+#[tokio::test]
+async fn folder_in_use_is_refused_and_not_touched() {
+    let folder = tempfile::tempdir().unwrap();
+    leave_backup(folder.path()).await;
+    let new = folder.path().join("new");
+    fs::create_dir(&new).unwrap();
+    fs::write(new.join("notes.txt"), b"mine").unwrap();
+    let error = restored(folder.path(), Target::Newest).await.unwrap_err().to_string();
+    assert!(error.contains("is in use: notes.txt") && error.contains("Nothing was changed"), "{error}");
+    assert_eq!(fs::read_dir(&new).unwrap().count(), 1);
+    fs::remove_file(new.join("notes.txt")).unwrap();
+    let recovered = restored(folder.path(), Target::Revision(3)).await.unwrap();
+    assert_eq!((recovered.revision, recovered.persons), (3, 3));
+    let error = restored(folder.path(), Target::Newest).await.unwrap_err().to_string();
+    assert!(error.contains("is in use: "), "{error}");
+}
+
+/// Creates the backup of a cluster that went on from others, with an agency and these changes of it: a base after each.
+async fn leave_cluster(folder: &Path, cluster_id: &str, forks: Vec<Fork>, changes: Vec<Op>) {
+    let data = folder.join(cluster_id);
+    fs::create_dir_all(&data).unwrap();
+    fs::create_dir_all(folder.join("backup")).unwrap();
+    let state = StateStore::open(&data, &StateOptions::default(), Arc::new(())).unwrap();
+    let agency = Agency { agency_id: "BANK".to_owned(), ..Agency::default() };
+    let agency = Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) });
+    let key = PrivateKey::parse(&fs::read_to_string(folder.join("backup.key")).unwrap()).unwrap().public();
+    let archive =
+        Archive::of(&Place::open(folder.join("backup").to_str().unwrap()).unwrap(), cluster_id, &key);
+    let lineage = Lineage { forks };
+    state.apply(&[entry(0, members())]).unwrap();
+    for (index, op) in (1..).zip(std::iter::once(agency).chain(changes)) {
+        let command = Command { op: Some(op), ..Command::default() };
+        let batch = Batch { proposed_at_ms: index, commands: vec![command], ..Batch::default() };
+        state.apply(&[entry(index, Payload::Batch(batch.encode_to_vec().into()))]).unwrap();
+        let snapshot = state.freeze().unwrap().finish().unwrap();
+        archive.write_base(&key, &lineage, &snapshot, |_, _| ()).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn withdrawals_come_from_the_newest_state_of_the_register_whatever_is_restored() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = PrivateKey::generate().unwrap();
+    fs::write(folder.path().join("backup.key"), &text).unwrap();
+    let suspend = |because: &str| {
+        let (agency_id, because) = ("BANK".to_owned(), because.to_owned());
+        Op::SuspendAgency(SuspendAgencyRequest { agency_id, suspended: true, because })
+    };
+    let fork = |cluster: &str| Fork { cluster_id: cluster.to_owned(), revision: Some(0), ..Fork::default() };
+    leave_cluster(folder.path(), "first", Vec::new(), Vec::new()).await;
+    leave_cluster(folder.path(), "second", vec![fork("first")], vec![suspend("misuse")]).await;
+    leave_cluster(folder.path(), "stranger", Vec::new(), vec![suspend("a"), suspend("b"), suspend("c")])
+        .await;
+    let place = Place::open(folder.path().join("backup").to_str().unwrap()).unwrap();
+    // From the cluster that went on, not at all from the newest state itself, and from the same cluster.
+    for (cluster, target, suspended) in [
+        ("first", Target::Newest, vec!["BANK".to_owned()]),
+        ("second", Target::Newest, Vec::new()),
+        ("second", Target::Index(1), vec!["BANK".to_owned()]),
+    ] {
+        let source = Source::find(&place, PrivateKey::parse(&text).unwrap(), Some(cluster)).await.unwrap();
+        let (_, noted) = restore(&config(folder.path()), &source, target, |_| ()).await.unwrap();
+        assert_eq!((noted.withdrawn.suspended_agencies, noted.withdrawn.unknown), (suspended, String::new()));
+        let state =
+            StateStore::open(&folder.path().join("new"), &StateOptions::default(), Arc::new(())).unwrap();
+        assert!(state.view().policies().agency("BANK").unwrap().suspended, "{cluster} {target:?}");
+        drop(state);
+        fs::remove_dir_all(folder.path().join("new")).unwrap();
+    }
+}

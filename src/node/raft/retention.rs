@@ -1,0 +1,73 @@
+//! Retention: the leader proposes to delete versions that were superseded too long ago.
+//!
+//! The leader decides only the instant; the versions to delete follow from the log on every node (`storage::state`,
+//! compaction). So a command that is proposed twice, or by a former leader, does no harm. Each command deletes few versions, so
+//! that writes do not wait long behind it. None is proposed while there is nothing to delete.
+//!
+//! The instant is derived from the time of the log, which no single clock can move: see `clocks`.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{CompactHistory, reply};
+use dancu_runtime::machine;
+
+use crate::raft::error::ProposeError;
+use crate::raft::replica::{Replica, after};
+
+/// Maximum number of versions that one log entry deletes.
+const STEP: u32 = 128;
+
+/// Pause between two steps, which leaves the disk and the log to other work.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// The shortest and the longest interval between checks.
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(100), Duration::from_mins(1));
+
+/// Starts the task, unless the retention is unlimited. It ends with the replica.
+pub fn start(replica: &Arc<Replica>, retention_ms: u64) {
+    if retention_ms > 0 {
+        tokio::spawn(keep_to(Arc::downgrade(replica), retention_ms));
+    }
+}
+
+async fn keep_to(replica: Weak<Replica>, retention_ms: u64) {
+    // A tenth of the retention: short retentions occur in tests.
+    let look = Duration::from_millis(retention_ms / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1);
+    let mut pause = Duration::ZERO;
+    while let Some(replica) = after(&replica, pause).await {
+        pause = if step(&replica, retention_ms).await { PAUSE } else { look };
+    }
+}
+
+/// Deletes some versions, if this node leads and there are any to delete. True when there may be more.
+async fn step(replica: &Replica, retention_ms: u64) -> bool {
+    if !replica.leads() || replica.in_service().is_err() {
+        return false;
+    }
+    let Some(now_ms) = replica.entry_time().await else { return false };
+    let superseded_before_ms = now_ms.saturating_sub(retention_ms);
+    let state = replica.state.clone();
+    let looked = machine::blocking(move || state.has_superseded_before(superseded_before_ms)).await;
+    match looked {
+        Ok(Ok(true)) => {}
+        Ok(Ok(false)) | Err(_) => return false,
+        Ok(Err(error)) => {
+            replica.fault.declare(format!("a read of its state failed: {error}"));
+            return false;
+        }
+    }
+    let op = Op::CompactHistory(CompactHistory { superseded_before_ms, max_versions: STEP });
+    match replica.proposer.propose_own(op).await.map(|reply| reply.reply) {
+        Ok(Some(reply::Reply::Compacted(versions))) => {
+            tracing::debug!(versions, "compacted the history");
+            versions == STEP
+        }
+        Ok(_) | Err(ProposeError::NotLeader(_)) => false,
+        Err(error) => {
+            tracing::debug!(?error, "compacting the history failed; it will be retried");
+            false
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Disk usage of a node's data folder and free space on its disk, measured periodically for status, metrics and log.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+
+use dancu_runtime::machine::{self, DiskSpace, disk_space};
+use dancu_runtime::metrics::Metrics;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+/// The interval of measurements, at first and later. A new node's folder grows at once; no disk fills up within the later
+/// interval.
+const PERIODS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
+/// At least one part in this many of the disk should be free; less causes a warning.
+const WANTED_FREE: u64 = 10;
+
+/// A measurement.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Room {
+    /// Bytes used by the data folder on the disk.
+    pub data: u64,
+    /// The disk's size and free space.
+    pub disk: DiskSpace,
+}
+
+impl Room {
+    fn of(folder: &Path) -> io::Result<Self> {
+        Ok(Self { data: taken(folder)?, disk: disk_space(folder)? })
+    }
+
+    fn is_scarce(&self) -> bool {
+        self.disk.free < self.disk.size / WANTED_FREE
+    }
+}
+
+/// Disk usage of a folder with everything in it, in bytes. Files deleted meanwhile count as zero.
+fn taken(folder: &Path) -> io::Result<u64> {
+    let mut bytes = 0;
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        match entry.metadata() {
+            Ok(found) if found.is_dir() => bytes += taken(&entry.path()).unwrap_or(0),
+            Ok(found) => bytes += found.blocks() * 512,
+            Err(_) => {}
+        }
+    }
+    Ok(bytes)
+}
+
+/// The last measurement of a node's data folder.
+#[derive(Default)]
+pub struct Measured(Mutex<Room>);
+
+impl Measured {
+    /// The last measurement; zeros before the first one.
+    pub fn last(&self) -> Room {
+        *self.0.lock()
+    }
+
+    /// Measures `folder` until `end`.
+    pub fn start(self: &Arc<Self>, folder: PathBuf, metrics: Arc<Metrics>, end: CancellationToken) {
+        let measured = self.clone();
+        tokio::spawn(end.run_until_cancelled_owned(async move {
+            let (mut was_scarce, mut pause) = (None, PERIODS.0);
+            loop {
+                let looked_at = folder.clone();
+                if let Ok(Ok(room)) = machine::blocking(move || Room::of(&looked_at)).await {
+                    *measured.0.lock() = room;
+                    metrics.data_bytes.set(room.data);
+                    metrics.disk_free_bytes.set(room.disk.free);
+                    metrics.disk_size_bytes.set(room.disk.size);
+                    if was_scarce != Some(room.is_scarce()) {
+                        log_room(&room);
+                        was_scarce = Some(room.is_scarce());
+                    }
+                }
+                tokio::time::sleep(pause).await;
+                pause = (pause * 2).min(PERIODS.1);
+            }
+        }));
+    }
+}
+
+/// Logs the measurement at the start, and whenever free space becomes scarce or sufficient.
+fn log_room(room: &Room) {
+    let mib = |bytes: u64| bytes >> 20;
+    let (data_mib, free_mib, disk_mib) = (mib(room.data), mib(room.disk.free), mib(room.disk.size));
+    if room.is_scarce() {
+        tracing::warn!(
+            data_mib,
+            free_mib,
+            disk_mib,
+            "less than a tenth of the disk is free: a node with a full disk leaves service. Free some space, or add a larger disk"
+        );
+    } else {
+        tracing::info!(data_mib, free_mib, disk_mib, "free space on the disk of the data folder");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disk_usage_includes_subfolders() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("deep")).unwrap();
+        let before = taken(folder.path()).unwrap();
+        fs::write(folder.path().join("deep/file"), vec![1; 100_000]).unwrap();
+        let room = Room::of(folder.path()).unwrap();
+        assert!(room.data >= before + 100_000, "{room:?}");
+        assert!(room.disk.size >= room.disk.free && room.disk.size > 0, "{room:?}");
+        assert!(Room::of(&folder.path().join("absent")).is_err());
+    }
+
+    #[test]
+    fn less_than_a_tenth_free_is_scarce() {
+        let room = |free| Room { data: 5, disk: DiskSpace { free, size: 1000 } };
+        assert!(room(99).is_scarce() && !room(100).is_scarce());
+        assert!(!Room::default().is_scarce(), "nothing was measured yet");
+    }
+}

@@ -1,0 +1,238 @@
+//! The state store behind openraft's interface. It applies an entry only when the log is durable up to it.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use dancu_proto::store;
+use dancu_runtime::metrics::Metrics;
+use dancu_runtime::{background, machine};
+use futures::{Stream, StreamExt};
+use openraft::OptionalSend;
+use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
+use prost::Message;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::raft::agreement::Agreement;
+use crate::raft::convert;
+use crate::raft::types::{LogId, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::storage::error::StorageError;
+use crate::storage::state::{Frozen, Snapshot, StateStore};
+
+/// Maximum number of entries in one write of the state store.
+const MAX_ENTRIES_PER_WRITE: usize = 256;
+
+/// Entries up to this size are applied on the current thread, because passing a write or two to another thread took as long as
+/// the write itself. Rows that are not in memory are then read from disk on a runtime thread.
+const AT_ONCE: usize = 16 << 10;
+
+/// How often a snapshot's wait for a majority is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The state store as openraft's state machine.
+pub struct StateMachine {
+    state: StateStore,
+    durable: watch::Receiver<Option<store::LogId>>,
+    agreement: Agreement,
+    metrics: Arc<Metrics>,
+}
+
+impl StateMachine {
+    /// Wraps the store; `durable` is the id of the log's last durable entry.
+    pub fn new(
+        state: StateStore,
+        durable: watch::Receiver<Option<store::LogId>>,
+        agreement: Agreement,
+        metrics: Arc<Metrics>,
+    ) -> Self {
+        Self { state, durable, agreement, metrics }
+    }
+
+    /// Waits until the log is durable up to `id`.
+    ///
+    /// openraft may apply an entry that a majority has but this node's disk does not. After a crash the state could then be
+    /// ahead of the log, and the node would not start.
+    async fn wait_durable(&mut self, id: &store::LogId) -> io::Result<()> {
+        let reached = |durable: &Option<store::LogId>| {
+            durable.as_ref().is_some_and(|d| (d.term, d.index) >= (id.term, id.index))
+        };
+        let gone =
+            || io::Error::other("the log store has stopped: entries above its durable end are not applied");
+        self.durable.wait_for(reached).await.map_err(|_| gone())?;
+        Ok(())
+    }
+
+    async fn apply_some(&mut self, some: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
+        let Some(last) = some.last().map(|(entry, _)| convert::log_id(&entry.log_id)) else { return Ok(()) };
+        self.wait_durable(&last).await?;
+        let entries: Vec<store::Entry> = some.iter().map(|(entry, _)| convert::entry(entry)).collect();
+        let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= AT_ONCE;
+        let state = self.state.clone();
+        let at_once = if small { state.apply_at_once(&entries)? } else { None };
+        let outcomes = match at_once {
+            Some(outcomes) => outcomes,
+            None => machine::blocking(move || state.apply(&entries)).await??,
+        };
+        for ((_, responder), outcome) in some.into_iter().zip(outcomes) {
+            if let Some(responder) = responder {
+                responder.send(outcome);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotData = Snapshot;
+    type SnapshotBuilder = SnapshotBuilder;
+
+    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
+        let applied = self.state.applied();
+        let membership = convert::raft_stored_membership(applied.membership.as_ref())?;
+        Ok((applied.log_id.as_ref().map(convert::raft_log_id), membership))
+    }
+
+    async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
+    where
+        Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
+    {
+        let mut some = Vec::new();
+        while let Some(entry) = entries.next().await {
+            some.push(entry?);
+            if some.len() == MAX_ENTRIES_PER_WRITE {
+                self.apply_some(std::mem::take(&mut some)).await?;
+            }
+        }
+        self.apply_some(some).await
+    }
+
+    async fn try_create_snapshot_builder(&mut self, _force: bool) -> Option<Self::SnapshotBuilder> {
+        Some(self.get_snapshot_builder().await)
+    }
+
+    async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
+        // Frozen here, between two applies; the snapshot is built concurrently with later ones.
+        let state = self.state.clone();
+        let begun = Instant::now();
+        let frozen =
+            Some(machine::blocking(move || state.freeze()).await.map_err(StorageError::from).flatten());
+        let (agreement, log) = (self.agreement.clone(), self.durable.clone());
+        SnapshotBuilder { frozen, begun, agreement, log, metrics: self.metrics.clone() }
+    }
+
+    async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Snapshot) -> Result<(), io::Error> {
+        let state = self.state.clone();
+        Ok(machine::blocking(move || state.install(&snapshot)).await??)
+    }
+
+    async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {
+        self.state.snapshot().map(described).transpose()
+    }
+}
+
+/// Builds a durable snapshot from a frozen view.
+pub struct SnapshotBuilder {
+    frozen: Option<Result<Frozen, StorageError>>,
+    begun: Instant,
+    agreement: Agreement,
+    /// Closed when the node stops.
+    log: watch::Receiver<Option<store::LogId>>,
+    metrics: Arc<Metrics>,
+}
+
+impl SnapshotBuilder {
+    /// Waits until a majority of the voters had the state after the entry `index`. While none has, nothing is committed either, so that the
+    /// log does not grow meanwhile.
+    async fn until_backed(&self, index: u64) -> io::Result<()> {
+        while !self.agreement.is_backed(index) {
+            if self.log.has_changed().is_err() {
+                return Err(io::Error::other("the node stops before a majority has compared this snapshot"));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+}
+
+impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
+    type SnapshotData = Snapshot;
+
+    async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
+        let frozen =
+            self.frozen.take().ok_or_else(|| io::Error::other("this snapshot is already built"))??;
+        if let Some(last) = frozen.index() {
+            self.until_backed(last).await?;
+        }
+        let snapshot = background::run(move || frozen.finish()).await??;
+        self.metrics.observe_snapshot_build(self.begun.elapsed());
+        described(snapshot)
+    }
+}
+
+fn described(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
+    Ok(RaftSnapshot { meta: convert::snapshot_meta(snapshot.manifest())?, snapshot })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures::poll;
+
+    use super::*;
+    use crate::raft::fault::Fault;
+    use crate::storage::state::StateOptions;
+
+    fn id(term: u64, index: u64) -> store::LogId {
+        store::LogId { term, leader_id: 1, index }
+    }
+
+    fn machine() -> (tempfile::TempDir, watch::Sender<Option<store::LogId>>, StateMachine) {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let state = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).expect("opens");
+        let (disk, durable) = watch::channel(None);
+        let agreement = Agreement::new(1, state.clone(), Fault::default());
+        (folder, disk, StateMachine::new(state, durable, agreement, Arc::default()))
+    }
+
+    /// Apply waits for a committed entry that this node's disk does not have yet, and for one that replaces an entry of an
+    /// older term which the disk still has.
+    #[tokio::test]
+    async fn apply_may_start_once_the_log_is_durable() {
+        let (_folder, disk, mut machine) = machine();
+        let wanted = id(2, 2);
+        let mut gate = pin!(machine.wait_durable(&wanted));
+        for not_yet in [None, Some(id(1, 1)), Some(id(1, 2)), Some(id(1, 3)), Some(id(2, 1))] {
+            disk.send_replace(not_yet);
+            assert!(poll!(gate.as_mut()).is_pending(), "opened at {not_yet:?}");
+        }
+        disk.send_replace(Some(id(2, 2)));
+        gate.await.expect("durable");
+    }
+
+    #[tokio::test]
+    async fn apply_waits_for_a_durable_log() {
+        let (_folder, disk, mut machine) = machine();
+        let state = machine.state.clone();
+        let blank = store::Entry {
+            log_id: Some(id(1, 0)),
+            payload: Some(store::entry::Payload::Blank(store::Blank {})),
+        };
+        let entry = convert::raft_entry(blank).expect("well-formed");
+        {
+            let mut applying = pin!(machine.apply(futures::stream::iter([Ok((entry.clone(), None))])));
+            assert!(poll!(applying.as_mut()).is_pending());
+            disk.send_replace(Some(id(1, 0)));
+            applying.await.expect("applies");
+        }
+        assert_eq!(state.watch().borrow().index, Some(0));
+
+        // A log that stopped never becomes durable: openraft gets the error and stops.
+        drop(disk);
+        let mut later = entry;
+        later.log_id.index = 1;
+        machine.apply(futures::stream::iter([Ok((later, None))])).await.expect_err("refused");
+        assert_eq!(state.watch().borrow().index, Some(0));
+    }
+}

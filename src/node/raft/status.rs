@@ -1,0 +1,194 @@
+//! The status of this node and of the cluster.
+
+use std::time::Duration;
+
+use dancu_domain::level::HIGHEST;
+use dancu_proto::cluster::{
+    BackgroundProgress, CallCounters, Member, NodeState, NodeStatus, RoundTrip, SnapshotProgress,
+};
+use dancu_runtime::metrics::Metrics;
+use dancu_sha256::hex;
+use openraft::ServerState;
+use openraft::async_runtime::watch::WatchReceiver;
+
+use crate::raft::error::Error;
+use crate::raft::node::Node;
+use crate::raft::replica::Replica;
+use crate::raft::types::LogId;
+use crate::raft::{age, leader};
+
+impl Node {
+    pub fn status(&self) -> NodeStatus {
+        let http_address = self.config.http_listen.map(|address| address.to_string()).unwrap_or_default();
+        let status = match self.replica() {
+            Ok(replica) => of(replica, &http_address),
+            Err(_) => waiting(self.member(), &http_address),
+        };
+        let room = self.room.last();
+        NodeStatus {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            data_bytes: room.data,
+            disk_free_bytes: room.disk.free,
+            disk_size_bytes: room.disk.size,
+            not_ready: self.readiness().err().unwrap_or_default(),
+            certificates: self.certificates(),
+            calls: Some(calls(self.metrics())),
+            background: background(self.metrics()),
+            ..status
+        }
+    }
+
+    /// The status of this node and of every other member, as far as it can be reached.
+    pub async fn cluster_status(&self) -> Vec<NodeStatus> {
+        let Ok(replica) = self.replica() else { return vec![self.status()] };
+        let asked = leader::others(&replica.raft).map(|(member, voter)| async move {
+            match replica.calls.status(&member).await {
+                Ok(status) => as_member(status, member, voter),
+                Err(error) => match replica.acquaintances.problem(member.node_id) {
+                    Some(problem) => left(member, voter, problem),
+                    None => unreachable(member, voter, error.message().to_owned()),
+                },
+            }
+        });
+        let mut all = vec![self.status()];
+        all.extend(futures::future::join_all(asked).await);
+        all
+    }
+}
+
+/// The calls that a node has counted.
+fn calls(metrics: &Metrics) -> CallCounters {
+    let totals = &metrics.calls;
+    CallCounters {
+        since_ms: totals.since_ms,
+        verifications: totals.verifications.get(),
+        reads: totals.reads.get(),
+        writes: totals.writes.get(),
+        refused: totals.refused.get(),
+        failed: totals.failed.get(),
+        connections: metrics.connections.get(),
+    }
+}
+
+/// The long work that is under way.
+fn background(metrics: &Metrics) -> Vec<BackgroundProgress> {
+    let progress =
+        |(task, done, size): (&str, _, _)| BackgroundProgress { task: task.to_owned(), done, size };
+    metrics.background().into_iter().map(progress).collect()
+}
+
+/// The distances from a replica to the voters that it calls.
+fn round_trips(replica: &Replica) -> Vec<RoundTrip> {
+    let micros = |took: Duration| u32::try_from(took.as_micros()).unwrap_or(u32::MAX);
+    let all = replica.calls.distances().into_iter();
+    all.map(|(took, node_id)| RoundTrip { node_id, micros: micros(took) }).collect()
+}
+
+/// The status of a node that waits for a cluster.
+fn waiting(member: Member, http_address: &str) -> NodeStatus {
+    NodeStatus {
+        member: Some(member),
+        state: NodeState::Waiting.into(),
+        staleness_bound_ms: u32::MAX,
+        http_address: http_address.to_owned(),
+        ..NodeStatus::default()
+    }
+}
+
+fn unreachable(member: Member, voter: bool, problem: String) -> NodeStatus {
+    NodeStatus { member: Some(member), voter, problem, staleness_bound_ms: u32::MAX, ..NodeStatus::default() }
+}
+
+/// The status of a member that reported why it left service and has not answered since.
+fn left(member: Member, voter: bool, problem: String) -> NodeStatus {
+    NodeStatus { state: NodeState::OutOfService.into(), ..unreachable(member, voter, problem) }
+}
+
+/// The status returned from a member's address. A node that lost its folder waits there without an id, so the status gets the
+/// id that an operator needs to remove it.
+fn as_member(answer: NodeStatus, member: Member, voter: bool) -> NodeStatus {
+    if answer.member.as_ref().is_some_and(|answering| answering.node_id == member.node_id) {
+        return answer;
+    }
+    let problem = format!(
+        "it lost its folder and waits for a cluster: remove node {}, then add the node that waits at {}",
+        member.node_id, member.peer_address
+    );
+    NodeStatus { state: answer.state, ..unreachable(member, voter, problem) }
+}
+
+fn of(replica: &Replica, http_address: &str) -> NodeStatus {
+    let watch = replica.raft.metrics();
+    let metrics = watch.borrow_watched();
+    let id = replica.identity.node_id;
+    let applied = replica.state.applied();
+    let problem = match replica.in_service() {
+        Ok(()) => String::new(),
+        Err(Error::Fault(what)) => what,
+        Err(error) => error.to_string(),
+    };
+    let applied_index = applied.log_id.map_or(0, |log_id| log_id.index);
+    let receiving = replica.receiving.now(applied_index);
+    let state = match metrics.state {
+        _ if !problem.is_empty() => NodeState::OutOfService,
+        ServerState::Learner => NodeState::Learner,
+        ServerState::Follower => NodeState::Follower,
+        ServerState::Candidate => NodeState::Candidate,
+        ServerState::Leader => NodeState::Leader,
+        ServerState::Shutdown => NodeState::OutOfService,
+    };
+    NodeStatus {
+        member: Some(replica.member.clone()),
+        state: state.into(),
+        voter: metrics.membership_config.membership().voter_ids().any(|voter| voter == id),
+        term: metrics.current_term,
+        leader_id: metrics.current_leader.unwrap_or(0),
+        last_log_index: metrics.last_log_index.unwrap_or(0),
+        applied_index,
+        revision: applied.revision,
+        snapshot_index: metrics.snapshot.map_or(0, |log_id| log_id.index),
+        purged_index: metrics.purged.map_or(0, |log_id| log_id.index),
+        chain_hash: hex(&applied.chain_hash),
+        staleness_bound_ms: replica.staleness_bound_ms(),
+        problem,
+        http_address: http_address.to_owned(),
+        receiving: receiving.map(|it| SnapshotProgress { size_bytes: it.total, present_bytes: it.have }),
+        voter_change: leader::voter_change(&replica.raft),
+        levels: Some(replica.level_status()),
+        removed: replica.contact.is_removed(),
+        awaits_confirmation: replica.state.view().policies().awaits_confirmation(),
+        persons: applied.persons,
+        round_trips: round_trips(replica),
+        backup: replica.archiving.as_ref().map(|archiving| archiving.status(&replica.metrics)),
+        ..NodeStatus::default()
+    }
+}
+
+/// Sets the gauges of this replica.
+pub fn publish(replica: &Replica) {
+    let metrics = &replica.metrics;
+    let watch = replica.raft.metrics();
+    let raft = watch.borrow_watched();
+    let last = raft.last_log_index.unwrap_or(0);
+    let lacks = |matched: &Option<LogId>| last.saturating_sub(matched.map_or(0, |log_id| log_id.index));
+    let lags: Vec<(u64, u64)> =
+        raft.replication.iter().flatten().map(|(id, matched)| (*id, lacks(matched))).collect();
+    let leads = raft.current_leader == Some(replica.identity.node_id);
+    metrics.set_raft(raft.current_term, leads, &lags);
+    let age = replica.barrier.age();
+    metrics.staleness_bound_seconds.set(age.map_or(f64::INFINITY, |age| age.as_secs_f64()));
+    metrics.staleness_bound_ms.set(u64::from(age.map_or(u32::MAX, age::in_ms)));
+    let applied = replica.state.applied();
+    let applied_index = applied.log_id.map_or(0, |log_id| log_id.index);
+    metrics.applied_index.set(applied_index);
+    let receiving = replica.receiving.now(applied_index);
+    metrics.snapshot_size_bytes.set(receiving.as_ref().map_or(0, |it| it.total));
+    metrics.snapshot_present_bytes.set(receiving.map_or(0, |it| it.have));
+    metrics.level.set(applied.level.into());
+    metrics.highest_level.set(HIGHEST.into());
+    metrics.revision.set(applied.revision);
+    metrics.persons.set(applied.persons);
+    metrics.history_first_revision.set(applied.first_revision);
+    let waits = replica.state.view().policies().awaits_confirmation();
+    metrics.recovery_unconfirmed.set(u64::from(waits));
+}

@@ -1,0 +1,69 @@
+//! The limit of requests in flight per agency, so that no agency can use up the node.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use dancu_runtime::tls::Principal;
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::caller::Caller;
+
+/// The permits of each agency that has called since the start. Bounded by the number of certificates.
+pub(super) struct AgencyLimits {
+    places: usize,
+    agencies: Mutex<HashMap<Arc<str>, Arc<Semaphore>>>,
+}
+
+impl AgencyLimits {
+    /// With this many permits per agency.
+    pub fn new(places: usize) -> Self {
+        Self { places, agencies: Mutex::default() }
+    }
+
+    /// Returns a permit, or `None` when the agency has reached its limit. `Some(None)` for callers that are no agency.
+    pub fn place(&self, caller: &Caller) -> Option<Option<OwnedSemaphorePermit>> {
+        match self.of(caller) {
+            Some(agency) => agency.try_acquire_owned().ok().map(Some),
+            None => Some(None),
+        }
+    }
+
+    pub async fn wait(&self, caller: &Caller) -> Option<OwnedSemaphorePermit> {
+        self.of(caller)?.acquire_owned().await.ok()
+    }
+
+    fn of(&self, caller: &Caller) -> Option<Arc<Semaphore>> {
+        let Caller::Known(Principal::Agency(id)) = caller else { return None };
+        let mut agencies = self.agencies.lock();
+        if let Some(agency) = agencies.get(id) {
+            return Some(agency.clone());
+        }
+        let agency = Arc::new(Semaphore::new(self.places));
+        agencies.insert(id.clone(), agency.clone());
+        Some(agency)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_runtime::tls::Right;
+
+    use super::*;
+
+    #[test]
+    fn full_agency_leaves_room_for_others() {
+        let shares = AgencyLimits::new(2);
+        let [busy, other] = ["busy", "other"].map(|id| Caller::Known(Principal::agency(id)));
+        let held = [shares.place(&busy).unwrap(), shares.place(&busy).unwrap()];
+        assert!(shares.place(&busy).is_none());
+        assert!(shares.place(&other).unwrap().is_some());
+        drop(held);
+        assert!(shares.place(&busy).unwrap().is_some());
+        let operator = Caller::Known(Principal::operator("busy", Right::Observe));
+        for uncounted in [Caller::Unknown, operator] {
+            let held: Vec<_> = (0..5).map(|_| shares.place(&uncounted)).collect();
+            assert!(held.iter().all(|place| matches!(place, Some(None))));
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! The budgets of an agency: its calls per day, and its wrong claims about each person.
+//!
+//! Both are replicated, so they hold across all nodes. Wrong claims are counted before the verdicts leave, in one command per
+//! answer; correct claims cost nothing. Calls are reserved in blocks, so most calls need no command. A node that stops loses
+//! the rest of its block for the day, at most a hundredth of the quota.
+//!
+//! A node that is cut off still answers stale verifications whose claims are all correct. It cannot count wrong claims, so
+//! those return an error. That error reveals as much as a verdict. The node therefore counts these claims itself until the
+//! cluster has done so (`uncounted`).
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_domain::date;
+use dancu_domain::policy::{Licence, budget};
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Agency, AttributeVerdict, Claim, ErrorReason, GuessBudget, PartialDate, Rejection, RequestContext,
+    Verdict,
+};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{ChargeGuesses, Charged, Command, GuessRow, Guesses, ReservedCalls};
+use dancu_runtime::machine::now_ms;
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+use tonic::Status;
+
+use super::call::Call;
+use super::read::LicensedView;
+use super::status;
+
+/// A reservation takes this fraction of the quota, up to a maximum.
+const PART: u64 = 100;
+const MOST: u64 = 1000;
+
+/// The calls that this node has reserved from the daily quota of each agency.
+pub(super) type Quotas = Mutex<HashMap<String, Arc<tokio::sync::Mutex<Block>>>>;
+
+/// The remaining reserved calls, valid until the end of the day.
+#[derive(Default)]
+pub(super) struct Block {
+    left: u64,
+    until_ms: u64,
+}
+
+impl Call {
+    /// Charges calls to the agency's quota for today.
+    ///
+    /// # Errors
+    /// `QUOTA`; as [`Call::write`] when more must be reserved.
+    pub(super) async fn spend(&self, agency: Option<&Arc<Agency>>, calls: u64) -> Result<(), Status> {
+        match agency.filter(|agency| agency.calls_per_day > 0) {
+            // Boxed, like the future in `charge`: every lookup reserves room for it and hardly any needs it.
+            Some(agency) => Box::pin(self.spend_of(agency, calls)).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn spend_of(&self, agency: &Agency, calls: u64) -> Result<(), Status> {
+        let block = {
+            let mut blocks = self.shared.quotas.lock();
+            blocks.entry(agency.agency_id.clone()).or_default().clone()
+        };
+        // One reservation at a time; waiting calls then use its block.
+        let mut block = self.in_time(block.lock_owned()).await?;
+        if now_ms() >= block.until_ms {
+            block.left = 0;
+        }
+        if block.left < calls {
+            let wanted = (calls - block.left).max((agency.calls_per_day / PART).clamp(1, MOST));
+            let reserving = self.write_regardless(own(agency, Op::ReserveCalls(wanted)));
+            // In its own task: the block must receive the reservation even if this caller no longer waits.
+            let reserving = tokio::spawn(async move {
+                match reserving.await? {
+                    Some(Reply::Reserved(ReservedCalls { calls, until_ms })) => {
+                        *block = Block { left: block.left + calls, until_ms };
+                        Ok(block)
+                    }
+                    _ => Err(status::broken("the reply to a reservation has the wrong kind")),
+                }
+            });
+            block = self.in_time(reserving).await?.map_err(|_| status::stopping())??;
+        }
+        match block.left.checked_sub(calls) {
+            Some(left) => {
+                block.left = left;
+                Ok(())
+            }
+            None => {
+                let wait = Duration::from_millis(block.until_ms.saturating_sub(now_ms()).max(1));
+                Err(status::over_quota(agency.calls_per_day, wait))
+            }
+        }
+    }
+
+    /// Counts the wrong claims of an answer, by person, before the answer leaves.
+    ///
+    /// # Errors
+    /// As [`Call::write`].
+    pub(super) async fn charge(self: &Arc<Self>, licence: &Licence, wrong: Wrong) -> Result<Counted, Status> {
+        match licence.agency().filter(|_| !wrong.new.is_empty()) {
+            Some(agency) => Box::pin(self.count(agency.clone(), wrong)).await,
+            None => Ok(Counted { left: wrong.left, ..Counted::default() }),
+        }
+    }
+
+    async fn count(self: &Arc<Self>, agency: Arc<Agency>, wrong: Wrong) -> Result<Counted, Status> {
+        let mut counted = Counted { left: wrong.left, ..Counted::default() };
+        let people: Vec<_> =
+            wrong.new.into_iter().map(|(person_uid, claims)| Guesses { person_uid, claims }).collect();
+        let charged: Vec<u64> = people.iter().map(|person| person.person_uid).collect();
+        self.shared.uncounted.note(&agency.agency_id, &people);
+        // In its own task, which holds this call's permits. A failure reveals as much as the answer, so the claims are counted
+        // even if the caller disconnects or sets a deadline that has passed.
+        let (tell, told) = oneshot::channel();
+        let call = self.clone();
+        tokio::spawn(async move {
+            let command = own(&agency, Op::ChargeGuesses(ChargeGuesses { people: people.clone() }));
+            let first = call.write_unlicensed(command.clone()).await;
+            let is_counted = first.is_ok();
+            // The caller may have disconnected.
+            drop(tell.send(first));
+            // Kept here until this node's own state includes the claims; before that, a stale read would miss them.
+            if (is_counted || call.write_regardless(command).await.is_ok()) && call.has_caught_up().await {
+                call.shared.uncounted.counted(&agency.agency_id, &people);
+            }
+        });
+        match told.await.map_err(|_| status::stopping())?? {
+            Some(Reply::Charged(Charged { refused, budgets })) => {
+                // A leader of the first release does not return the remaining budgets.
+                let budgets = budgets.into_iter().map(Some).chain(std::iter::repeat(None));
+                for ((uid, refused), budget) in charged.into_iter().zip(refused).zip(budgets) {
+                    counted.left.remove(&uid);
+                    if refused {
+                        counted.refused.insert(uid, budget.unwrap_or_default().until_ms);
+                    } else if let Some(budget) = budget {
+                        counted.left.insert(uid, budget);
+                    }
+                }
+                Ok(counted)
+            }
+            Some(Reply::Rejected(rejection)) => Err(rejection.into()),
+            _ => Err(status::broken("the reply to a charge has the wrong kind")),
+        }
+    }
+}
+
+/// A command of the cluster itself about an agency's budget, without a request id.
+fn own(agency: &Agency, op: Op) -> Command {
+    let context = RequestContext { agency_id: agency.agency_id.clone(), ..RequestContext::default() };
+    Command { context: Some(context), op: Some(op), ..Command::default() }
+}
+
+/// The wrong claims of an answer, by person.
+#[derive(Default)]
+pub(super) struct Wrong {
+    /// Claims that the agency has not made before.
+    new: BTreeMap<u64, Vec<u64>>,
+    /// The remaining budgets before these claims.
+    left: BTreeMap<u64, GuessBudget>,
+}
+
+/// The result of counting wrong claims.
+#[derive(Default)]
+pub(super) struct Counted {
+    /// People with withheld verdicts, and the end of that time.
+    pub refused: BTreeMap<u64, u64>,
+    /// The remaining budgets for the others.
+    pub left: BTreeMap<u64, GuessBudget>,
+}
+
+impl Wrong {
+    /// Adds the claims with a mismatch as verdict.
+    pub fn note(&mut self, uid: u64, claims: &[Claim], verdicts: &[AttributeVerdict], known: &Known) {
+        let wrong = claims.iter().zip(verdicts).filter(|(_, verdict)| verdict.verdict() == Verdict::NoMatch);
+        for (claim, _) in wrong {
+            self.add(uid, budget::digest_of(uid, claim), known);
+        }
+    }
+
+    /// Adds a wrong claim that concerns no attribute.
+    pub fn add(&mut self, uid: u64, digest: u64, known: &Known) {
+        let Some(left) = known.left else { return };
+        self.left.insert(uid, left);
+        if !known.row.claims.contains(&digest) {
+            self.new.entry(uid).or_insert_with(|| known.uncounted.clone()).push(digest);
+        }
+    }
+
+    /// Merges two collections.
+    pub fn and(mut self, others: Self) -> Self {
+        self.left.extend(others.left);
+        for (uid, claims) in others.new {
+            self.new.entry(uid).or_default().extend(claims);
+        }
+        self
+    }
+}
+
+/// An agency's previous wrong claims about a person.
+#[derive(Default)]
+pub(super) struct Known {
+    /// The remaining budget; `None` when guesses are not limited.
+    left: Option<GuessBudget>,
+    /// The claims counted by the cluster.
+    row: GuessRow,
+    /// Further claims noted by this node; charged with the next wrong claim.
+    uncounted: Vec<u64>,
+}
+
+impl LicensedView {
+    /// Checks that the agency may still verify a person. Hardly ever needs to read the state.
+    ///
+    /// # Errors
+    /// As [`LicensedView::known_of`].
+    pub fn has_guesses_left(&self, uid: u64) -> Result<Result<(), Rejection>, Status> {
+        let Some(agency) = self.licence().agency() else { return Ok(Ok(())) };
+        let counted = self.uncounted.of(&agency.agency_id, uid).is_some_and(|claims| claims.is_empty());
+        if counted && !self.may_have_spent(&agency.agency_id, uid) {
+            return Ok(Ok(()));
+        }
+        Ok(self.known_of(uid)?.map(drop))
+    }
+
+    /// The wrong claims of the caller's agency about a person.
+    ///
+    /// # Errors
+    /// `GUESS_BUDGET` when the budget is used up; see [`LicensedView::failed`].
+    pub fn known_of(&self, uid: u64) -> Result<Result<Known, Rejection>, Status> {
+        let Some(agency) = self.licence().agency() else { return Ok(Ok(Known::default())) };
+        // Read before the row: claims counted in between are then in both, rather than in neither.
+        let uncounted = self.uncounted.of(&agency.agency_id, uid);
+        let row = budget::live(self.guesses(&agency.agency_id, uid)?, now_ms());
+        let until_ms = row.as_ref().map_or(0, budget::until_ms);
+        let row = row.unwrap_or_default();
+        let Some(uncounted) = uncounted else {
+            return Ok(Err(over_budget(until_ms)));
+        };
+        let new = uncounted.iter().filter(|claim| !row.claims.contains(claim)).count();
+        let most = budget::guesses_of(agency);
+        if row.spent || (new > 0 && row.claims.len() + new > most) {
+            return Ok(Err(over_budget(until_ms)));
+        }
+        let left = Some(budget::left(&row, most.saturating_sub(new)));
+        Ok(Ok(Known { left, row, uncounted }))
+    }
+}
+
+/// The error when an agency's budget of wrong claims is used up until this instant; 0 when the instant is unknown.
+pub(super) fn over_budget(until_ms: u64) -> Rejection {
+    let until = match until_ms {
+        0 => "for 30 days after the first one".to_owned(),
+        ms => {
+            let PartialDate { year, month, day } = date::day_in_viet_nam(ms);
+            format!("until {year}-{month:02}-{day:02}")
+        }
+    };
+    let detail = format!(
+        "this agency has used up its allowance of wrong claims about this person: {until} all its verifications of this person are \
+         refused. An operator can reset the allowance (dancu policy lift)"
+    );
+    Rejection { until_ms, ..rejection(ErrorReason::GuessBudget, "", detail) }
+}

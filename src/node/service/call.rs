@@ -1,0 +1,378 @@
+//! One admitted request: its permits, its deadline, and its access to the node. `writes.rs` has its writes.
+
+mod writes;
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_domain::policy::Policies;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Checkpoint, ConsentRecord, Consistency, ErrorReason, LogCoverage, RequestContext, ResponseMeta,
+};
+use dancu_runtime::tls::Principal;
+use dancu_runtime::{background, machine};
+use futures::FutureExt;
+use prost::Message;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, timeout_at};
+use tonic::{Request, Response, Status, Streaming};
+
+use super::caller::Caller;
+use super::dispatch::{BATCHES, ConnectionContext, FOLLOW, IMPORT, OTHER, RequestInfo, VERIFY_STREAM};
+use super::{Shared, deadline, dispatch, status};
+use crate::audit::Audit;
+use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
+use crate::receipt::Signer;
+
+/// The retry delay for a refused caller: some of the requests in flight have ended by then.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+
+/// With so few requests in flight, lag has another cause than load, and refusing requests would not help.
+pub(super) const FEW: usize = 64;
+
+/// Time for another node with the same deadline to report that it passed.
+const GRACE: Duration = Duration::from_millis(10);
+
+/// Time for the other nodes to send their latest audit records.
+const FETCH: Duration = Duration::from_secs(1);
+
+/// A request in flight. Dropping it releases its permits.
+pub(super) struct Call {
+    /// The node and what its calls share.
+    pub shared: Arc<Shared>,
+    deadline: Instant,
+    /// The connection on which it arrived.
+    pub connection: Arc<ConnectionContext>,
+    /// The name of the method.
+    pub method: &'static str,
+    /// True when the caller sent a correlation id.
+    correlated: bool,
+    /// The permit of a request in flight. None for operators, whom overload must not lock out.
+    _permit: Option<OwnedSemaphorePermit>,
+    /// The permit from the agency's limit.
+    _share: Option<OwnedSemaphorePermit>,
+    /// None for who waits for background work.
+    _caller: Option<background::Caller>,
+}
+
+impl Shared {
+    /// Admits a request or refuses it.
+    ///
+    /// # Errors
+    /// `OVERLOADED` with the time to retry, `FIELD_INVALID` for a malformed deadline.
+    pub(super) fn admit<T>(self: &Arc<Self>, request: &Request<T>) -> Result<Call, Status> {
+        let deadline = deadline::of(request.metadata(), &self.limits)?;
+        let RequestInfo { connection, method, correlated } = dispatch::info(request.extensions())?;
+        let permit = match connection.caller.is_operator() {
+            true => None,
+            false => Some(self.gate.clone().try_acquire_owned().map_err(|_| self.refusal())?),
+        };
+        let share = self.agency_limits.place(&connection.caller).ok_or_else(|| self.refusal())?;
+        Ok(Call {
+            shared: self.clone(),
+            deadline,
+            connection,
+            method,
+            correlated,
+            _permit: permit,
+            _share: share,
+            _caller: waiting(method),
+        })
+    }
+
+    /// Serves a request of a method that reads no records.
+    ///
+    /// # Errors
+    /// See [`Shared::admit`]; the errors of `serve`.
+    pub(super) async fn answer<Q, A>(
+        self: &Arc<Self>,
+        request: Request<Q>,
+        serve: impl AsyncFnOnce(&Call, Q) -> Result<A, Status>,
+    ) -> Result<Response<A>, Status> {
+        let call = self.admit(&request)?;
+        serve(&call, request.into_inner()).await.map(Response::new)
+    }
+
+    /// Checks by the method's name alone whether the node has capacity for a call. Calls of operators always pass. So do
+    /// streams, whose parts are admitted one by one.
+    ///
+    /// # Errors
+    /// `OVERLOADED` with the time to retry.
+    pub(super) fn check_load(&self, method: &str, caller: &Caller) -> Result<(), Status> {
+        let always = matches!(method, OTHER | IMPORT | VERIFY_STREAM | FOLLOW)
+            || caller.is_operator()
+            || ["ClusterAdmin/", "Health/", "ServerReflection/"]
+                .iter()
+                .any(|service| method.starts_with(service));
+        let too_many = || BATCHES.contains(&method) && self.batch_delay.is_too_slow(self.max_lag());
+        if always || !(self.is_too_late() || too_many()) { Ok(()) } else { Err(self.refusal()) }
+    }
+
+    fn refusal(&self) -> Status {
+        self.metrics.overloaded_total.inc();
+        status::overloaded(RETRY_AFTER)
+    }
+
+    /// True when there are more requests than the node can answer in time.
+    fn is_too_late(&self) -> bool {
+        let in_flight = self.limits.max_requests_in_flight.saturating_sub(self.gate.available_permits());
+        in_flight > FEW && self.lag.now() > self.max_lag()
+    }
+
+    fn max_lag(&self) -> Duration {
+        Duration::from_millis(self.limits.max_lag_ms)
+    }
+
+    /// The next part of a client's stream; `None` at its end.
+    ///
+    /// # Errors
+    /// `NOT_READY` when the node is stopping; the error that broke the stream.
+    pub(super) async fn next_part<T>(&self, stream: &mut Streaming<T>) -> Result<Option<T>, Status> {
+        let received = self.stopping.run_until_cancelled(stream.message()).await;
+        let received = received.ok_or_else(status::stopping)?;
+        received.map_err(|broken| status::of_stream(broken, self.limits.max_message_bytes))
+    }
+
+    /// Admits a part of a running stream. It waits for capacity, which slows the sender down instead of failing the stream.
+    ///
+    /// # Errors
+    /// `OVERLOADED` when there is no capacity within the default deadline.
+    pub(super) async fn admit_part(
+        self: &Arc<Self>,
+        connection: Arc<ConnectionContext>,
+        method: &'static str,
+    ) -> Result<Call, Status> {
+        let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
+        let places = async {
+            (self.agency_limits.wait(&connection.caller).await, self.gate.clone().acquire_owned().await)
+        };
+        match timeout_at(deadline, places).await {
+            Ok((share, Ok(permit))) => {
+                // The deadline starts after the wait.
+                let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
+                Ok(Call {
+                    _share: share,
+                    shared: self.clone(),
+                    deadline,
+                    connection,
+                    method,
+                    correlated: true,
+                    _permit: Some(permit),
+                    _caller: waiting(method),
+                })
+            }
+            Ok((_, Err(_))) => Err(status::stopping()),
+            Err(_) => Err(self.refusal()),
+        }
+    }
+}
+
+/// What makes background work rest during a call, unless the call is for such work.
+fn waiting(method: &str) -> Option<background::Caller> {
+    let is_background = method == FOLLOW || method.starts_with("Statistics/");
+    (!is_background).then(background::Caller::waits)
+}
+
+impl Call {
+    /// Checks that a validated context fits the caller, and adds its ids to the request's span.
+    ///
+    /// Returns the agency of the caller.
+    ///
+    /// # Errors
+    /// `AGENCY_MISMATCH` when the context names another agency.
+    pub(super) fn identify(&self, context: &RequestContext) -> Result<String, Status> {
+        let agency = self.caller().agency(context)?;
+        dispatch::identify(context, agency, self.correlated);
+        Ok(agency.to_owned())
+    }
+
+    pub(super) fn caller(&self) -> &Caller {
+        &self.connection.caller
+    }
+
+    /// True once this node has applied all earlier writes; false if that takes longer than the default deadline.
+    pub(super) async fn has_caught_up(&self) -> bool {
+        let deadline = Instant::now() + Duration::from_millis(self.shared.limits.default_deadline_ms);
+        self.shared.node.read(ReadMode::Linearizable, deadline).await.is_ok()
+    }
+
+    /// True for an authenticated agency, whose requests need a licence.
+    pub(super) fn needs_licence(&self) -> bool {
+        matches!(self.caller(), Caller::Known(Principal::Agency(_)))
+    }
+
+    /// The current agencies, procedures, policies and consents; linearizable.
+    ///
+    /// # Errors
+    /// See [`crate::raft::Error`].
+    pub(super) async fn policies(&self) -> Result<PolicyView, Status> {
+        let reading = self.reading(ReadMode::Linearizable).await?;
+        let state = reading.state.view();
+        let meta = ResponseMeta {
+            consistency_served: Consistency::Linearizable.into(),
+            ..self.meta_of_write(state.revision(), 0)
+        };
+        Ok(PolicyView { state, meta, fault: reading.fault })
+    }
+
+    /// Waits until local state may be read in this mode. Only for [`super::lookup`], which records reads.
+    ///
+    /// # Errors
+    /// See [`crate::raft::Error`].
+    pub(super) async fn reading(&self, mode: ReadMode) -> Result<Reading, Status> {
+        // `read` applies the deadline itself; a second timer would be waste.
+        Ok(self.shared.node.read(mode, self.deadline).await?)
+    }
+
+    /// The newest checkpoint of a node's audit log.
+    ///
+    /// # Errors
+    /// See [`crate::raft::Error`].
+    pub(super) async fn audit_checkpoint(&self, node_id: u64) -> Result<Option<Checkpoint>, Status> {
+        // Boxed, because it may lead to a write, whose future is large.
+        self.within(Box::pin(self.shared.node.audit_checkpoint(node_id, self.deadline))).await
+    }
+
+    /// The signer for receipts.
+    ///
+    /// # Errors
+    /// `RECEIPT_UNAVAILABLE` when this node cannot sign now.
+    pub(super) fn signer(&self) -> Result<Signer, Status> {
+        self.shared.node.receipts().and_then(|keyring| keyring.signer()).ok_or_else(status::unsigned)
+    }
+
+    /// Fetches new audit records from the nodes that answer soon, and returns how much of each log is here.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE` on a node that does not collect the logs of all nodes.
+    pub(super) async fn fetch_audit(&self) -> Result<Vec<LogCoverage>, Status> {
+        let soon = self.deadline.min(Instant::now() + FETCH);
+        Ok(self.shared.node.fetch_audit(soon).await?)
+    }
+
+    /// This node's audit log.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE` when this node has no audit log, `NOT_READY` while it waits for a cluster.
+    pub(super) fn audit(&self) -> Result<&Arc<Audit>, Status> {
+        self.shared.node.audit().ok_or_else(|| match self.shared.node.readiness() {
+            Ok(()) => Error::ClusterState("this node has no audit log".to_owned()).into(),
+            Err(why) => Error::NotReady(why).into(),
+        })
+    }
+
+    /// Runs work that does not check the deadline itself.
+    ///
+    /// # Errors
+    /// `DEADLINE`.
+    pub(super) fn in_time<T>(
+        &self,
+        work: impl Future<Output = T>,
+    ) -> impl Future<Output = Result<T, Status>> {
+        until(self.deadline, work)
+    }
+
+    /// Runs work of the node that checks the deadline itself.
+    ///
+    /// # Errors
+    /// See [`crate::raft::Error`].
+    pub(super) fn within<T>(
+        &self,
+        work: impl Future<Output = Result<T, Error>>,
+    ) -> impl Future<Output = Result<T, Status>> {
+        until(self.deadline, work).map(|done| Ok(done??))
+    }
+
+    /// Runs lookups on a thread that may block on the disk. Few run at a time, because more would not finish sooner.
+    ///
+    /// # Errors
+    /// `OVERLOADED` when the queue is too long; the errors of `work`.
+    pub(super) async fn run_batch<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Status> + Send + 'static,
+    ) -> Result<T, Status> {
+        let Shared { batches, batch_delay, .. } = &*self.shared;
+        let place = batch_delay.ticket(1, self.shared.max_lag()).ok_or_else(|| self.shared.refusal())?;
+        let permit = match timeout_at(self.deadline, batches.clone().acquire_owned()).await {
+            Ok(Ok(permit)) => permit,
+            Ok(Err(_)) => return Err(status::stopping()),
+            Err(_) => return Err(status::out_of_time()),
+        };
+        // The thread keeps these permits even after the caller disconnects.
+        let delay = batch_delay.clone();
+        let done = machine::blocking(move || {
+            let _held = (place, permit);
+            let done = work();
+            delay.done(1);
+            done
+        })
+        .await;
+        done.unwrap_or_else(|_| Err(status::broken("the thread of a batch panicked")))
+    }
+
+    /// Reads for a feed, one message at a time on this node, so that feeds do not slow other calls down.
+    ///
+    /// # Errors
+    /// `DEADLINE` when it must wait too long; the errors of `work`.
+    pub(super) async fn run_for_feed<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Status> + Send + 'static,
+    ) -> Result<T, Status> {
+        let turn = async {
+            let pace = self.shared.feed_pace.clone().lock_owned().await;
+            pace.rest().await;
+            pace
+        };
+        let mut pace = timeout_at(self.deadline, turn).await.map_err(|_| status::out_of_time())?;
+        let done = background::run(move || pace.piece(work));
+        done.await.unwrap_or_else(|_| Err(status::broken("the thread of a feed panicked")))
+    }
+
+    /// Returns an error for a response that is too large to send.
+    ///
+    /// # Errors
+    /// `TOO_LARGE`, with advice.
+    pub(super) fn sendable<T: Message>(&self, answer: T, field: &str) -> Result<T, Status> {
+        let limit = self.shared.limits.max_message_bytes;
+        if answer.encoded_len() <= limit {
+            return Ok(answer);
+        }
+        let detail = format!("the response would be larger than {limit} bytes: request less at once");
+        Err(rejection(ErrorReason::TooLarge, field, detail).into())
+    }
+
+    /// The largest message sent or read, in bytes.
+    pub(super) fn max_message_bytes(&self) -> usize {
+        self.shared.limits.max_message_bytes
+    }
+}
+
+/// Policies and consents at one revision, without any person's record.
+pub(super) struct PolicyView {
+    state: StateView,
+    fault: Fault,
+    /// Metadata of a response based on it.
+    pub meta: ResponseMeta,
+}
+
+impl PolicyView {
+    /// All agencies, procedures and policies.
+    pub fn policies(&self) -> &Policies {
+        self.state.policies()
+    }
+
+    /// A consent, by its id.
+    ///
+    /// # Errors
+    /// `NODE_FAULT` when the disk fails.
+    pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, Status> {
+        self.state.consent(id).map_err(|error| status::unread(&error.into(), &self.fault))
+    }
+}
+
+/// Waits for the node until `deadline`, or slightly longer. Not an async function, which would reserve room for `work` twice.
+fn until<T>(deadline: Instant, work: impl Future<Output = T>) -> impl Future<Output = Result<T, Status>> {
+    timeout_at(deadline + GRACE, work).map(|done| done.map_err(|_| status::out_of_time()))
+}

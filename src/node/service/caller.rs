@@ -1,0 +1,259 @@
+//! Authorization: the methods that each kind of caller may call. The only place that decides this, before the body of a call is
+//! read.
+//!
+//! | caller | may call |
+//! |---|---|
+//! | an agency | methods about people, on its own behalf, as far as its licence permits: `domain::policy` |
+//! | an operator | `ClusterAdmin` and `Policy`; an observer only their read methods; an auditor `Audit` instead |
+//! | either | health, reflection, published statistics, and methods without restrictions |
+//!
+//! A method that is missing in the table is refused to every caller, so forgetting one cannot open it. Operators read no
+//! records and agencies do not manage the cluster; no licence changes that. Without TLS (`plaintext = true`) callers are not
+//! authenticated, and every method in the table is open.
+
+use dancu_proto::registry::{ErrorReason, RequestContext};
+use dancu_runtime::tls::{Principal, Right};
+use tonic::Status;
+
+use super::status;
+
+/// The role that a method requires.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RequiredRole {
+    /// Any client certificate.
+    All,
+    /// An agency that reads records.
+    Agencies,
+    /// An agency that writes records.
+    Writers,
+    Operators,
+    /// An operator with the right to change the cluster.
+    Administrators,
+    /// An operator with access to the audit trail.
+    Auditors,
+}
+
+/// The methods of the client API by service.
+const METHODS: &[(&str, RequiredRole, &[&str])] = &[
+    (
+        "PopulationRegistry",
+        RequiredRole::Writers,
+        &[
+            "CreatePerson",
+            "UpdatePerson",
+            "PatchPerson",
+            "CommitBatch",
+            "CommitEvent",
+            "Import",
+            "SetPersonStatus",
+            "MergePersons",
+        ],
+    ),
+    (
+        "PopulationRegistry",
+        RequiredRole::Agencies,
+        &["ReadPerson", "BatchReadPersons", "ReadPersonHistory", "FindPersons"],
+    ),
+    (
+        "DataAccess",
+        RequiredRole::Agencies,
+        &["ReadPersonAttributes", "ReadAttributeSet", "ListAttributeSets", "ReadHousehold"],
+    ),
+    (
+        "Verification",
+        RequiredRole::Agencies,
+        &[
+            "Verify",
+            "BatchVerify",
+            "VerifyStream",
+            "VerifyIdentifierLink",
+            "ResolveIdentifier",
+            "VerifyCredential",
+            "VerifyHousehold",
+        ],
+    ),
+    ("UinManagement", RequiredRole::Writers, &["GenerateUin", "CancelUin", "ReissueUin"]),
+    ("Verification", RequiredRole::All, &["VerifyReceipt"]),
+    ("UinManagement", RequiredRole::All, &["CheckUinStructure"]),
+    (
+        "Credentials",
+        RequiredRole::Writers,
+        &[
+            "IssueCredential",
+            "UpdateCredential",
+            "SuspendCredential",
+            "UnsuspendCredential",
+            "RevokeCredential",
+        ],
+    ),
+    ("Credentials", RequiredRole::Agencies, &["ReadCredentials"]),
+    ("EidAccount", RequiredRole::Writers, &["SetEidLevel", "LockEid", "UnlockEid"]),
+    ("EidAccount", RequiredRole::Agencies, &["ReadEid", "UseEid"]),
+    ("Consent", RequiredRole::Writers, &["Grant", "Withdraw"]),
+    ("Consent", RequiredRole::Agencies, &["Check", "List"]),
+    (
+        "Policy",
+        RequiredRole::Administrators,
+        &["PutAgency", "PutProcedure", "PutPolicy", "ApplyPolicies", "SuspendAgency", "LiftGuesses"],
+    ),
+    ("ChangeFeed", RequiredRole::Agencies, &["Follow"]),
+    ("ChangeFeed", RequiredRole::Administrators, &["PutFeed", "DeleteFeed"]),
+    ("ChangeFeed", RequiredRole::Operators, &["ListFeeds"]),
+    ("Policy", RequiredRole::Operators, &["ReadPolicies"]),
+    ("Policy", RequiredRole::All, &["Explain"]),
+    ("Statistics", RequiredRole::All, &["CountPopulation", "CountEvents"]),
+    ("AdminUnits", RequiredRole::All, &["GetUnit", "ConvertUnit"]),
+    ("ClusterAdmin", RequiredRole::Operators, &["Status", "Digest", "ReadRecovery"]),
+    (
+        "ClusterAdmin",
+        RequiredRole::Administrators,
+        &[
+            "Init",
+            "AddNode",
+            "Promote",
+            "RemoveNode",
+            "MoveNode",
+            "TransferLeadership",
+            "TriggerSnapshot",
+            "RotateReceiptKey",
+            "RaiseLevel",
+            "HoldLevel",
+            "ConfirmRecovery",
+        ],
+    ),
+    (
+        "Audit",
+        RequiredRole::Auditors,
+        &["AccessHistory", "Query", "Export", "GetCheckpoint", "ProveInclusion", "ProveConsistency"],
+    ),
+    ("Audit", RequiredRole::Agencies, &["DiscloseAccesses"]),
+    ("Health", RequiredRole::All, &["Check", "Watch", "List"]),
+    ("ServerReflection", RequiredRole::All, &["ServerReflectionInfo"]),
+];
+
+/// The role required by a method, given as in "Verification/Verify"; `None` for an unknown method.
+pub(super) fn required_role(method: &str) -> Option<RequiredRole> {
+    let (service, method) = method.split_once('/')?;
+    let line = METHODS.iter().find(|(name, _, methods)| *name == service && methods.contains(&method));
+    line.map(|(_, whom, _)| *whom)
+}
+
+/// The caller of a connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Caller {
+    /// Not authenticated: the listener has no TLS.
+    Unknown,
+    /// The holder of the connection's certificate.
+    Known(Principal),
+}
+
+impl Caller {
+    /// True for an authenticated operator.
+    pub fn is_operator(&self) -> bool {
+        matches!(self, Self::Known(Principal::Operator { .. }))
+    }
+
+    /// Checks that the caller has the role.
+    ///
+    /// # Errors
+    /// `METHOD_NOT_PERMITTED`, with the required role.
+    pub fn check_method(&self, role: RequiredRole) -> Result<(), Status> {
+        let Self::Known(holder) = self else { return Ok(()) };
+        let may = match holder {
+            Principal::Agency(_) => {
+                matches!(role, RequiredRole::All | RequiredRole::Agencies | RequiredRole::Writers)
+            }
+            Principal::Operator { right: Right::Observe, .. } => {
+                matches!(role, RequiredRole::All | RequiredRole::Operators)
+            }
+            Principal::Operator { right: Right::Administer, .. } => {
+                matches!(role, RequiredRole::All | RequiredRole::Operators | RequiredRole::Administrators)
+            }
+            Principal::Operator { right: Right::Audit, .. } => {
+                matches!(role, RequiredRole::All | RequiredRole::Auditors)
+            }
+            Principal::Node(_) => false,
+        };
+        if may {
+            return Ok(());
+        }
+        let owner = match role {
+            RequiredRole::All => "holders of a client certificate",
+            RequiredRole::Agencies | RequiredRole::Writers => "agencies",
+            RequiredRole::Operators => "operators",
+            RequiredRole::Administrators => "operators with the right to administrate",
+            RequiredRole::Auditors => "auditors",
+        };
+        let text =
+            format!("this method is for {owner}; the certificate of this connection belongs to {holder}");
+        Err(status::denied(ErrorReason::MethodNotPermitted, text))
+    }
+
+    /// The caller's name for audit records; empty when not authenticated.
+    pub fn name(&self) -> String {
+        match self {
+            Self::Unknown => String::new(),
+            Self::Known(holder) => holder.to_string(),
+        }
+    }
+
+    /// The agency of a call: the one in the certificate. The context must not contradict it.
+    ///
+    /// # Errors
+    /// `AGENCY_MISMATCH` when the context names another agency, or when a caller that is no agency names one.
+    pub fn agency<'a>(&'a self, context: &'a RequestContext) -> Result<&'a str, Status> {
+        let named = context.agency_id.as_str();
+        match self {
+            Self::Known(Principal::Agency(id)) if named.is_empty() || *named == **id => Ok(id),
+            // Operators do not act on behalf of an agency.
+            Self::Known(Principal::Operator { .. }) if named.is_empty() => Ok(named),
+            Self::Known(holder) => Err(status::denied(
+                ErrorReason::AgencyMismatch,
+                format!(
+                    "context.agency_id differs from the certificate of this connection, which belongs to {holder}: \
+                     leave it empty in a read, or use the certificate's agency"
+                ),
+            )),
+            Self::Unknown => Ok(named),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn context(agency: &str) -> RequestContext {
+        RequestContext { agency_id: agency.to_owned(), ..RequestContext::default() }
+    }
+
+    #[test]
+    fn agency_must_match_the_certificate() {
+        let caller = Caller::Known(Principal::agency("G12"));
+        assert_eq!(caller.agency(&context("G12")).unwrap(), "G12");
+        assert_eq!(caller.agency(&context("")).unwrap(), "G12", "a read need not name it");
+        for other in ["G1", "g12", "G12 "] {
+            let refused = caller.agency(&context(other)).unwrap_err();
+            assert_eq!(refused.code(), tonic::Code::PermissionDenied, "{other}");
+        }
+        let operator = Caller::Known(Principal::operator("G12", Right::Administer));
+        assert!(operator.agency(&context("G12")).is_err(), "an operator acts for no agency");
+        assert_eq!(operator.agency(&context("")).unwrap(), "");
+        assert_eq!(Caller::Unknown.agency(&context("any")).unwrap(), "any");
+    }
+
+    #[test]
+    fn node_certificate_may_call_no_method() {
+        let node = Caller::Known(Principal::node("central-1"));
+        for whom in [
+            RequiredRole::All,
+            RequiredRole::Agencies,
+            RequiredRole::Writers,
+            RequiredRole::Operators,
+            RequiredRole::Administrators,
+            RequiredRole::Auditors,
+        ] {
+            assert!(node.check_method(whom).is_err(), "{whom:?}");
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! The JSON of each method's messages, which is that of `proto::json`.
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use bytes::{BufMut, BytesMut};
+use dancu_proto::{is_json_within_limits, json};
+use prost::Message;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tonic::Status;
+
+use super::envelope::{Translate, too_long};
+use crate::service::status;
+
+/// Translations of a method's messages.
+pub struct Messages {
+    /// From JSON to protobuf.
+    pub request: Translate,
+    /// From protobuf to JSON.
+    pub answer: Translate,
+}
+
+impl Messages {
+    const fn of<Q: Message + DeserializeOwned, A: Message + Default + Serialize>() -> Self {
+        Self { request: request::<Q>, answer: answer::<A> }
+    }
+}
+
+fn request<Q: Message + DeserializeOwned>(text: &[u8], to: &mut BytesMut) -> Result<(), Status> {
+    if !is_json_within_limits(text) {
+        return Err(too_long());
+    }
+    let message: Q = json::read(text)?;
+    to.reserve(message.encoded_len());
+    message.encode_raw(to);
+    Ok(())
+}
+
+fn answer<A: Message + Default + Serialize>(message: &[u8], to: &mut BytesMut) -> Result<(), Status> {
+    let message = A::decode(message).map_err(|_| status::broken("an answer is not protobuf"))?;
+    serde_json::to_writer(to.writer(), &message).map_err(|_| status::broken("an answer has no JSON form"))
+}
+
+/// Lists each method's path and messages.
+macro_rules! methods {
+    ($(($path:literal, $request:ty, $answer:ty),)+) => {
+        &[$(($path, Messages::of::<$request, $answer>())),+]
+    };
+}
+
+const METHODS: &[(&str, Messages)] = dancu_proto::with_public_methods!(methods);
+
+/// The messages of the method at this path; `None` for the standard services of gRPC.
+pub fn messages(path: &str) -> Option<&'static Messages> {
+    static BY_PATH: LazyLock<HashMap<&str, &Messages>> =
+        LazyLock::new(|| METHODS.iter().map(|(path, messages)| (*path, messages)).collect());
+    BY_PATH.get(path).copied()
+}

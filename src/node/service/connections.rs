@@ -1,0 +1,320 @@
+//! Client connections: their maximum number, and closing those whose answers remain unread.
+//!
+//! An unread answer occupies memory. HTTP/2 has flow control per answer: the transport polls for the next piece only when the
+//! client has room for it. Answers that wait to be polled are counted by age, and the connection is closed when one is older
+//! than `limits.max_unread_ms`. The whole connection, because the transport offers no way to end a single answer that it does
+//! not poll. Other calls on it end as UNAVAILABLE, which the client library retries. HTTP/1.1 has only the flow control of the
+//! connection: bytes that the client does not accept count as another answer.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use dancu_runtime::config::LimitsConfig;
+use dancu_runtime::machine::Connection;
+use dancu_runtime::metrics::Metrics;
+use futures::{Stream, StreamExt};
+use http_body::{Frame, SizeHint};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
+use tonic::Status;
+use tonic::body::Body;
+use tonic::transport::server::Connected;
+
+/// Number of periods in which answers are counted. An answer that is still there after this many periods has waited for
+/// `limits.max_unread_ms`, and at most a quarter longer.
+const PERIODS: usize = 5;
+
+/// The pause after a failed accept.
+const AFTER_ERROR: Duration = Duration::from_secs(1);
+
+/// The limit of open connections.
+pub(super) struct Connections {
+    room: Arc<Semaphore>,
+    max_unread: Duration,
+    metrics: Arc<Metrics>,
+}
+
+impl Connections {
+    pub fn new(limits: &LimitsConfig, metrics: &Arc<Metrics>) -> Self {
+        Self {
+            room: Arc::new(Semaphore::new(limits.max_connections)),
+            max_unread: Duration::from_millis(limits.max_unread_ms),
+            metrics: metrics.clone(),
+        }
+    }
+
+    /// Accepts connections. When accepting fails, most often because no file descriptors are left, it pauses; the client's
+    /// connection stays in the backlog.
+    pub fn of<I: Connection>(
+        self,
+        incoming: impl Stream<Item = io::Result<I>> + Send,
+    ) -> impl Stream<Item = Client<I>> + Send {
+        incoming.filter_map(move |accepted| {
+            let admitted = accepted.map(|io| self.admit(io));
+            async move {
+                match admitted {
+                    Ok(client) => client,
+                    // The client disconnected before the accept.
+                    Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => None,
+                    Err(error) => {
+                        tracing::warn!(%error, "a connection could not be accepted: trying again");
+                        sleep(AFTER_ERROR).await;
+                        None
+                    }
+                }
+            }
+        })
+    }
+
+    /// Admits a connection; `None` at the limit. The connection is then closed at once, so that the client tries another node
+    /// instead of waiting.
+    fn admit<I: Connection>(&self, io: I) -> Option<Client<I>> {
+        let Ok(permit) = self.room.clone().try_acquire_owned() else {
+            self.metrics.connections_refused_total.inc();
+            return None;
+        };
+        self.metrics.connections.inc();
+        let mut check = interval(self.max_unread / (PERIODS as u32 - 1));
+        check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Some(Client {
+            io,
+            unread: Arc::default(),
+            blocked: None,
+            max_unread: self.max_unread,
+            check,
+            metrics: self.metrics.clone(),
+            _permit: permit,
+        })
+    }
+}
+
+/// A client's connection.
+pub(super) struct Client<I> {
+    io: I,
+    unread: Arc<Unread>,
+    /// The period in which the client stopped accepting bytes, if it did.
+    blocked: Option<usize>,
+    max_unread: Duration,
+    check: Interval,
+    metrics: Arc<Metrics>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl<I> Client<I> {
+    /// Fails when the client has left an answer unread for too long.
+    fn is_read(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        while self.check.poll_tick(context).is_ready() {
+            if !self.unread.next_period() {
+                self.metrics.unread_total.inc();
+                tracing::info!(
+                    "closed the connection of a client that left an answer unread for {:?}",
+                    self.max_unread
+                );
+                return Err(io::Error::new(io::ErrorKind::TimedOut, "the client leaves its answers unread"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts bytes that the client does not accept as an unread answer.
+    fn written(
+        &mut self,
+        context: &mut Context<'_>,
+        written: Poll<io::Result<usize>>,
+    ) -> Poll<io::Result<usize>> {
+        if written.is_pending() {
+            self.blocked.get_or_insert_with(|| self.unread.begin());
+            // HTTP/1.1 may poll for no further bytes meanwhile.
+            self.is_read(context)?;
+        } else if let Some(place) = self.blocked.take() {
+            self.unread.end(place);
+        }
+        written
+    }
+}
+
+impl<I> Drop for Client<I> {
+    fn drop(&mut self) {
+        self.metrics.connections.dec();
+    }
+}
+
+impl<I: Connection> Connected for Client<I> {
+    type ConnectInfo = Arc<Unread>;
+
+    fn connect_info(&self) -> Arc<Unread> {
+        self.unread.clone()
+    }
+}
+
+impl<I: AsyncRead + Unpin> AsyncRead for Client<I> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        // The transport always polls for the client's next bytes, so this check runs even when none arrive.
+        self.is_read(context)?;
+        Pin::new(&mut self.io).poll_read(context, buffer)
+    }
+}
+
+impl<I: AsyncWrite + Unpin> AsyncWrite for Client<I> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.io).poll_write(context, bytes);
+        self.written(context, written)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.io).poll_write_vectored(context, bytes);
+        self.written(context, written)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.io.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_shutdown(context)
+    }
+}
+
+/// Answers of one connection that wait for the transport, counted by the period in which they began to wait.
+#[derive(Debug, Default)]
+pub(super) struct Unread {
+    /// The number of the current period.
+    period: AtomicUsize,
+    /// The counters by period; the oldest is reused for the next.
+    waiting: [AtomicUsize; PERIODS],
+}
+
+impl Unread {
+    /// Counts another waiting answer and returns its period.
+    fn begin(&self) -> usize {
+        let place = self.period.load(Ordering::Relaxed) % PERIODS;
+        self.waiting[place].fetch_add(1, Ordering::Relaxed);
+        place
+    }
+
+    fn end(&self, place: usize) {
+        self.waiting[place].fetch_sub(1, Ordering::Relaxed);
+    }
+
+    /// Ends a period. False when an answer has waited for the maximum number of periods.
+    fn next_period(&self) -> bool {
+        let next = self.period.load(Ordering::Relaxed) + 1;
+        let none_is_left = self.waiting[next % PERIODS].load(Ordering::Relaxed) == 0;
+        self.period.store(next, Ordering::Relaxed);
+        none_is_left
+    }
+}
+
+/// Maximum size of a piece. The transport takes a whole piece as soon as the client has room for its first byte, so a large one
+/// would leave the wait count although most of it is unread.
+const PIECE: usize = 16 << 10;
+
+/// A response with a tracked waiting time.
+pub(super) struct TrackedBody {
+    body: Body,
+    unread: Arc<Unread>,
+    /// The period in which it began to wait, if it waits.
+    waits: Option<usize>,
+    /// The rest of a larger piece.
+    rest: Option<Bytes>,
+}
+
+impl TrackedBody {
+    /// Starts to wait immediately.
+    pub fn new(body: Body, unread: Arc<Unread>) -> Self {
+        let waits = Some(unread.begin());
+        Self { body, unread, waits, rest: None }
+    }
+
+    fn taken(&mut self) {
+        if let Some(place) = self.waits.take() {
+            self.unread.end(place);
+        }
+    }
+}
+
+impl http_body::Body for TrackedBody {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        // The transport polls again, so the previous piece has been sent.
+        self.taken();
+        let mut polled = match self.rest.take() {
+            Some(rest) => Poll::Ready(Some(Ok(Frame::data(rest)))),
+            None => Pin::new(&mut self.body).poll_frame(context),
+        };
+        if let Poll::Ready(Some(frame)) = &mut polled {
+            self.waits = Some(self.unread.begin());
+            if let Ok(frame) = frame
+                && let Some(data) = frame.data_mut()
+                && data.len() > PIECE
+            {
+                self.rest = Some(data.split_off(PIECE));
+            }
+        }
+        polled
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.rest.is_none() && self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::default()
+    }
+}
+
+impl Drop for TrackedBody {
+    fn drop(&mut self) {
+        self.taken();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures::stream;
+    use tokio::io::AsyncWriteExt;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn client_that_accepts_no_bytes_is_disconnected() {
+        let limits = LimitsConfig { max_unread_ms: 1_000, ..LimitsConfig::default() };
+        let metrics = Arc::new(Metrics::new());
+        let (client, server) = tokio::io::duplex(64);
+        let connections = Connections::new(&limits, &metrics);
+        let mut accepted = pin!(connections.of(stream::iter([Ok(server)])));
+        let mut connection = accepted.next().await.unwrap();
+        let refused = connection.write_all(&[0; 65]).await.unwrap_err();
+        assert_eq!((refused.kind(), metrics.unread_total.get()), (io::ErrorKind::TimedOut, 1));
+        drop(client);
+    }
+}

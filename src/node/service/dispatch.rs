@@ -1,0 +1,541 @@
+//! What all calls have in common: authorization (caller.rs), a span with a correlation id, metrics, translation of tonic's own
+//! errors into those of this API, and detection of unread answers (connections.rs).
+//!
+//! The correlation id is the caller's `dancu-correlation-id`, else the request id, else a new one. Ids are checked to be short
+//! and printable before they reach a span, so that callers cannot inject lines into the log. A method in a span or a metric is
+//! always a name of the API, never the client's text.
+
+use std::collections::{BTreeSet, HashMap};
+use std::convert::Infallible;
+use std::future::Future;
+use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+
+use dancu_proto::DESCRIPTORS;
+use dancu_proto::registry::{ErrorReason, RequestContext};
+use dancu_runtime::metrics::{CallKind, Metrics};
+use futures::future::BoxFuture;
+use hyper::header::CONTENT_TYPE;
+use hyper::{HeaderMap, Request, Response, Version};
+use prost::Message;
+use prost_types::FileDescriptorSet;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::server::NamedService;
+use tonic::{Code, Status};
+use tracing::field::Empty;
+use tracing::{Instrument, Span};
+
+use super::caller::{self, Caller, RequiredRole};
+use super::connections::{TrackedBody, Unread};
+use super::output_commit::OutputCommit;
+use super::{connect, status};
+use crate::receipt::{KEYS_PATH, KeySet};
+
+/// The metadata key of a caller's correlation id, at most 64 characters of printable ASCII.
+const CORRELATION: &str = "dancu-correlation-id";
+/// The maximum length of a correlation id.
+const MAX_CORRELATION: usize = 64;
+/// Method name for calls outside of the API.
+pub(super) const OTHER: &str = "other";
+/// A stream's duration says nothing, so metrics count the parts of streams: here the chunks.
+pub(super) const IMPORT: &str = "PopulationRegistry/Import";
+/// Here the requests.
+pub(super) const VERIFY_STREAM: &str = "Verification/VerifyStream";
+/// This one by its messages.
+pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
+/// Those whose lookups run on a thread of their own (`Call::run_batch`), of which there are few.
+pub(super) const BATCHES: [&str; 7] = [
+    "DataAccess/ReadHousehold",
+    "PopulationRegistry/BatchReadPersons",
+    "PopulationRegistry/FindPersons",
+    "PopulationRegistry/ReadPersonHistory",
+    "Statistics/CountEvents",
+    "Statistics/CountPopulation",
+    "Verification/BatchVerify",
+];
+
+/// A method of the API.
+struct Method {
+    /// Its name in metrics and spans.
+    name: String,
+    /// The role required to call it.
+    role: Option<RequiredRole>,
+    /// What it does, for the totals of the node.
+    kind: CallKind,
+    /// Whether its requests or answers are a stream.
+    streams: bool,
+}
+
+impl Method {
+    fn new(name: &str, streams: bool) -> Self {
+        let role = caller::required_role(name);
+        let kind = match role {
+            Some(RequiredRole::Writers) => CallKind::Write,
+            Some(RequiredRole::Agencies) if name.starts_with("Verification/") => CallKind::Verification,
+            Some(RequiredRole::Agencies) => CallKind::Read,
+            _ => CallKind::Other,
+        };
+        Self { name: name.to_owned(), role, kind, streams }
+    }
+}
+
+/// Methods of standard gRPC services that this server offers, and whether they are streams.
+const COMMON: [(&str, &str, bool); 5] = [
+    ("grpc.health.v1", "Health/Check", false),
+    ("grpc.health.v1", "Health/Watch", true),
+    ("grpc.health.v1", "Health/List", false),
+    ("grpc.reflection.v1", "ServerReflection/ServerReflectionInfo", true),
+    ("grpc.reflection.v1alpha", "ServerReflection/ServerReflectionInfo", true),
+];
+
+/// Every served method by the path of its calls.
+static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
+    let set = FileDescriptorSet::decode(DESCRIPTORS).expect("the build generates these descriptors");
+    let mut methods = HashMap::new();
+    for file in &set.file {
+        for service in &file.service {
+            for method in &service.method {
+                let name = format!("{}/{}", service.name(), method.name());
+                let streams = method.client_streaming() || method.server_streaming();
+                methods.insert(format!("/{}.{name}", file.package()), Method::new(&name, streams));
+            }
+        }
+    }
+    // Methods for peers have a listener of their own.
+    methods.retain(|_, method| !method.name.starts_with("Peer/"));
+    methods.extend(
+        COMMON.map(|(package, name, streams)| (format!("/{package}.{name}"), Method::new(name, streams))),
+    );
+    methods
+});
+
+/// The full names of the API's services that begin like this.
+pub(super) fn services(start: &str) -> impl Iterator<Item = &'static str> {
+    let names = METHODS.keys().filter_map(|path| path.split('/').nth(1));
+    names.filter(|name| name.starts_with(start)).collect::<BTreeSet<_>>().into_iter()
+}
+
+/// Whether the requests or answers of the method at a path are a stream; `None` if there is no such method.
+pub(super) fn streams(path: &str) -> Option<bool> {
+    METHODS.get(path).map(|method| method.streams)
+}
+
+/// The node's decisions and records that [`Dispatcher`] needs.
+pub(super) trait Gatekeeper: Send + Sync + 'static {
+    /// Returns an error if the node is too busy to begin a call of this method.
+    fn check_capacity(&self, method: &str, caller: &Caller) -> Result<(), Status>;
+
+    /// Returns an error if this cluster does not serve callers with this role, or with what these headers say of the caller.
+    fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status>;
+
+    /// Adds the headers that every response to callers with this role carries.
+    fn sign(&self, role: Option<RequiredRole>, response: &mut HeaderMap);
+
+    /// The public keys for all receipts of the cluster, as far as this node knows them.
+    fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>>;
+
+    /// Records that a call was refused because the caller may not use the method, or not for this agency.
+    fn refused(&self, method: &'static str, connection: &ConnectionContext, why: &Status);
+}
+
+/// Streams of requests on one connection. Each holds the received parts of a message.
+const STREAMS: usize = 256;
+
+/// A connection: the caller, and the state of its requests and answers.
+pub(super) struct ConnectionContext {
+    pub caller: Caller,
+    /// The caller's name in audit records.
+    pub name: String,
+    /// True when the handshake agreed on HTTP/2. Otherwise the first bytes tell the version.
+    pub is_http_2: bool,
+    /// Answers that the client has not read yet.
+    pub unread: Arc<Unread>,
+    /// Answers that wait for their audit records to be durable.
+    pub output_commit: Arc<OutputCommit>,
+    /// Bytes of incomplete requests.
+    pub begun: Arc<AtomicUsize>,
+    /// One permit per stream of requests.
+    pub streams: Arc<Semaphore>,
+}
+
+impl ConnectionContext {
+    /// The context of a new connection.
+    pub fn new(caller: Caller, unread: Arc<Unread>) -> Self {
+        let streams = Arc::new(Semaphore::new(STREAMS));
+        Self {
+            name: caller.name(),
+            is_http_2: false,
+            caller,
+            unread,
+            output_commit: Arc::default(),
+            begun: Arc::default(),
+            streams,
+        }
+    }
+}
+
+/// A response in progress.
+type Answering = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+/// A service generated by tonic.
+pub(super) trait Served: Send + Sync {
+    /// Answers a call of one of its methods.
+    fn call(&self, request: Request<Body>) -> Answering;
+}
+
+impl<S> Served for S
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future = Answering>
+        + Clone
+        + Send
+        + Sync,
+{
+    fn call(&self, request: Request<Body>) -> Answering {
+        Service::call(&mut self.clone(), request)
+    }
+}
+
+/// All services of the listener, with the processing common to all calls.
+pub(super) struct Dispatcher {
+    /// The services by their full names.
+    services: HashMap<&'static str, Box<dyn Served>>,
+    metrics: Arc<Metrics>,
+    /// The largest request.
+    pub max_message_bytes: usize,
+    gatekeeper: Arc<dyn Gatekeeper>,
+}
+
+/// Properties of a request that are known before its message is read.
+#[derive(Clone)]
+pub(super) struct RequestInfo {
+    /// The connection on which it arrived.
+    pub connection: Arc<ConnectionContext>,
+    /// The name of its method, as in metrics and audit records.
+    pub method: &'static str,
+    /// True when the caller sent a correlation id, which the span then has.
+    pub correlated: bool,
+}
+
+/// The span of a call. For calls about people it exists only at level debug, as do the log lines written within it, except
+/// those about defects: creating the span and formatting its fields cost 5 % of a verification.
+fn span_of(method: Option<&'static Method>) -> Span {
+    /// The same span at a level.
+    macro_rules! span {
+        ($level:ident) => {
+            tracing::$level!(
+                "call",
+                method = method.map_or(OTHER, |known| known.name.as_str()),
+                correlation_id = Empty,
+                request_id = Empty,
+                agency_id = Empty
+            )
+        };
+    }
+    match method.and_then(|known| known.role) {
+        Some(RequiredRole::Operators | RequiredRole::Administrators | RequiredRole::Auditors) => {
+            span!(info_span)
+        }
+        _ => span!(debug_span),
+    }
+}
+
+/// Adds the ids of a validated request to the current span.
+pub(super) fn identify(context: &RequestContext, agency_id: &str, correlated: bool) {
+    let span = Span::current();
+    if span.is_disabled() {
+        return;
+    }
+    let request_id = Some(context.request_id.as_str()).filter(|id| !id.is_empty());
+    let new = if correlated || request_id.is_some() { None } else { Some(new_correlation()) };
+    let correlation_id = new.as_deref().or(request_id).filter(|_| !correlated);
+    // All at once: a span formats its fields each time that one is recorded.
+    tracing::record_all!(span, request_id, agency_id, correlation_id);
+}
+
+/// The span of one part of a stream, inside the stream's span. Each part has its own ids.
+pub(super) fn part_span(stream: &Span) -> Span {
+    tracing::debug_span!(parent: stream, "part", request_id = Empty, agency_id = Empty)
+}
+
+#[expect(clippy::disallowed_methods, reason = "an id for this node's log, never replicated")]
+fn new_correlation() -> String {
+    // A pseudo-random number: a UUID would cost a system call for each read.
+    format!("{:032x}", rand::random::<u128>())
+}
+
+impl Dispatcher {
+    /// Without services. `max_message_bytes` is their decoding limit; `gatekeeper` admits calls.
+    pub fn new(metrics: &Arc<Metrics>, max_message_bytes: usize, gatekeeper: Arc<dyn Gatekeeper>) -> Self {
+        Self { services: HashMap::new(), metrics: metrics.clone(), max_message_bytes, gatekeeper }
+    }
+
+    /// Adds a service.
+    #[must_use]
+    pub fn with<S: Served + NamedService + 'static>(mut self, service: S) -> Self {
+        self.services.insert(S::NAME, Box::new(service));
+        self
+    }
+
+    /// Answers a request by gRPC or by the Connect protocol.
+    pub async fn answer(
+        &self,
+        connection: &Arc<ConnectionContext>,
+        request: Request<Body>,
+    ) -> Response<TrackedBody> {
+        let response = if request.version() == Version::HTTP_2 && is_grpc(request.headers()) {
+            self.call(connection, request).await
+        } else {
+            // Boxed, so that gRPC calls reserve no memory for it.
+            Box::pin(connect::answer(self, connection, request)).await
+        };
+        response.map(|body| TrackedBody::new(body, connection.unread.clone()))
+    }
+
+    /// The public keys for receipts, for any holder of a client certificate.
+    ///
+    /// # Errors
+    /// `METHOD_NOT_PERMITTED`, `OVERLOADED`, `NOT_READY` without a cluster.
+    pub async fn receipt_keys(&self, connection: &ConnectionContext) -> Result<KeySet, Status> {
+        connection.caller.check_method(RequiredRole::All)?;
+        self.gatekeeper.check_capacity(KEYS_PATH, &connection.caller)?;
+        self.gatekeeper.receipt_keys().await
+    }
+
+    /// Answers a gRPC call.
+    pub async fn call(
+        &self,
+        connection: &Arc<ConnectionContext>,
+        mut request: Request<Body>,
+    ) -> Response<Body> {
+        let known = METHODS.get(request.uri().path());
+        let method = known.map_or(OTHER, |known| known.name.as_str());
+        let span = span_of(known);
+        let correlation = correlation(request.headers());
+        if let Some(correlation) = correlation {
+            span.record("correlation_id", correlation);
+        }
+        let correlated = correlation.is_some();
+        let mut record = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW))
+            .then(|| Record::start(&self.metrics, method, known.map_or(CallKind::Other, |known| known.kind)));
+        // Before its message is read and decoded: to refuse has to be cheap when there is too much to do.
+        let response = match self.admit(known, connection, request.headers()) {
+            Ok(()) => {
+                request.extensions_mut().insert(RequestInfo {
+                    connection: connection.clone(),
+                    method,
+                    correlated,
+                });
+                self.serve(request).instrument(span.clone()).await
+            }
+            Err(refusal) => refusal.into_http(),
+        };
+        let mut response = translate_transport_error(response, self.max_message_bytes);
+        self.gatekeeper.sign(known.and_then(|known| known.role), response.headers_mut());
+        self.note_refusal(known, connection, response.headers());
+        if let Some(record) = &mut record {
+            record.code = code_of(response.headers());
+            let (code, elapsed) = (name(record.code), record.started.elapsed());
+            span.in_scope(|| tracing::debug!(code, ?elapsed, "answered"));
+        }
+        response
+    }
+
+    async fn serve(&self, request: Request<Body>) -> Response<Body> {
+        let service = request.uri().path().split('/').nth(1).and_then(|name| self.services.get(name));
+        match service {
+            Some(service) => service.call(request).await.unwrap_or_else(|never| match never {}),
+            None => status::unknown_method().into_http(),
+        }
+    }
+
+    /// Checks that the caller may use the method and that the node has capacity.
+    fn admit(
+        &self,
+        method: Option<&'static Method>,
+        connection: &ConnectionContext,
+        headers: &HeaderMap,
+    ) -> Result<(), Status> {
+        let method = method.ok_or_else(status::unknown_method)?;
+        let whom = method
+            .role
+            .ok_or_else(|| status::broken("a method is missing in the table of required roles"))?;
+        if let Err(why) = connection.caller.check_method(whom) {
+            self.gatekeeper.refused(&method.name, connection, &why);
+            return Err(why);
+        }
+        self.gatekeeper.serves(whom, headers)?;
+        self.gatekeeper.check_capacity(&method.name, &connection.caller)
+    }
+
+    /// Records a write in another agency's name. Later refusals are recorded with the outcome of the call: see `lookup.rs` and
+    /// `write_audit.rs`.
+    fn note_refusal(
+        &self,
+        method: Option<&'static Method>,
+        connection: &ConnectionContext,
+        headers: &HeaderMap,
+    ) {
+        let Some(method) = method.filter(|method| method.role == Some(RequiredRole::Writers)) else { return };
+        if code_of(headers) != Code::PermissionDenied {
+            return;
+        }
+        let why = Status::from_header_map(headers);
+        if let Some(why) = why.filter(|why| status::reason_of(why) == Some(ErrorReason::AgencyMismatch)) {
+            self.gatekeeper.refused(&method.name, connection, &why);
+        }
+    }
+}
+
+/// The properties of a request, as attached by [`Dispatcher::call`].
+///
+/// # Errors
+/// When the request did not come through the dispatcher.
+pub(super) fn info(extensions: &tonic::Extensions) -> Result<RequestInfo, Status> {
+    extensions.get().cloned().ok_or_else(|| status::broken("a request did not come through the dispatcher"))
+}
+
+/// The connection of a streaming request, with a permit for as long as the stream lasts.
+///
+/// # Errors
+/// As [`info`]; `OVERLOADED` when the connection has its maximum of streams.
+pub(super) fn begin_stream(
+    extensions: &tonic::Extensions,
+) -> Result<(Arc<ConnectionContext>, OwnedSemaphorePermit), Status> {
+    let connection = info(extensions)?.connection;
+    let place = connection.streams.clone().try_acquire_owned();
+    let place = place.map_err(|_| status::overloaded(Duration::from_secs(1)))?;
+    Ok((connection, place))
+}
+
+/// True for a gRPC request: the specification defines the beginning of its content type.
+fn is_grpc(headers: &HeaderMap) -> bool {
+    headers.get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"application/grpc"))
+}
+
+/// The caller's correlation id, if valid.
+fn correlation(headers: &HeaderMap) -> Option<&str> {
+    let text = headers.get(CORRELATION)?.to_str().ok()?;
+    let printable = text.bytes().all(|byte| byte.is_ascii_graphic());
+    (printable && (1..=MAX_CORRELATION).contains(&text.len())).then_some(text)
+}
+
+/// Counts a call when it ends: with its status, or as cancelled when the caller disconnected first.
+pub(super) struct Record {
+    metrics: Arc<Metrics>,
+    method: &'static str,
+    kind: CallKind,
+    started: Instant,
+    /// The final status code.
+    code: Code,
+}
+
+impl Record {
+    fn start(metrics: &Arc<Metrics>, method: &'static str, kind: CallKind) -> Self {
+        Self { metrics: metrics.clone(), method, kind, started: Instant::now(), code: Code::Cancelled }
+    }
+
+    /// Serves one part of a stream of this method, and counts it with its outcome.
+    ///
+    /// # Errors
+    /// Those of `work`.
+    pub async fn of_part<T>(
+        metrics: &Arc<Metrics>,
+        method: &'static str,
+        work: impl Future<Output = Result<T, Status>>,
+    ) -> Result<T, Status> {
+        let kind = match method {
+            IMPORT => CallKind::Write,
+            VERIFY_STREAM => CallKind::Verification,
+            // Feeds send a message every second, also without changes.
+            _ => CallKind::Other,
+        };
+        let mut record = Self::start(metrics, method, kind);
+        let done = work.await;
+        record.code = done.as_ref().map_or_else(Status::code, |_| Code::Ok);
+        done
+    }
+}
+
+impl Drop for Record {
+    fn drop(&mut self) {
+        self.metrics.observe_call(self.method, self.kind, name(self.code), self.started.elapsed());
+    }
+}
+
+/// The status code of a response: errors are in the headers, OK follows the message.
+fn code_of(headers: &HeaderMap) -> Code {
+    headers.get("grpc-status").map_or(Code::Ok, |value| Code::from_bytes(value.as_bytes()))
+}
+
+/// Translates errors that tonic created.
+fn translate_transport_error(response: Response<Body>, max_message_bytes: usize) -> Response<Body> {
+    let headers = response.headers();
+    let has_details = headers.contains_key("grpc-status-details-bin");
+    match status::of_transport(code_of(headers), has_details, max_message_bytes) {
+        Some(status) => status.into_http(),
+        None => response,
+    }
+}
+
+/// The name of a status code in metrics, as in the gRPC specification.
+fn name(code: Code) -> &'static str {
+    match code {
+        Code::Ok => "OK",
+        Code::Cancelled => "CANCELLED",
+        Code::Unknown => "UNKNOWN",
+        Code::InvalidArgument => "INVALID_ARGUMENT",
+        Code::DeadlineExceeded => "DEADLINE_EXCEEDED",
+        Code::NotFound => "NOT_FOUND",
+        Code::AlreadyExists => "ALREADY_EXISTS",
+        Code::PermissionDenied => "PERMISSION_DENIED",
+        Code::ResourceExhausted => "RESOURCE_EXHAUSTED",
+        Code::FailedPrecondition => "FAILED_PRECONDITION",
+        Code::Aborted => "ABORTED",
+        Code::OutOfRange => "OUT_OF_RANGE",
+        Code::Unimplemented => "UNIMPLEMENTED",
+        Code::Internal => "INTERNAL",
+        Code::Unavailable => "UNAVAILABLE",
+        Code::DataLoss => "DATA_LOSS",
+        Code::Unauthenticated => "UNAUTHENTICATED",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_method_of_the_api_has_a_name() {
+        assert_eq!(METHODS["/dancu.registry.v1.Verification/Verify"].name, "Verification/Verify");
+        assert_eq!(METHODS["/dancu.cluster.v1.ClusterAdmin/Init"].name, "ClusterAdmin/Init");
+        for named in [IMPORT, VERIFY_STREAM, FOLLOW].iter().chain(&BATCHES) {
+            assert!(METHODS.values().any(|method| method.name == *named), "{named}");
+        }
+    }
+
+    #[test]
+    fn methods_are_counted_by_what_they_do() {
+        for (name, kind) in [
+            ("Verification/BatchVerify", CallKind::Verification),
+            ("Verification/VerifyReceipt", CallKind::Other),
+            ("PopulationRegistry/ReadPerson", CallKind::Read),
+            ("PopulationRegistry/CommitEvent", CallKind::Write),
+            ("Policy/PutPolicy", CallKind::Other),
+        ] {
+            assert_eq!(Method::new(name, false).kind, kind, "{name}");
+        }
+    }
+
+    #[test]
+    fn correlation_id_is_short_and_printable() {
+        let with = |text: &str| HeaderMap::from_iter([(CORRELATION.parse().unwrap(), text.parse().unwrap())]);
+        assert_eq!(correlation(&with("case-7")), Some("case-7"));
+        assert_eq!(correlation(&with("")), None);
+        assert_eq!(correlation(&with("two words")), None);
+        assert_eq!(correlation(&with(&"x".repeat(65))), None);
+        assert_eq!(correlation(&HeaderMap::new()), None);
+    }
+}

@@ -1,0 +1,108 @@
+//! DataAccess: chosen fields of a record, selected by name or by procedure, and households. `domain::access` filters the
+//! fields.
+
+use dancu_domain::access;
+use dancu_domain::command::Alias;
+use dancu_domain::policy::Licence;
+use dancu_proto::registry::{
+    HouseholdMember, HouseholdRole, ListAttributeSetsRequest, ListAttributeSetsResponse, Person, PersonField,
+    ReadAttributeSetRequest, ReadAttributeSetResponse, ReadHouseholdRequest, ReadHouseholdResponse,
+    ReadPersonAttributesRequest, ReadPersonAttributesResponse,
+};
+use tonic::Status;
+
+use crate::service::call::Call;
+use crate::service::lookup::Lookup;
+use crate::service::read::{Found, valid_key};
+
+/// The fields shown for each member of a household.
+const MEMBER_FIELDS: [PersonField; 5] = [
+    PersonField::ResidenceFileNo,
+    PersonField::HouseholdRole,
+    PersonField::BirthName,
+    PersonField::PersonalId,
+    PersonField::OldIdNumbers,
+];
+
+service! {
+    registry::data_access_server::DataAccess;
+    read read_person_attributes(ReadPersonAttributesRequest) -> ReadPersonAttributesResponse = attributes;
+    read read_attribute_set(ReadAttributeSetRequest) -> ReadAttributeSetResponse = attribute_set;
+    read read_household(ReadHouseholdRequest) -> ReadHouseholdResponse = household;
+    call list_attribute_sets(ListAttributeSetsRequest) -> ListAttributeSetsResponse = attribute_sets;
+}
+
+async fn attribute_sets(
+    call: &Call,
+    _: ListAttributeSetsRequest,
+) -> Result<ListAttributeSetsResponse, Status> {
+    let in_use = call.policies().await?.policies().procedures().into_iter().filter(|it| !it.withdrawn);
+    Ok(ListAttributeSetsResponse { sets: in_use.map(access::attribute_set).collect() })
+}
+
+async fn attributes(
+    call: &Lookup,
+    request: ReadPersonAttributesRequest,
+) -> Result<ReadPersonAttributesResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let fields = access::fields(&request.fields)?;
+    let need = |licence: &Licence| licence.may_read(&fields, "fields");
+    let view = call.read(request.options.as_ref(), need).await?;
+    let Found { person, resolution } = view.only(&key, "key")?;
+    call.access_record.set_fields(&fields);
+    Ok(ReadPersonAttributesResponse {
+        meta: Some(call.meta_of_read(&view, person.record_revision)),
+        person: Some(view.shown(access::part(person, &fields), request.options.as_ref())),
+        resolution: Some(resolution),
+    })
+}
+
+async fn attribute_set(
+    call: &Lookup,
+    request: ReadAttributeSetRequest,
+) -> Result<ReadAttributeSetResponse, Status> {
+    let context = request.context.unwrap_or_default();
+    let key = valid_key(request.key, "key")?;
+    let view = call.read(request.options.as_ref(), |_| Ok(())).await?;
+    let code = &context.procedure_code;
+    let set = access::set_of(code, view.procedure(code))?;
+    let fields: Vec<PersonField> = set.fields().collect();
+    view.licence().may_read(&fields, "context.procedure_code")?;
+    let Found { person, resolution } = view.only(&key, "key")?;
+    call.access_record.set_fields(&fields);
+    Ok(ReadAttributeSetResponse {
+        meta: Some(call.meta_of_read(&view, person.record_revision)),
+        set: Some(set),
+        person: Some(view.shown(access::part(person, &fields), request.options.as_ref())),
+        resolution: Some(resolution),
+    })
+}
+
+async fn household(call: &Lookup, request: ReadHouseholdRequest) -> Result<ReadHouseholdResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let need = |licence: &Licence| licence.may_read(&MEMBER_FIELDS, "");
+    let view = call.read(request.options.as_ref(), need).await?;
+    let person = view.only(&key, "key")?.person;
+    let meta = Some(call.meta_of_read(&view, person.record_revision));
+    call.access_record.set_fields(&MEMBER_FIELDS);
+    let residence_file_no = person.residence_file_no;
+    if residence_file_no.is_empty() {
+        return Ok(ReadHouseholdResponse { meta, ..ReadHouseholdResponse::default() });
+    }
+    let alias = Alias::Household(residence_file_no.clone());
+    let persons = call.run_batch(move || view.holders(&alias)).await?;
+    let mut members: Vec<_> = persons.into_iter().map(member).collect();
+    // Members are sorted by uid, and the sort is stable.
+    members.sort_by_key(|member| member.role() != HouseholdRole::Head);
+    Ok(ReadHouseholdResponse { meta, residence_file_no, members })
+}
+
+fn member(person: Person) -> HouseholdMember {
+    HouseholdMember {
+        person_uid: person.uid,
+        role: person.household_role,
+        birth_name: person.birth_name,
+        personal_id: person.personal_id,
+        old_id_numbers: person.old_id_numbers,
+    }
+}

@@ -1,0 +1,143 @@
+//! Audit: the contents of the audit trail and their proofs. Each call is recorded as an access itself.
+//!
+//! | file | methods |
+//! |---|---|
+//! | `history` | AccessHistory, Query |
+//! | `disclosure` | DiscloseAccesses |
+//! | `export` | Export |
+//! | this file | GetCheckpoint, ProveInclusion, ProveConsistency |
+
+mod disclosure;
+mod export;
+mod history;
+
+use std::sync::Arc;
+
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    Checkpoint, ErrorReason, ExportAccessesRequest, ExportAccessesResponse, GetCheckpointRequest,
+    GetCheckpointResponse, ProveConsistencyRequest, ProveConsistencyResponse, ProveInclusionRequest,
+    ProveInclusionResponse,
+};
+use dancu_runtime::machine;
+use futures::stream::BoxStream;
+use tonic::{Request, Response, Status};
+
+use crate::audit::{AuditError, Segments, merkle, record};
+use crate::service::lookup::Lookup;
+use crate::service::status;
+
+service! {
+    registry::audit_server::Audit;
+    read access_history(AccessHistoryRequest) -> AccessHistoryResponse = history::of_person;
+    read query(QueryAccessesRequest) -> QueryAccessesResponse = history::query;
+    read disclose_accesses(DiscloseAccessesRequest) -> DiscloseAccessesResponse = disclosure::to_person;
+    read get_checkpoint(GetCheckpointRequest) -> GetCheckpointResponse = checkpoint;
+    read prove_inclusion(ProveInclusionRequest) -> ProveInclusionResponse = inclusion;
+    read prove_consistency(ProveConsistencyRequest) -> ProveConsistencyResponse = consistency;
+    {
+        type ExportStream = BoxStream<'static, Result<ExportAccessesResponse, Status>>;
+
+        async fn export(
+            &self,
+            request: Request<ExportAccessesRequest>,
+        ) -> Result<Response<Self::ExportStream>, Status> {
+            self.lookup(request, export::parts).await
+        }
+    }
+}
+
+fn unknown(field: &str, detail: &str) -> Status {
+    rejection(ErrorReason::AccessUnknown, field, detail).into()
+}
+
+/// The node that wrote the requested log.
+fn requested_node(call: &Lookup, node_id: u64) -> Result<u64, Status> {
+    let own = call.audit()?.owner().node_id;
+    Ok(if node_id == 0 { own } else { node_id })
+}
+
+async fn checkpoint(call: &Lookup, request: GetCheckpointRequest) -> Result<GetCheckpointResponse, Status> {
+    let node_id = requested_node(call, request.node_id)?;
+    let checkpoint = newest(call, node_id).await?;
+    Ok(GetCheckpointResponse { checkpoint: Some(checkpoint) })
+}
+
+async fn newest(call: &Lookup, node_id: u64) -> Result<Checkpoint, Status> {
+    let newest = call.audit_checkpoint(node_id).await?;
+    newest.ok_or_else(|| {
+        unknown("node_id", "that node's log has no checkpoint yet, or the node does not exist")
+    })
+}
+
+/// A log, and the newest checkpoint that the locally available part of it can prove.
+async fn provable(call: &Lookup, node_id: u64) -> Result<(Arc<Segments>, Checkpoint), Status> {
+    let audit = call.audit()?.clone();
+    let segments = looked_up(move || audit.segments_of(node_id)).await?;
+    let segments = segments.ok_or_else(|| unknown("node_id", "this node has no copy of that node's log"))?;
+    let checkpoint = newest(call, node_id).await?;
+    if checkpoint.size > segments.size() {
+        return Err(unknown(
+            "node_id",
+            "this node has not fetched all of that log yet: retry, or ask that node",
+        ));
+    }
+    Ok((segments, checkpoint))
+}
+
+async fn inclusion(call: &Lookup, request: ProveInclusionRequest) -> Result<ProveInclusionResponse, Status> {
+    let node_id = requested_node(call, request.node_id)?;
+    let (segments, checkpoint) = provable(call, node_id).await?;
+    let (position, size) = (request.position, checkpoint.size);
+    if position >= size || position < segments.first() {
+        return Err(unknown("position", "there is no such record, or it has been deleted"));
+    }
+    let looked = looked_up(move || {
+        let path = merkle::inclusion(position, size, |level, index| segments.tree.subtree(level, index))?;
+        let record = segments.read(position, 0)?.into_iter().next().map(|(_, record)| record);
+        Ok((record.unwrap_or_default(), path))
+    });
+    let (found, path) = looked.await?;
+    let record = record::decode(&found, node_id, position)
+        .map_err(|detail| status::broken(&format!("audit record {position} of node {node_id}: {detail}")))?;
+    for person in &record.persons {
+        call.access_record.add_person(person.uid, person.merged_from);
+    }
+    Ok(ProveInclusionResponse {
+        record: found.into(),
+        path: merkle::to_bytes(&path),
+        checkpoint: Some(checkpoint),
+    })
+}
+
+async fn consistency(
+    call: &Lookup,
+    request: ProveConsistencyRequest,
+) -> Result<ProveConsistencyResponse, Status> {
+    let node_id = requested_node(call, request.node_id)?;
+    let (segments, checkpoint) = provable(call, node_id).await?;
+    let (earlier, size) = (request.earlier_size, checkpoint.size);
+    if earlier == 0 {
+        return Err(status::invalid("earlier_size", "from 1"));
+    }
+    if earlier > size {
+        return Err(unknown("earlier_size", "no checkpoint covers that size"));
+    }
+    let path = looked_up(move || {
+        Ok(merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?)
+    });
+    let path = merkle::to_bytes(&path.await?);
+    Ok(ProveConsistencyResponse { path, checkpoint: Some(checkpoint) })
+}
+
+/// Reads a log on a thread that may block on the disk.
+async fn looked_up<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
+) -> Result<T, Status> {
+    let done =
+        machine::blocking(work).await.map_err(|_| status::broken("the thread of a lookup panicked"))?;
+    done.map_err(|error| {
+        tracing::error!(%error, "a read of the audit log failed");
+        status::unrecorded()
+    })
+}

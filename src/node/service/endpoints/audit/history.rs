@@ -1,0 +1,206 @@
+//! AccessHistory and Query: the records of all nodes, from the index of a central node.
+
+use std::sync::Arc;
+
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    AccessHistoryRequest, AccessHistoryResponse, AccessRecord, LogCoverage, PersonKey, QueryAccessesRequest,
+    QueryAccessesResponse,
+};
+use prost::Message;
+use tonic::Status;
+
+use super::looked_up;
+use crate::audit::archive::RecordPosition;
+use crate::audit::{Audit, AuditError, record};
+use crate::service::lookup::Lookup;
+use crate::service::read::{LicensedView, valid_key};
+use crate::service::status;
+
+/// Default number of accesses in a response.
+const DEFAULT_LIMIT: usize = 50;
+/// Maximum number of accesses in a response.
+const MAX_LIMIT: usize = 500;
+/// Maximum number of records searched for a page of a query.
+const MAX_SEARCHED: usize = 5_000;
+
+/// A page of records.
+#[derive(Default)]
+pub(super) struct Page {
+    /// The matching records.
+    pub accesses: Vec<AccessRecord>,
+    /// The last position searched; `None` on the last page.
+    pub last: Option<RecordPosition>,
+}
+
+/// The accesses to one person.
+pub async fn of_person(
+    call: &Lookup,
+    request: AccessHistoryRequest,
+) -> Result<AccessHistoryResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let (limit, after) = (limit(request.limit)?, place(&request.page)?);
+    let view = call.read(request.options.as_ref(), |_| Ok(())).await?;
+    let uids = records_of(&view, &key)?;
+    let (audit, coverage) = gathered(call).await?;
+    let max_bytes = call.max_message_bytes() / 2;
+    let page = looked_up(move || {
+        let places = audit.archive().index()?.of_persons(&uids, after, limit + 1)?;
+        let mut page = read(&audit, &places, limit, (limit, max_bytes), |_| true)?;
+        page.accesses.iter_mut().for_each(|access| limit_to(access, &uids));
+        Ok(page)
+    });
+    let page = page.await?;
+    Ok(AccessHistoryResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
+}
+
+/// The uids of a person: of the record that the key names, and of those that were merged into it.
+pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64>, Status> {
+    let person = match key.key {
+        // A uid names a record, even a merged one.
+        Some(Key::PersonUid(uid)) => view.record(uid, "key")?,
+        _ => view.only(key, "key")?.person,
+    };
+    let mut uids = view.merged_into(&person)?;
+    uids.push(person.uid);
+    Ok(uids)
+}
+
+/// Removes other people from an access.
+pub(super) fn limit_to(access: &mut AccessRecord, uids: &[u64]) {
+    access.persons.retain(|seen| uids.contains(&seen.uid) || uids.contains(&seen.merged_from));
+}
+
+/// The accesses that match a filter.
+pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<QueryAccessesResponse, Status> {
+    let (limit, mut after) = (limit(request.limit)?, place(&request.page)?);
+    if request.until_ms != 0 && after.is_none() {
+        // Start after all records at or after that time: the newest come first.
+        after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: u64::MAX });
+    }
+    let (audit, coverage) = gathered(call).await?;
+    let max_bytes = call.max_message_bytes() / 2;
+    let page = looked_up(move || {
+        let mut places = audit.archive().index()?.all(after, MAX_SEARCHED + 1)?;
+        places.retain(|place| place.time_ms >= request.from_ms);
+        read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), |access| fits(&request, access))
+    });
+    let page = page.await?;
+    let seen = page.accesses.iter().flat_map(|access| &access.persons);
+    seen.for_each(|person| call.access_record.add_person(person.uid, person.merged_from));
+    Ok(QueryAccessesResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
+}
+
+fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
+    let is = |wanted: &str, found: &str| wanted.is_empty() || wanted == found;
+    let absent = Default::default();
+    let context = access.context.as_ref().unwrap_or(&absent);
+    is(&request.agency_id, &context.agency_id)
+        && is(&request.officer_id, &context.officer_id)
+        && is(&request.request_id, &context.request_id)
+        && is(&request.method, &access.method)
+        && (!request.refused || access.code != 0)
+}
+
+/// The audit log after fetching new records from the reachable nodes, and how much of each log is here.
+pub(super) async fn gathered(call: &Lookup) -> Result<(Arc<Audit>, Vec<LogCoverage>), Status> {
+    let audit = call.audit()?.clone();
+    let coverage = call.fetch_audit().await?;
+    Ok((audit, coverage))
+}
+
+/// The matching records among the first `searched` positions, up to a number and a size. Deleted records are skipped. If there is
+/// another position after them, the page is not the last.
+pub(super) fn read(
+    audit: &Audit,
+    places: &[RecordPosition],
+    searched: usize,
+    (limit, max_bytes): (usize, usize),
+    fits: impl Fn(&AccessRecord) -> bool,
+) -> Result<Page, AuditError> {
+    let mut page = Page::default();
+    let mut bytes = 0;
+    let searched = places.len().min(searched);
+    for (number, place) in places[..searched].iter().enumerate() {
+        let Ok(Some(segments)) = audit.segments_of(place.node_id) else { continue };
+        let found = segments.read(place.position, 0)?.into_iter().next();
+        let found = found.filter(|(position, _)| *position == place.position);
+        let access = found.and_then(|(position, bytes)| record::decode(&bytes, place.node_id, position).ok());
+        let Some(access) = access.filter(&fits) else { continue };
+        bytes += access.encoded_len();
+        if bytes > max_bytes && !page.accesses.is_empty() {
+            page.last = places.get(number - 1).copied();
+            return Ok(page);
+        }
+        page.accesses.push(access);
+        if page.accesses.len() == limit {
+            page.last = (number + 1 < places.len()).then_some(*place);
+            return Ok(page);
+        }
+    }
+    page.last = (searched < places.len()).then(|| places[searched - 1]);
+    Ok(page)
+}
+
+/// The number of accesses that a request asks for.
+pub(super) fn limit(asked: u32) -> Result<usize, Status> {
+    match asked as usize {
+        0 => Ok(DEFAULT_LIMIT),
+        limit @ 1..=MAX_LIMIT => Ok(limit),
+        _ => Err(status::invalid("limit", "1 to 500, or 0 for 50")),
+    }
+}
+
+/// A page token is the position after which the page starts. It contains nothing that its holder has not seen.
+pub(super) fn token(last: Option<RecordPosition>) -> Vec<u8> {
+    let numbers = last.map(|place| [place.time_ms, place.node_id, place.position]);
+    numbers.into_iter().flatten().flat_map(u64::to_be_bytes).collect()
+}
+
+/// The position in a token; `None` for the first page.
+pub(super) fn place(token: &[u8]) -> Result<Option<RecordPosition>, Status> {
+    if token.is_empty() {
+        return Ok(None);
+    }
+    let numbers: Option<Vec<u64>> =
+        token.chunks(8).map(|number| number.try_into().ok().map(u64::from_be_bytes)).collect();
+    match numbers.as_deref() {
+        Some([time_ms, node_id, position]) => {
+            Ok(Some(RecordPosition { time_ms: *time_ms, node_id: *node_id, position: *position }))
+        }
+        _ => Err(status::invalid("page", "is not the next_page of an answer")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_runtime::config::AuditConfig;
+    use dancu_runtime::metrics::Metrics;
+
+    use super::*;
+    use crate::audit::Owner;
+
+    /// Such records used to end a person's history.
+    #[test]
+    fn unreadable_record_does_not_hide_later_ones() {
+        let data = tempfile::tempdir().unwrap();
+        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
+        let audit = Audit::open(data.path(), owner, &AuditConfig::default(), &Arc::new(Metrics::new()));
+        let places = [9, 8, 7].map(|time_ms| RecordPosition { time_ms, node_id: 4, position: time_ms });
+        let page = |looks| read(&audit, &places, looks, (2, 1_000), |_| true).unwrap();
+        assert_eq!((page(2).accesses.len(), page(2).last), (0, Some(places[1])));
+        assert_eq!(page(3).last, None);
+    }
+
+    #[test]
+    fn token_decodes_to_its_position_and_other_bytes_are_refused() {
+        let last = RecordPosition { time_ms: 1, node_id: u64::MAX, position: 3 };
+        assert_eq!(place(&token(Some(last))).unwrap(), Some(last));
+        assert_eq!(place(&token(None)).unwrap(), None);
+        for bad in [1, 8, 16, 23, 25, 32] {
+            assert!(place(&vec![0; bad]).is_err(), "{bad} bytes");
+        }
+        assert_eq!((limit(0).unwrap(), limit(500).unwrap()), (50, 500));
+        assert!(limit(501).is_err());
+    }
+}

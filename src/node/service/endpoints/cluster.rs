@@ -1,0 +1,168 @@
+//! ClusterAdmin: each method calls the node. These calls do not count towards the limit of requests in flight, because
+//! operators must get through during overload.
+
+use std::future::Future;
+use std::sync::Arc;
+
+use dancu_proto::cluster::{
+    AddNodeResponse, ConfirmRecoveryRequest, ConfirmRecoveryResponse, DigestRequest, DigestResponse,
+    EndedCluster, InitRequest, InitResponse, MoveNodeResponse, PromoteResponse, RaiseLevelResponse,
+    ReadRecoveryRequest, ReadRecoveryResponse, RemoveNodeResponse, RotateReceiptKeyResponse, StatusRequest,
+    StatusResponse, TransferLeadershipResponse, TriggerSnapshotResponse,
+};
+use dancu_proto::peer::admin_request::Op;
+use dancu_proto::peer::{AdminRequest, AdminResponse};
+use dancu_proto::store::{ConfirmRecovery, command};
+use dancu_sha256::hex;
+use tokio::time::{Instant, timeout_at};
+use tonic::{Request, Response, Status};
+
+use super::policy;
+use crate::raft::{Error, Node};
+use crate::service::call::Call;
+use crate::service::{Shared, deadline, status};
+
+service! {
+    cluster::cluster_admin_server::ClusterAdmin;
+    order init(InitRequest) -> InitResponse = init;
+    order add_node(AddNodeRequest) -> AddNodeResponse = async |order, it| {
+        check_address(&it.peer_address, "peer_address")?;
+        Ok(AddNodeResponse { member: order.lead(Op::Add(it)).await?.added })
+    };
+    order promote(PromoteRequest) -> PromoteResponse = async |order, it| {
+        check_node_id(it.node_id)?;
+        order.lead(Op::Promote(it)).await?;
+        Ok(PromoteResponse {})
+    };
+    order remove_node(RemoveNodeRequest) -> RemoveNodeResponse = async |order, it| {
+        check_node_id(it.node_id)?;
+        order.lead(Op::Remove(it)).await?;
+        Ok(RemoveNodeResponse {})
+    };
+    order move_node(MoveNodeRequest) -> MoveNodeResponse = async |order, it| {
+        check_node_id(it.node_id)?;
+        check_address(&it.peer_address, "peer_address")?;
+        Ok(MoveNodeResponse { member: order.lead(Op::Relocate(it)).await?.added })
+    };
+    order transfer_leadership(TransferLeadershipRequest) -> TransferLeadershipResponse = async |order, it| {
+        Ok(TransferLeadershipResponse { leader_id: order.lead(Op::Transfer(it)).await?.leader_id })
+    };
+    order raise_level(RaiseLevelRequest) -> RaiseLevelResponse = async |order, it| {
+        Ok(RaiseLevelResponse { level: order.lead(Op::Raise(it)).await?.level })
+    };
+    order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
+        order.within(async { order.node.replica()?.hold_everywhere().await }).await
+    };
+    order trigger_snapshot(TriggerSnapshotRequest) -> TriggerSnapshotResponse = async |order, _| {
+        let snapshot_index = order.within(order.node.trigger_snapshot(order.deadline)).await?;
+        Ok(TriggerSnapshotResponse { snapshot_index })
+    };
+    order rotate_receipt_key(RotateReceiptKeyRequest) -> RotateReceiptKeyResponse = async |order, _| {
+        let (kid, since_ms) = order.within(order.node.rotate_receipt_key(order.deadline)).await?;
+        Ok(RotateReceiptKeyResponse { node_id: order.node.member().node_id, kid, since_ms })
+    };
+    order status(StatusRequest) -> StatusResponse = statuses;
+    order digest(DigestRequest) -> DigestResponse = digest;
+    call read_recovery(ReadRecoveryRequest) -> ReadRecoveryResponse = recovery;
+    call confirm_recovery(ConfirmRecoveryRequest) -> ConfirmRecoveryResponse = confirm;
+}
+
+/// A call of an operator to the node.
+pub(super) struct Order {
+    node: Arc<Node>,
+    deadline: Instant,
+}
+
+impl Shared {
+    async fn carry_out<Q, A>(
+        &self,
+        request: Request<Q>,
+        serve: impl AsyncFnOnce(&Order, Q) -> Result<A, Status>,
+    ) -> Result<Response<A>, Status> {
+        let deadline = deadline::of(request.metadata(), &self.limits)?;
+        let order = Order { node: self.node.clone(), deadline };
+        serve(&order, request.into_inner()).await.map(Response::new)
+    }
+}
+
+impl Order {
+    /// Has the leader carry out an operation.
+    async fn lead(&self, op: Op) -> Result<AdminResponse, Status> {
+        let request = AdminRequest { op: Some(op) };
+        let response = self.within(self.node.admin(request, self.deadline)).await?;
+        if response.refused.is_empty() {
+            Ok(response)
+        } else {
+            Err(Error::ClusterState(response.refused).into())
+        }
+    }
+
+    /// Waits for the node until the deadline.
+    async fn within<T>(&self, work: impl Future<Output = Result<T, Error>>) -> Result<T, Status> {
+        let late = "the operation may still be in progress: check the cluster's status before repeating it";
+        let done = timeout_at(self.deadline, work).await;
+        Ok(done.unwrap_or_else(|_| Err(Error::Deadline(late.to_owned())))?)
+    }
+}
+
+async fn init(order: &Order, request: InitRequest) -> Result<InitResponse, Status> {
+    let addresses = request.peer_addresses;
+    for (position, address) in addresses.iter().enumerate() {
+        check_address(address, &format!("peer_addresses[{position}]"))?;
+    }
+    let (cluster_id, members) = order.within(order.node.init(addresses, order.deadline)).await?;
+    Ok(InitResponse { cluster_id, members })
+}
+
+async fn statuses(order: &Order, request: StatusRequest) -> Result<StatusResponse, Status> {
+    let node = &order.node;
+    let nodes = if request.local_only {
+        vec![node.status()]
+    } else {
+        order.within(async { Ok(node.cluster_status().await) }).await?
+    };
+    Ok(StatusResponse { cluster_id: node.about().cluster_id, nodes })
+}
+
+async fn digest(order: &Order, request: DigestRequest) -> Result<DigestResponse, Status> {
+    let digest = order.within(order.node.digest(request.at_least_revision, order.deadline)).await?;
+    Ok(DigestResponse {
+        revision: digest.revision,
+        persons: digest.persons,
+        sha256: hex(&digest.sha256),
+        index: digest.index.unwrap_or_default(),
+        chain_hash: hex(&digest.chain_hash),
+    })
+}
+
+async fn recovery(call: &Call, _: ReadRecoveryRequest) -> Result<ReadRecoveryResponse, Status> {
+    let stand = call.policies().await?;
+    let Some(recovery) = stand.policies().recovery() else { return Ok(ReadRecoveryResponse::default()) };
+    let forks = recovery.lineage.iter().flat_map(|lineage| &lineage.forks);
+    let ended = forks.map(|fork| EndedCluster {
+        cluster_id: fork.cluster_id.clone(),
+        revision: fork.revision(),
+        at_ms: fork.at_ms,
+    });
+    Ok(ReadRecoveryResponse {
+        ended: ended.collect(),
+        lost_changes: recovery.lost_changes.clone(),
+        confirmed_at_ms: recovery.confirmed_at_ms,
+    })
+}
+
+async fn confirm(call: &Call, _: ConfirmRecoveryRequest) -> Result<ConfirmRecoveryResponse, Status> {
+    let op = command::Op::ConfirmRecovery(ConfirmRecovery {});
+    Ok(ConfirmRecoveryResponse { changed: policy::changed(call, op).await?.changed })
+}
+
+fn check_address(address: &str, field: &str) -> Result<(), Status> {
+    let complete = address
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
+    if complete { Ok(()) } else { Err(status::invalid(field, "must be of the form host:port")) }
+}
+
+fn check_node_id(id: u64) -> Result<(), Status> {
+    if id == 0 { Err(status::invalid("node_id", "must be at least 1")) } else { Ok(()) }
+}

@@ -1,0 +1,85 @@
+//! Consent: recording, ending and listing consents. `domain::policy` decides whether a consent covers a call.
+
+use dancu_domain::policy;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    CheckConsentRequest, ConsentRecord, ConsentResponse, ErrorReason, GrantConsentRequest,
+    ListConsentsRequest, ListConsentsResponse, Operation, RequestContext, WithdrawConsentRequest,
+};
+use dancu_proto::store::GrantConsent;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::reply::Reply;
+use dancu_runtime::machine::now_ms;
+use tonic::{Code, Status};
+
+use crate::service::call::Call;
+use crate::service::lookup::Lookup;
+use crate::service::read::valid_key;
+use crate::service::{status, write};
+
+service! {
+    registry::consent_server::Consent;
+    call grant(GrantConsentRequest) -> ConsentResponse = grant;
+    call withdraw(WithdrawConsentRequest) -> ConsentResponse = withdraw;
+    read check(CheckConsentRequest) -> ConsentResponse = checked;
+    read list(ListConsentsRequest) -> ListConsentsResponse = listed;
+}
+
+async fn grant(call: &Call, request: GrantConsentRequest) -> Result<ConsentResponse, Status> {
+    let context = write::validated_context(call, request.context)?;
+    let key = valid_key(request.key, "key")?;
+    let consent = status::required(request.consent, "consent")?;
+    policy::check::consent(&consent)?;
+    let grant = GrantConsent { key: Some(key), consent: Some(consent) };
+    change(call, context, Op::GrantConsent(grant)).await
+}
+
+async fn withdraw(call: &Call, request: WithdrawConsentRequest) -> Result<ConsentResponse, Status> {
+    let context = write::validated_context(call, request.context)?;
+    policy::check::consent_id(&request.consent_id, "consent_id")?;
+    change(call, context, Op::WithdrawConsent(request.consent_id)).await
+}
+
+async fn change(call: &Call, context: RequestContext, op: Op) -> Result<ConsentResponse, Status> {
+    match call.write(Some(context), op).await? {
+        (Reply::Consent(consent), revision) => Ok(ConsentResponse {
+            meta: Some(call.meta_of_write(revision, 0)),
+            in_force: policy::in_force(&consent, now_ms()),
+            consent: Some(consent),
+        }),
+        _ => Err(status::broken("the reply to a change of a consent has the wrong kind")),
+    }
+}
+
+async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentResponse, Status> {
+    policy::check::consent_id(&request.consent_id, "consent_id")?;
+    let view = call.read(None, |_| Ok(())).await?;
+    let unknown = || {
+        let detail = "there is no such consent that this agency may see";
+        let unknown = rejection(ErrorReason::ConsentUnknown, "consent_id", detail);
+        view.refusal(&unknown)
+    };
+    let consent = view.consent(&request.consent_id)?.ok_or_else(unknown)?;
+    let is_own = view.licence().agency().is_some_and(|agency| agency.agency_id == consent.agency_id);
+    if !is_own {
+        view.licence().may(Operation::GrantConsent, "").map_err(|_| unknown())?;
+        // The reason why the person is hidden would reveal that the consent exists. A failed disk reveals nothing.
+        let hidden = |why: Status| if why.code() == Code::Internal { why } else { unknown() };
+        view.record(consent.person_uid, "consent_id").map_err(hidden)?;
+    }
+    view.shows(consent.person_uid);
+    let in_force = policy::in_force(&consent, now_ms());
+    let consent = ConsentRecord { person_uid: view.licence().known(consent.person_uid), ..consent };
+    Ok(ConsentResponse { meta: Some(call.meta_of_read(&view, 0)), consent: Some(consent), in_force })
+}
+
+async fn listed(call: &Lookup, request: ListConsentsRequest) -> Result<ListConsentsResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let view = call.read(None, |licence| licence.may(Operation::GrantConsent, "")).await?;
+    let person = view.only(&key, "key")?.person;
+    let mut consents = view.consents_of(person.uid)?;
+    consents.iter_mut().for_each(|consent| consent.person_uid = view.licence().known(consent.person_uid));
+    let answer =
+        ListConsentsResponse { meta: Some(call.meta_of_read(&view, person.record_revision)), consents };
+    call.sendable(answer, "key")
+}

@@ -1,0 +1,97 @@
+//! Credentials and EidAccount: a person's credentials, and the account for electronic identification. Each write becomes one
+//! command; `domain::command` decides which changes of status are allowed.
+
+use dancu_domain::policy::Licence;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::CredentialStatus::{self, Revoked, Suspended, Valid};
+use dancu_proto::registry::change_credential::Change;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{
+    ChangeCredential, ChangeEid, CredentialStatusChange, CredentialStatusRequest, EidLevel, EidState,
+    ErrorReason, PersonField, PersonKey, ReadCredentialsRequest, ReadCredentialsResponse, ReadEidRequest,
+    ReadEidResponse,
+};
+use tonic::Status;
+
+use crate::service::lookup::Lookup;
+use crate::service::read::valid_key;
+use crate::service::status;
+
+service! {
+    registry::credentials_server::Credentials;
+    write issue_credential(IssueCredentialRequest) -> WriteResponse = |it| {
+        let key = valid_key(it.key, "key")?;
+        Ok(changed(Some(key), Change::Issue(status::required(it.credential, "credential")?)))
+    };
+    write update_credential(UpdateCredentialRequest) -> WriteResponse = |it| {
+        Ok(changed(None, Change::Update(status::required(it.credential, "credential")?)))
+    };
+    write suspend_credential(CredentialStatusRequest) -> WriteResponse = |it| with(Suspended, it);
+    write unsuspend_credential(CredentialStatusRequest) -> WriteResponse = |it| with(Valid, it);
+    write revoke_credential(CredentialStatusRequest) -> WriteResponse = |it| with(Revoked, it);
+    read read_credentials(ReadCredentialsRequest) -> ReadCredentialsResponse = held;
+}
+
+fn changed(key: Option<PersonKey>, change: Change) -> Op {
+    Op::Credential(ChangeCredential { key, change: Some(change) })
+}
+
+/// The write that gives a credential a status.
+fn with(status: CredentialStatus, request: CredentialStatusRequest) -> Result<Op, Status> {
+    let credential = Some(status::required(request.credential, "credential")?);
+    let since = Some(status::required(request.since, "since")?);
+    Ok(changed(None, Change::Status(CredentialStatusChange { credential, status: status.into(), since })))
+}
+
+service! {
+    registry::eid_account_server::EidAccount;
+    write set_eid_level(SetEidLevelRequest) -> WriteResponse = |it| {
+        if !EidLevel::try_from(it.level).is_ok_and(|level| level != EidLevel::Unspecified) {
+            return Err(status::invalid("level", "LEVEL_1 or LEVEL_2"));
+        }
+        let on = Some(status::required(it.on, "on")?);
+        Ok(Op::Eid(ChangeEid { key: it.key, level: it.level, on, ..ChangeEid::default() }))
+    };
+    write lock_eid(LockEidRequest) -> WriteResponse = |it| {
+        if it.reason.is_empty() {
+            return Err(status::invalid("reason", "1 to 200 characters"));
+        }
+        let state = EidState::Locked.into();
+        Ok(Op::Eid(ChangeEid { key: it.key, state, lock_reason: it.reason, ..ChangeEid::default() }))
+    };
+    write unlock_eid(UnlockEidRequest) -> WriteResponse = |it| {
+        Ok(Op::Eid(ChangeEid { key: it.key, state: EidState::Unlocked.into(), ..ChangeEid::default() }))
+    };
+    read read_eid(ReadEidRequest) -> ReadEidResponse = async |call, it| account(call, it, false).await;
+    read use_eid(ReadEidRequest) -> ReadEidResponse = async |call, it| account(call, it, true).await;
+}
+
+/// The credentials of a person.
+async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCredentialsResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let need = |licence: &Licence| licence.may_read(&[PersonField::Credentials], "");
+    let view = call.read(request.options.as_ref(), need).await?;
+    let person = view.only(&key, "key")?.person;
+    call.access_record.set_fields(&[PersonField::Credentials]);
+    let meta = Some(call.meta_of_read(&view, person.record_revision));
+    Ok(ReadCredentialsResponse { meta, credentials: view.licence().visible(person).credentials })
+}
+
+/// The account of a person. For use it must not be locked.
+async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result<ReadEidResponse, Status> {
+    let key = valid_key(request.key, "key")?;
+    let need = |licence: &Licence| licence.may_read(&[PersonField::EidAccount], "");
+    let view = call.read(request.options.as_ref(), need).await?;
+    let person = view.only(&key, "key")?.person;
+    call.access_record.set_fields(&[PersonField::EidAccount]);
+    let refuse = |reason, detail: &str| Err(view.refusal(&rejection(reason, "key", detail)));
+    let Some(account) = person.eid_account.filter(|account| account.level() != EidLevel::Unspecified) else {
+        let detail = "the person has no electronic identity account";
+        return refuse(ErrorReason::CredentialNotFound, detail);
+    };
+    if to_use && account.state() == EidState::Locked {
+        return refuse(ErrorReason::EidLocked, "the electronic identity account is locked");
+    }
+    let meta = Some(call.meta_of_read(&view, person.record_revision));
+    Ok(ReadEidResponse { meta, account: Some(account) })
+}

@@ -1,0 +1,222 @@
+//! One message of a feed: a page of a snapshot, the changes after the cursor, or people with new or ended consents.
+//!
+//! Each message reads the state linearizably, so it reflects every acknowledged change of policies.
+
+use std::borrow::Cow;
+use std::collections::VecDeque;
+
+use dancu_domain::feed::{PersonChange, Scope, holds_for, may_have_changed};
+use dancu_proto::registry::{
+    ConsentRecord, FeedCursor, FeedItem, FeedMoment, FollowRequest, FollowResponse, SnapshotReason,
+};
+use dancu_runtime::machine::now_ms;
+use prost::Message;
+use tonic::Status;
+
+use crate::raft::{AsOfError, ReadError, ScanLimit};
+use crate::service::lookup::Lookup;
+use crate::service::read::LicensedView;
+
+/// Limits of a message in people and bytes. A single revision may exceed them.
+const PEOPLE: usize = 1000;
+const BYTES: usize = 1 << 20;
+
+/// Interval of checks for new and ended consents.
+const CONSENTS_MS: u64 = 10_000;
+
+/// How a stream continues.
+enum Start {
+    /// After a cursor.
+    Resume(FeedCursor),
+    /// With everybody in scope, for this reason.
+    Snapshot(SnapshotReason),
+}
+
+/// The message after the cursor of a request.
+///
+/// # Errors
+/// `FEED_UNKNOWN`; refusals by the agency's licence; see [`crate::raft::Error`].
+pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse, Status> {
+    let (feed, view) = call.read_feed(&asked.feed, asked.context.as_ref()).await?;
+    let now_ms = now_ms();
+    let scope = Scope::new(feed, view.licence().clone(), now_ms)?;
+    call.access_record.set_fields(scope.fields());
+    let start = start(call, asked.cursor, &scope, view.revision());
+    let limit = ScanLimit { people: PEOPLE, bytes: BYTES.min(call.max_message_bytes() / 2) };
+    let (view, cluster_id) = (view.of_fields(scope.looks_at()), call.shared.node.about().cluster_id);
+    call.run_for_feed(move || Page { view: &view, scope: &scope, limit, now_ms, cluster_id }.after(start))
+        .await
+}
+
+/// Checks that a stream can continue from a cursor.
+fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, revision: u64) -> Start {
+    let Some(cursor) = cursor else { return Start::Snapshot(SnapshotReason::First) };
+    if cursor.revision > revision || !call.shared.node.goes_on_from(&cursor.cluster_id, cursor.revision) {
+        return Start::Snapshot(SnapshotReason::OtherRegister);
+    }
+    if cursor.scope != scope.digest() {
+        return Start::Snapshot(SnapshotReason::ScopeChanged);
+    }
+    Start::Resume(cursor)
+}
+
+/// Makes one message.
+struct Page<'a> {
+    view: &'a LicensedView,
+    scope: &'a Scope,
+    limit: ScanLimit,
+    now_ms: u64,
+    cluster_id: String,
+}
+
+impl Page<'_> {
+    fn after(&self, start: Start) -> Result<FollowResponse, Status> {
+        let made = match start {
+            Start::Resume(cursor) => self.go_on(cursor),
+            Start::Snapshot(reason) => self.first_page(reason),
+        };
+        let made = match made {
+            Err(ReadError::AsOf(AsOfError::RevisionCompacted { .. })) => {
+                self.first_page(SnapshotReason::Compacted)
+            }
+            made => made,
+        };
+        made.map_err(|error| self.view.failed(&error))
+    }
+
+    fn first_page(&self, reason: SnapshotReason) -> Result<FollowResponse, ReadError> {
+        let cursor = FeedCursor {
+            cluster_id: self.cluster_id.clone(),
+            revision: self.view.revision(),
+            scope: self.scope.digest(),
+            next_uid: 1,
+            // Consents that change during the snapshot are checked after it.
+            consents: self.scope.is_by_consent().then(|| self.moment()),
+            ..FeedCursor::default()
+        };
+        Ok(FollowResponse { snapshot: reason.into(), ..self.snapshot(cursor)? })
+    }
+
+    fn go_on(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+        // Revisions of an earlier cluster continue in this one.
+        let cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
+        if cursor.next_uid != 0 {
+            return self.snapshot(cursor);
+        }
+        let is_due = |last: &FeedMoment| self.now_ms.saturating_sub(last.clock_ms) >= CONSENTS_MS;
+        if cursor.next_consent_uid != 0 || cursor.consents.as_ref().is_some_and(is_due) {
+            return self.consents(cursor);
+        }
+        let scan = self.view.changes_after(cursor.revision, self.limit)?;
+        Ok(self.response(
+            self.items(scan.changes.iter().map(Cow::Borrowed))?,
+            FeedCursor { revision: scan.through, ..cursor },
+        ))
+    }
+
+    fn snapshot(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+        let (people, next) = self.view.people_as_of(cursor.revision, cursor.next_uid, self.limit)?;
+        let versions = people.into_iter().map(|after| Cow::Owned(PersonChange { before: None, after }));
+        Ok(self.response(self.items(versions)?, FeedCursor { next_uid: next.unwrap_or(0), ..cursor }))
+    }
+
+    /// People with consents that began or ended since the last check.
+    fn consents(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+        let since = cursor.consents.unwrap_or_default();
+        let until = cursor.consents_until.filter(|_| cursor.next_consent_uid != 0);
+        let now = self.moment();
+        let until = until.unwrap_or(FeedMoment { clock_ms: now.clock_ms.max(since.clock_ms), ..now });
+        let is_wanted = |consent: &ConsentRecord| {
+            holds_for(consent, self.scope.feed()) && may_have_changed(consent, &since, &until)
+        };
+        let (people, next) = self.view.consenting_from(cursor.next_consent_uid, self.limit, is_wanted)?;
+        let mut items = Vec::new();
+        for uid in people {
+            items.extend(self.scope.item_by_consent(uid, self.view)?);
+        }
+        items.iter().for_each(|item| self.view.shows(item.person_uid));
+        let cursor = match next {
+            Some(uid) => FeedCursor { consents_until: Some(until), next_consent_uid: uid, ..cursor },
+            None => FeedCursor { consents: Some(until), consents_until: None, next_consent_uid: 0, ..cursor },
+        };
+        Ok(self.response(items, cursor))
+    }
+
+    fn moment(&self) -> FeedMoment {
+        let (log_index, log_ms) = self.view.log_position();
+        FeedMoment { log_index, log_ms, clock_ms: self.now_ms }
+    }
+
+    fn response(&self, items: Vec<FeedItem>, cursor: FeedCursor) -> FollowResponse {
+        let complete_revision = if cursor.next_uid == 0 { cursor.revision } else { 0 };
+        let behind = self.view.revision().saturating_sub(cursor.revision);
+        FollowResponse { items, cursor: Some(cursor), complete_revision, behind, ..FollowResponse::default() }
+    }
+
+    /// The items for these versions. The access record names each person in them.
+    fn items<'a>(
+        &self,
+        versions: impl Iterator<Item = Cow<'a, PersonChange>>,
+    ) -> Result<Vec<FeedItem>, ReadError> {
+        let mut items = Vec::new();
+        for change in versions {
+            if let Some(item) = self.scope.item(change, self.view)? {
+                self.view.shows(item.person_uid);
+                items.push(item);
+            }
+        }
+        Ok(items)
+    }
+}
+
+/// Splits a message that exceeds the size limit: one revision may change many people. All parts but the last carry the cursor `before`,
+/// so a consumer that loses one of them receives all of them again.
+pub fn split(
+    message: FollowResponse,
+    before: Option<&FeedCursor>,
+    max_bytes: usize,
+) -> VecDeque<FollowResponse> {
+    if message.encoded_len() <= max_bytes {
+        return VecDeque::from([message]);
+    }
+    let FollowResponse { items, snapshot, cursor, complete_revision, behind } = message;
+    let part = || FollowResponse { cursor: before.cloned(), behind, ..FollowResponse::default() };
+    let (mut parts, mut bytes) = (VecDeque::from([FollowResponse { snapshot, ..part() }]), 0);
+    for item in items {
+        let size = item.encoded_len();
+        if bytes + size > max_bytes / 2 && bytes > 0 {
+            parts.push_back(part());
+            bytes = 0;
+        }
+        bytes += size;
+        parts.back_mut().expect("there is at least one part").items.push(item);
+    }
+    let last = parts.back_mut().expect("there is at least one part");
+    (last.cursor, last.complete_revision) = (cursor, complete_revision);
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_message_is_split_and_only_the_last_part_advances_the_cursor() {
+        let item = |person_uid| FeedItem { person_uid, written_at_ms: u64::MAX, ..FeedItem::default() };
+        let cursor = |revision| FeedCursor { revision, ..FeedCursor::default() };
+        let message = FollowResponse {
+            items: (1..=100).map(item).collect(),
+            cursor: Some(cursor(9)),
+            complete_revision: 9,
+            ..FollowResponse::default()
+        };
+        assert_eq!(split(message.clone(), Some(&cursor(8)), 1 << 20), std::slice::from_ref(&message));
+        let parts = Vec::from(split(message.clone(), Some(&cursor(8)), 200));
+        assert!(parts.len() > 5 && parts.iter().all(|part| part.encoded_len() <= 200));
+        let (last, others) = parts.split_last().unwrap();
+        assert_eq!((last.cursor.clone(), last.complete_revision), (Some(cursor(9)), 9));
+        assert!(others.iter().all(|part| part.cursor == Some(cursor(8)) && part.complete_revision == 0));
+        let all: Vec<_> = parts.iter().flat_map(|part| part.items.clone()).collect();
+        assert!(all == message.items);
+    }
+}

@@ -1,0 +1,73 @@
+//! gRPC health: SERVING while the node is ready, for "" and for each service; and for "stale" while the node answers stale
+//! reads.
+//!
+//! ClusterAdmin is always SERVING: a node that waits for a cluster must be reachable to join one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::cluster::cluster_admin_server::ClusterAdminServer;
+use tonic::server::NamedService;
+use tonic_health::ServingStatus;
+use tonic_health::pb::health_server::{Health, HealthServer};
+use tonic_health::server::{HealthReporter, health_reporter};
+
+use super::{Shared, dispatch};
+
+/// The interval of readiness checks.
+const PERIOD: Duration = Duration::from_millis(200);
+
+/// The operators' service by its full name.
+const ADMIN: &str = <ClusterAdminServer<Arc<Shared>> as NamedService>::NAME;
+
+/// The service name whose health says whether BOUNDED_STALE reads are answered.
+const STALE: &str = "stale";
+
+/// The health service, kept up to date until the server stops.
+pub(super) fn start(shared: &Arc<Shared>) -> HealthServer<impl Health> {
+    let (reporter, server) = health_reporter();
+    tokio::spawn(follow(shared.clone(), reporter));
+    server
+}
+
+async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {
+    reporter.set_service_status(ADMIN, ServingStatus::Serving).await;
+    let mut ticks = tokio::time::interval(PERIOD);
+    let mut last = None;
+    let mut last_stale = None;
+    loop {
+        let stopping = tokio::select! {
+            biased;
+            () = shared.stopping.cancelled() => true,
+            _ = ticks.tick() => false,
+        };
+        let ready = if stopping { Err("the server is stopping".to_owned()) } else { shared.node.readiness() };
+        let stale = !stopping && shared.node.serves_stale().is_ok();
+        if last_stale != Some(stale) {
+            reporter.set_service_status(STALE, serving(stale)).await;
+            last_stale = Some(stale);
+        }
+        if last.as_ref() != Some(&ready) {
+            match &ready {
+                Ok(()) => tracing::info!("ready: serving requests"),
+                Err(why) => tracing::info!("not ready: {why}"),
+            }
+            report(&reporter, ready.is_ok()).await;
+            last = Some(ready);
+        }
+        if stopping {
+            reporter.set_service_status(ADMIN, ServingStatus::NotServing).await;
+            return;
+        }
+    }
+}
+
+async fn report(reporter: &HealthReporter, ready: bool) {
+    for name in dispatch::services("dancu.registry.").chain([""]) {
+        reporter.set_service_status(name, serving(ready)).await;
+    }
+}
+
+fn serving(serves: bool) -> ServingStatus {
+    if serves { ServingStatus::Serving } else { ServingStatus::NotServing }
+}

@@ -1,0 +1,144 @@
+//! The gRPC services, one file or folder each. The parent folder handles a request before and after its method.
+
+/// Implements a service from a table of its methods, whose messages are those of its package. The kind of a method says what the
+/// function behind it gets:
+///
+/// | kind | function |
+/// |---|---|
+/// | `read` | of a `Lookup` of the caller, who is identified, and the request: see `Shared::lookup` |
+/// | `write` | of the request, and makes the write: see `write::one` |
+/// | `call` | of the `Call` and the request |
+/// | `order` | of the operator's `Order` and the request: see `cluster` |
+///
+/// Methods of other kinds follow in braces.
+macro_rules! service {
+    (
+        $package:ident::$server:ident::$service:ident;
+        $($kind:ident $name:ident($request:ident) -> $response:ident = $function:expr;)*
+        $({ $($other:tt)* })?
+    ) => {
+        #[tonic::async_trait]
+        impl dancu_proto::$package::$server::$service for crate::service::endpoints::Api {
+            $(
+                async fn $name(
+                    &self,
+                    request: tonic::Request<dancu_proto::$package::$request>,
+                ) -> Result<tonic::Response<dancu_proto::$package::$response>, tonic::Status> {
+                    answer!($kind, self, request, $function)
+                }
+            )*
+            $($($other)*)?
+        }
+    };
+}
+
+/// The body of a method: see [`service!`].
+macro_rules! answer {
+    (read, $shared:ident, $request:ident, $function:expr) => {
+        $shared
+            .lookup($request, async |call: &crate::service::lookup::Lookup, request| {
+                call.identify_reader(request.context.as_ref())?;
+                $function(call, request).await
+            })
+            .await
+    };
+    (write, $shared:ident, $request:ident, $function:expr) => {
+        $shared
+            .answer($request, async |call: &crate::service::call::Call, mut request| {
+                crate::service::write::one(call, request.context.take(), request, $function).await
+            })
+            .await
+    };
+    (call, $shared:ident, $request:ident, $function:expr) => {
+        $shared.answer($request, $function).await
+    };
+    (order, $shared:ident, $request:ident, $function:expr) => {
+        $shared.carry_out($request, $function).await
+    };
+}
+
+mod access;
+mod audit;
+mod cluster;
+mod consent;
+mod credentials;
+pub(super) mod feed;
+mod health;
+mod policy;
+pub(crate) mod registry;
+pub(super) mod statistics;
+mod uin;
+mod units;
+mod verification;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use dancu_domain::units::all as all_units;
+use dancu_proto::DESCRIPTORS;
+use dancu_proto::cluster::cluster_admin_server::ClusterAdminServer;
+use dancu_proto::registry::admin_units_server::AdminUnitsServer;
+use dancu_proto::registry::audit_server::AuditServer;
+use dancu_proto::registry::change_feed_server::ChangeFeedServer;
+use dancu_proto::registry::consent_server::ConsentServer;
+use dancu_proto::registry::credentials_server::CredentialsServer;
+use dancu_proto::registry::data_access_server::DataAccessServer;
+use dancu_proto::registry::eid_account_server::EidAccountServer;
+use dancu_proto::registry::policy_server::PolicyServer;
+use dancu_proto::registry::population_registry_server::PopulationRegistryServer;
+use dancu_proto::registry::statistics_server::StatisticsServer;
+use dancu_proto::registry::uin_management_server::UinManagementServer;
+use dancu_proto::registry::verification_server::VerificationServer;
+
+use super::dispatch::{self, Dispatcher};
+use super::{ServeError, Shared};
+
+/// Implements all generated services. The orphan rule requires a type of this crate.
+struct Api(Arc<Shared>);
+
+impl Deref for Api {
+    type Target = Arc<Shared>;
+
+    fn deref(&self) -> &Arc<Shared> {
+        &self.0
+    }
+}
+
+/// All services, in the dispatcher.
+pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
+    // Now, so that no request waits for that.
+    tracing::debug!(units = all_units().len(), "loaded the lists of administrative units");
+    let limit = shared.limits.max_message_bytes;
+    // Responses are limited where they are built (call.rs), with a better error than the transport's.
+    let answer_limit = usize::MAX;
+    let mut calls = Dispatcher::new(&shared.metrics, limit, shared.clone())
+        .with(health::start(shared))
+        .with(reflection("grpc.reflection.v1.ServerReflection").build_v1()?)
+        .with(reflection("grpc.reflection.v1alpha.ServerReflection").build_v1alpha()?);
+    /// Adds services with these limits.
+    macro_rules! add {
+        ($($server:ident)*) => {$(
+            let server = $server::new(Api(shared.clone()));
+            calls = calls.with(
+                server.max_decoding_message_size(limit).max_encoding_message_size(answer_limit),
+            );
+        )*};
+    }
+    add!(PopulationRegistryServer VerificationServer DataAccessServer UinManagementServer CredentialsServer);
+    add!(EidAccountServer PolicyServer ChangeFeedServer StatisticsServer ConsentServer AuditServer);
+    add!(AdminUnitsServer ClusterAdminServer);
+    Ok(calls)
+}
+
+/// The reflection service for this listener. The protocol between nodes has a listener of its own. Each version of reflection
+/// lists only itself.
+pub(super) fn reflection(own: &'static str) -> tonic_reflection::server::Builder<'static> {
+    dispatch::services("dancu.")
+        .chain(["grpc.health.v1.Health", own])
+        .fold(
+            tonic_reflection::server::Builder::configure(),
+            tonic_reflection::server::Builder::with_service_name,
+        )
+        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+}

@@ -1,0 +1,159 @@
+//! FindPersons: searches people by name, in pages that all show the same revision.
+//!
+//! The first page uses the requested read mode, by default a staleness of at most five seconds. Its revision is in the token
+//! for the next page, which is read as of that revision. Each page reads a bounded number of index rows. So a search for a
+//! common name in a small unit may return a page with few or no people that is not the last.
+//!
+//! An agency limited to some provinces must not learn of people elsewhere, not even from the positions in tokens. Its pages
+//! read more index rows, and a token holds the position of the last person whom the agency may see.
+
+use dancu_domain::policy::Licence;
+use dancu_domain::units::{self, Coverage};
+use dancu_domain::{matching, text, validate};
+use dancu_proto::registry::{
+    Address, Consistency, FindPersonsRequest, FindPersonsResponse, FoundPerson, Operation, PartialDate,
+    Person, ReadOptions, Rejection,
+};
+use prost::Message;
+use tonic::Status;
+
+use super::page::Page;
+use crate::raft::NameCursor;
+use crate::service::lookup::Lookup;
+use crate::service::read::LicensedView;
+use crate::service::status;
+
+/// Default staleness of a first page.
+const DEFAULT_STALENESS_MS: u64 = 5_000;
+/// Maximum index reads per page: few enough to end soon, enough to fill a page although a unit excludes most people.
+const READS: usize = 8;
+/// The same for an agency limited to some provinces, with the number of people per read. More people than share any one name,
+/// so that a search does not stop halfway.
+const PROVINCIAL_READS: (usize, usize) = (200, 1_000);
+
+/// One page of a search.
+pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPersonsResponse, Status> {
+    validate::find(&request)?;
+    let limit = validate::find_limit(request.limit)?;
+    let (view, after) = if request.page.is_empty() {
+        let options = request.options.unwrap_or_else(recent);
+        (call.read(Some(&options), may_find).await?, None)
+    } else {
+        let foreign =
+            || status::invalid("page", "is not the next_page of this search: start the search again");
+        let page = Page::of(&request.page, &request).ok_or_else(foreign)?;
+        let view = call.read(Some(&as_of(page.revision)), may_find).await?.at_instant(page.instant_ms)?;
+        (view, Some(page.after))
+    };
+    let meta = call.meta_of_read(&view, 0);
+    let revision = view.revision();
+    let search = Search::of(&request, limit, call.max_message_bytes() / 2);
+    let (persons, next) = call.run_batch(move || search.page(&view, after)).await?;
+    let next_page = next.map(|after| Page { revision, instant_ms: u64::MAX, after }.token(&request));
+    Ok(FindPersonsResponse { meta: Some(meta), persons, next_page: next_page.unwrap_or_default().into() })
+}
+
+/// Hits are whole records, so the licence must cover every field.
+fn may_find(licence: &Licence) -> Result<(), Rejection> {
+    licence.may(Operation::Find, "")?;
+    licence.may_read_whole()
+}
+
+fn recent() -> ReadOptions {
+    ReadOptions {
+        consistency: Consistency::BoundedStale.into(),
+        max_staleness_ms: DEFAULT_STALENESS_MS,
+        ..ReadOptions::default()
+    }
+}
+
+fn as_of(revision: u64) -> ReadOptions {
+    ReadOptions { consistency: Consistency::AsOf.into(), revision, ..ReadOptions::default() }
+}
+
+/// The criteria of a search, and the limits of a page.
+struct Search {
+    name: String,
+    born: Option<PartialDate>,
+    unit: Option<Address>,
+    /// For the edition of units in the results; the other options are not used here.
+    options: Option<ReadOptions>,
+    limit: usize,
+    max_bytes: usize,
+}
+
+impl Search {
+    fn of(request: &FindPersonsRequest, limit: usize, max_bytes: usize) -> Self {
+        let name = text::nfc_trimmed(&request.name).into_owned();
+        let (unit, options) = (request.unit.clone(), request.options);
+        Self { name, born: request.birth_date, unit, options, limit, max_bytes }
+    }
+
+    /// The people after a position, and the position for the next page.
+    fn page(
+        &self,
+        view: &LicensedView,
+        after: Option<NameCursor>,
+    ) -> Result<(Vec<FoundPerson>, Option<NameCursor>), Status> {
+        let folded = text::folded(&self.name);
+        let of_provinces = view.licence().is_of_provinces();
+        let (mut hits, mut bytes) = (Vec::new(), 0);
+        let (reads, at_once) = if of_provinces { PROVINCIAL_READS } else { (READS, self.limit) };
+        // The position of the next read, and of the next page.
+        let (mut place, mut goes_on) = (after, after);
+        for _ in 0..reads {
+            // One more than the page can hold, to see whether there is another page.
+            let wanted = (at_once - hits.len()).max(1);
+            let (rows, next) = view.named(&folded, self.born, place, wanted)?;
+            for person in rows.into_iter().filter_map(|row| row.person) {
+                if !view.covers(&person)? {
+                    continue;
+                }
+                let (uid, here) = (person.uid, place_of(&person));
+                if let Some(hit) = self.hit(view, person) {
+                    bytes += hit.encoded_len();
+                    if hits.len() == self.limit || bytes > self.max_bytes && !hits.is_empty() {
+                        return Ok((hits, goes_on));
+                    }
+                    view.shows(uid);
+                    hits.push(hit);
+                }
+                goes_on = Some(here);
+            }
+            if next.is_none() {
+                return Ok((hits, None));
+            }
+            place = next;
+            if !of_provinces {
+                goes_on = next;
+            }
+        }
+        if of_provinces && goes_on == after {
+            let detail = "too many people have this name: add the birth date, or at least the year";
+            return Err(status::invalid("birth_date", detail));
+        }
+        Ok((hits, goes_on))
+    }
+
+    fn hit(&self, view: &LicensedView, person: Person) -> Option<FoundPerson> {
+        let lives_there =
+            self.unit.as_ref().is_none_or(|unit| within(person.permanent_residence.as_ref(), unit));
+        let name = person.full_name();
+        let strength = matching::strength(&self.name, &name);
+        lives_there.then(|| FoundPerson {
+            person: Some(view.shown(person, self.options.as_ref())),
+            name_strength: strength.into(),
+        })
+    }
+}
+
+/// A person's position in the index of names.
+fn place_of(person: &Person) -> NameCursor {
+    let born = person.birth_date.unwrap_or_default();
+    NameCursor { born: (born.year, born.month, born.day), uid: person.uid }
+}
+
+/// True when an address certainly lies in a unit.
+fn within(held: Option<&Address>, unit: &Address) -> bool {
+    held.is_some_and(|held| units::covers(unit, held) == Coverage::Covers)
+}

@@ -1,0 +1,194 @@
+//! Import: a stream of chunks of people. Each chunk is one command with its own request id.
+//!
+//! ```text
+//! chunk 1 ─ check ─┬─ write ──────────┬─> answer 1
+//! chunk 2 ─ check ─┼─ write ────┬─────┼─> answer 2     at most 4 at once, answers in the order of chunks
+//! chunk 3 ─ check ─┼─ write ────┼──┬──┼─> answer 3
+//! chunk 4          └ in flight ─┘  │  │
+//! ```
+//!
+//! A chunk is read from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender down to
+//! the speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not abort a
+//! chunk. The stream ends at the first chunk that cannot be applied as a whole. All chunks answered before are durable, and the
+//! client resumes after them on a new stream.
+
+use std::sync::Arc;
+
+use dancu_domain::validate;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{
+    Atomicity, CreatePerson, ErrorReason, ImportReject, ImportRequest, ImportResponse, Person,
+    RequestContext, ResponseMeta, Write, WriteOutcome, write_outcome,
+};
+use dancu_proto::store::{WriteSet, command};
+use futures::stream::{self, BoxStream, StreamExt};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio_util::sync::CancellationToken;
+use tonic::{Status, Streaming};
+use tracing::{Instrument, Span};
+
+use crate::service::caller::Caller;
+use crate::service::dispatch::{ConnectionContext, IMPORT, Record};
+use crate::service::{Shared, status, write};
+
+/// Maximum number of chunks in progress, on one stream and on all streams of a node together.
+pub const CHUNKS: usize = 4;
+/// Limit of chunk numbers, so that the import's id, a "/" and the number fit into a request id.
+const MAX_CHUNK: u64 = 100_000_000_000;
+
+/// The answers to the chunks of a stream, in order.
+pub fn answers(
+    shared: Arc<Shared>,
+    (connection, place): (Arc<ConnectionContext>, OwnedSemaphorePermit),
+    chunks: Streaming<ImportRequest>,
+) -> BoxStream<'static, Result<ImportResponse, Status>> {
+    let state = Reader { shared, connection, chunks, import: None, next: 0, _place: place };
+    let jobs = stream::unfold(Some(state), |reader| async {
+        let mut reader = reader?;
+        match reader.chunk().await {
+            Ok(None) => None,
+            Ok(Some(job)) => Some((Ok(job), Some(reader))),
+            Err(status) => Some((Err(status), None)),
+        }
+    });
+    let span = Span::current();
+    jobs.map(move |job| {
+        let span = span.clone();
+        async move {
+            let job = job?;
+            let gone = CancellationToken::new();
+            let _here = gone.clone().drop_guard();
+            tokio::spawn(job.run(gone).instrument(span)).await.unwrap_or_else(|_| Err(died()))
+        }
+    })
+    .buffered(CHUNKS)
+    .boxed()
+}
+
+fn died() -> Status {
+    status::broken("the task of an import chunk panicked")
+}
+
+/// Reads and checks the chunks of one stream.
+struct Reader {
+    shared: Arc<Shared>,
+    connection: Arc<ConnectionContext>,
+    chunks: Streaming<ImportRequest>,
+    import: Option<RequestContext>,
+    next: u64,
+    _place: OwnedSemaphorePermit,
+}
+
+impl Reader {
+    /// The next valid chunk; `None` at the end of the stream.
+    async fn chunk(&mut self) -> Result<Option<Chunk>, Status> {
+        let Some(request) = self.shared.next_part(&mut self.chunks).await? else { return Ok(None) };
+        if self.import.is_none() {
+            let context = import_context(&self.connection.caller, request.context);
+            // The audit of calls does not see errors within a stream.
+            self.import = Some(context.inspect_err(|why| {
+                if status::reason_of(why) == Some(ErrorReason::AgencyMismatch) {
+                    self.shared.record_refusal(IMPORT, &self.connection, why);
+                }
+            })?);
+            // A resumed import starts at its first unanswered chunk.
+            self.next = request.chunk;
+        }
+        if request.chunk != self.next || !(1..MAX_CHUNK).contains(&request.chunk) {
+            let expected = self.next.max(1);
+            return Err(status::invalid(
+                "chunk",
+                &format!("expected chunk {expected}, not {}", request.chunk),
+            ));
+        }
+        self.next += 1;
+        validate::import_chunk(&request.persons)?;
+        let mut context = self.import.clone().expect("it was set from the first message");
+        context.request_id = format!("{}/{}", context.request_id, request.chunk);
+        Ok(Some(Chunk {
+            shared: self.shared.clone(),
+            connection: self.connection.clone(),
+            context,
+            number: request.chunk,
+            persons: request.persons,
+        }))
+    }
+}
+
+/// The context of an import, from its first message.
+fn import_context(caller: &Caller, context: Option<RequestContext>) -> Result<RequestContext, Status> {
+    let context = context.unwrap_or_default();
+    validate::context_for_import(&context)?;
+    caller.agency(&context)?;
+    Ok(context)
+}
+
+/// A chunk in progress.
+struct Chunk {
+    shared: Arc<Shared>,
+    connection: Arc<ConnectionContext>,
+    context: RequestContext,
+    number: u64,
+    persons: Vec<Person>,
+}
+
+impl Chunk {
+    /// Applies the chunk when a permit is free. If the stream is `gone` by then, the chunk is dropped.
+    async fn run(self, gone: CancellationToken) -> Result<ImportResponse, Status> {
+        let imports = self.shared.imports.clone();
+        let turn = gone.run_until_cancelled(imports.acquire()).await;
+        let Some(Ok(_turn)) = turn else { return Err(status::stopping()) };
+        let metrics = self.shared.metrics.clone();
+        Record::of_part(&metrics, IMPORT, self.apply()).await
+    }
+
+    /// The state machine rejects malformed people one by one. So one bad record does not stop the others, and a retry sends the
+    /// same command.
+    async fn apply(self) -> Result<ImportResponse, Status> {
+        let call = self.shared.admit_part(self.connection, IMPORT).await?;
+        let create = |person| Op::Create(CreatePerson { person: Some(person), accept_existing: true }.into());
+        let writes = self.persons.into_iter().map(|person| Write { write: Some(create(person)) }).collect();
+        let set = WriteSet { writes, atomicity: Atomicity::Each.into() };
+        let (outcomes, revision) = write::decided(&call, self.context, command::Op::WriteSet(set)).await?;
+        Ok(summary(outcomes, self.number, call.meta_of_write(revision, 0)))
+    }
+}
+
+fn summary(outcomes: Vec<WriteOutcome>, chunk: u64, meta: ResponseMeta) -> ImportResponse {
+    let mut answer = ImportResponse { meta: Some(meta), chunk, ..ImportResponse::default() };
+    for (position, outcome) in (0..).zip(outcomes) {
+        match outcome.outcome {
+            Some(write_outcome::Outcome::Written(written)) if written.changed => answer.created += 1,
+            Some(write_outcome::Outcome::Written(_)) => answer.existing += 1,
+            Some(write_outcome::Outcome::Rejected(rejection)) => {
+                answer.rejects.push(ImportReject { position, rejection: Some(rejection) });
+            }
+            None => {}
+        }
+    }
+    answer
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{Rejection, Written};
+
+    use super::*;
+
+    #[test]
+    fn summary_counts_created_existing_and_rejected_people() {
+        let written = |changed| write_outcome::Outcome::Written(Written { changed, ..Written::default() });
+        let rejected = write_outcome::Outcome::Rejected(Rejection::default());
+        let outcomes = [written(true), rejected, written(false), written(true)]
+            .map(|outcome| WriteOutcome { outcome: Some(outcome) });
+        let answer = summary(outcomes.to_vec(), 7, ResponseMeta::default());
+        assert_eq!((answer.chunk, answer.created, answer.existing), (7, 2, 1));
+        assert_eq!(answer.rejects.iter().map(|reject| reject.position).collect::<Vec<_>>(), [1]);
+    }
+
+    #[test]
+    fn longest_chunk_id_is_a_valid_request_id() {
+        let longest = format!("{}/{}", "x".repeat(validate::IMPORT_ID_CHARS), MAX_CHUNK - 1);
+        assert_eq!(longest.len(), validate::REQUEST_ID_CHARS);
+    }
+}

@@ -1,0 +1,57 @@
+//! PopulationRegistry, one or two operations per file:
+//!
+//! | file | methods |
+//! |---|---|
+//! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons, CommitBatch: one command |
+//! | `import` | Import: a stream of chunks, each a command |
+//! | `read` | ReadPerson, BatchReadPersons, ReadPersonHistory |
+//! | `find`, `page` | FindPersons: a search in pages |
+
+mod find;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+mod import;
+mod page;
+mod read;
+
+use futures::stream::BoxStream;
+use tonic::{Request, Response, Status, Streaming};
+
+pub(in crate::service) use self::import::CHUNKS;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{ImportRequest, ImportResponse};
+
+use crate::service::status::required;
+use crate::service::{dispatch, write};
+
+service! {
+    registry::population_registry_server::PopulationRegistry;
+    write create_person(CreatePersonRequest) -> WriteResponse =
+        |it| Ok(Op::Create(required(it.create, "create")?.into()));
+    write update_person(UpdatePersonRequest) -> WriteResponse =
+        |it| Ok(Op::Update(required(it.update, "update")?.into()));
+    write patch_person(PatchPersonRequest) -> WriteResponse =
+        |it| Ok(Op::Patch(required(it.patch, "patch")?.into()));
+    write commit_event(CommitEventRequest) -> WriteResponse =
+        |it| Ok(Op::Event(required(it.event, "event")?.into()));
+    write set_person_status(SetPersonStatusRequest) -> WriteResponse =
+        |it| Ok(Op::SetStatus(required(it.set, "set")?));
+    write merge_persons(MergePersonsRequest) -> WriteResponse =
+        |it| Ok(Op::Merge(required(it.merge, "merge")?));
+    call commit_batch(CommitBatchRequest) -> CommitBatchResponse = write::batch;
+    read read_person(ReadPersonRequest) -> ReadPersonResponse = read::one;
+    read batch_read_persons(BatchReadPersonsRequest) -> BatchReadPersonsResponse = read::batch;
+    read read_person_history(ReadPersonHistoryRequest) -> ReadPersonHistoryResponse = read::history;
+    read find_persons(FindPersonsRequest) -> FindPersonsResponse = find::find;
+    {
+        type ImportStream = BoxStream<'static, Result<ImportResponse, Status>>;
+
+        async fn import(
+            &self,
+            request: Request<Streaming<ImportRequest>>,
+        ) -> Result<Response<Self::ImportStream>, Status> {
+            let stream = dispatch::begin_stream(request.extensions())?;
+            Ok(Response::new(import::answers(self.0.clone(), stream, request.into_inner())))
+        }
+    }
+}

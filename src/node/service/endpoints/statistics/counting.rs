@@ -1,0 +1,217 @@
+//! Long counts: one at a time, in the background, with their results kept.
+//!
+//! ```text
+//! request ─> kept? ─ yes ─> answer
+//!              └ no ─> the turn to count ─> background threads read page by page ─> kept
+//!                      after a second: the progress is the answer, and the count goes on
+//! ```
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use dancu_domain::statistics::{Events, Month, Population};
+use dancu_runtime::background;
+use dancu_runtime::metrics::Metrics;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
+use tonic::Status;
+
+use super::scan::{self, Interrupted};
+use crate::service::read::LicensedView;
+use crate::service::status;
+
+/// How long a request waits for a count.
+const WAIT: Duration = Duration::from_secs(1);
+
+/// Kept populations, of some megabytes each.
+const POPULATIONS: usize = 8;
+
+/// Kept months of events: at most some hundred kilobytes each, and more than one request needs.
+const MONTHS: usize = 240;
+
+/// A result, or the number of records read so far.
+pub(super) type Counted<T> = Result<T, u64>;
+
+/// The counts of this node.
+pub(in crate::service) struct Counting {
+    /// One permit: a second count at the same time would finish neither sooner.
+    turn: Arc<Semaphore>,
+    progress: Progress,
+    populations: Kept<u64, Population>,
+    /// By month, and for a month that is not over by revision.
+    events: Kept<(Month, u64), Events>,
+}
+
+impl Counting {
+    /// No counts yet.
+    pub fn new(stopping: CancellationToken, metrics: Arc<Metrics>) -> Arc<Self> {
+        Arc::new(Self {
+            turn: Arc::new(Semaphore::new(1)),
+            progress: Progress { stopping, metrics, read: AtomicU64::new(0) },
+            populations: Kept::new(POPULATIONS),
+            events: Kept::new(MONTHS),
+        })
+    }
+
+    /// The population at the revision of a view. Moves the nearest kept one there, if that is less work than reading everybody.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub async fn population(
+        self: &Arc<Self>,
+        view: LicensedView,
+    ) -> Result<Counted<Arc<Population>>, Status> {
+        let (revision, counting) = (view.revision(), self.clone());
+        let view = view.of_fields(scan::fields());
+        let count = move || {
+            let nearest = counting.populations.nearest(|known| known.abs_diff(revision));
+            let people = scan::population(&view, nearest, &counting.progress);
+            counting.populations.keep(revision, people.map_err(|why| why.status(&view))?);
+            Ok(())
+        };
+        self.run(|| self.populations.get(revision), count).await
+    }
+
+    /// The events of months. The view is at the end of the last one, or in the present one.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub async fn events(
+        self: &Arc<Self>,
+        view: LicensedView,
+        months: Vec<Month>,
+        present: Month,
+    ) -> Result<Counted<Vec<(Month, Arc<Events>)>>, Status> {
+        let revision = view.revision();
+        let key = move |month: Month| (month, if month < present { 0 } else { revision });
+        let (counting, asked) = (self.clone(), months.clone());
+        let count = move || {
+            for month in asked.into_iter().filter(|month| counting.events.get(key(*month)).is_none()) {
+                let events = scan::events(&view, month, &counting.progress);
+                counting.events.keep(key(month), events.map_err(|why| why.status(&view))?);
+            }
+            Ok(())
+        };
+        let known = || months.iter().map(|month| Some((*month, self.events.get(key(*month))?))).collect();
+        self.run(known, count).await
+    }
+
+    /// Returns what is known, or has it counted. After [`WAIT`] the count continues without the request.
+    async fn run<T>(
+        &self,
+        known: impl Fn() -> Option<T>,
+        count: impl FnOnce() -> Result<(), Status> + Send + 'static,
+    ) -> Result<Counted<T>, Status> {
+        let deadline = Instant::now() + WAIT;
+        if let Some(found) = known() {
+            return Ok(Ok(found));
+        }
+        let Ok(turn) = timeout_at(deadline, self.turn.clone().acquire_owned()).await else {
+            return Ok(Err(self.progress.so_far()));
+        };
+        let turn = turn.map_err(|_| status::stopping())?;
+        // Another request may have wanted the same.
+        if let Some(found) = known() {
+            return Ok(Ok(found));
+        }
+        self.progress.read.store(0, Ordering::Relaxed);
+        let metrics = self.progress.metrics.clone();
+        let counted = background::run(move || {
+            let _turn = turn;
+            let done = count();
+            metrics.set_background("statistics", None);
+            done
+        });
+        match timeout_at(deadline, counted).await {
+            Err(_) => Ok(Err(self.progress.so_far())),
+            Ok(Ok(done)) => done.map(|()| known().ok_or_else(|| self.progress.so_far())),
+            Ok(Err(_)) => Err(status::broken("the thread of a count panicked")),
+        }
+    }
+}
+
+/// The number of records that a count has read so far.
+pub(super) struct Progress {
+    stopping: CancellationToken,
+    metrics: Arc<Metrics>,
+    read: AtomicU64,
+}
+
+impl Progress {
+    /// Called after each page.
+    ///
+    /// # Errors
+    /// When the node is stopping.
+    pub fn add(&self, records: usize) -> Result<(), Interrupted> {
+        self.read.fetch_add(records as u64, Ordering::Relaxed);
+        if self.stopping.is_cancelled() { Err(Interrupted::Stopping) } else { Ok(()) }
+    }
+
+    /// The same for a page of a count of all people, whose progress the node reports.
+    ///
+    /// # Errors
+    /// See [`Progress::add`].
+    pub fn add_among_all(&self, people: usize) -> Result<(), Interrupted> {
+        let so_far = (self.so_far(), self.metrics.persons.get());
+        self.metrics.set_background("statistics", Some(so_far));
+        self.add(people)
+    }
+
+    /// The number of records read, at least 1.
+    fn so_far(&self) -> u64 {
+        self.read.load(Ordering::Relaxed).max(1)
+    }
+}
+
+/// The last results, those used longest ago first.
+struct Kept<K, V> {
+    most: usize,
+    results: Mutex<VecDeque<(K, Arc<V>)>>,
+}
+
+impl<K: Copy + PartialEq, V> Kept<K, V> {
+    fn new(most: usize) -> Self {
+        Self { most, results: Mutex::default() }
+    }
+
+    fn get(&self, key: K) -> Option<Arc<V>> {
+        let mut results = self.results.lock();
+        let place = results.iter().position(|(known, _)| *known == key)?;
+        let found = results.remove(place)?;
+        let value = found.1.clone();
+        results.push_back(found);
+        Some(value)
+    }
+
+    fn nearest(&self, distance: impl Fn(K) -> u64) -> Option<(K, Arc<V>)> {
+        self.results.lock().iter().min_by_key(|(key, _)| distance(*key)).cloned()
+    }
+
+    fn keep(&self, key: K, value: V) {
+        let mut results = self.results.lock();
+        results.push_back((key, Arc::new(value)));
+        if results.len() > self.most {
+            results.pop_front();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_used_longest_ago_are_forgotten() {
+        let kept = Kept::new(2);
+        kept.keep(10_u64, "ten");
+        kept.keep(20, "twenty");
+        assert_eq!(kept.get(10).as_deref(), Some(&"ten"));
+        kept.keep(30, "thirty");
+        assert!(kept.get(20).is_none() && kept.get(10).is_some());
+        assert_eq!(kept.nearest(|key| key.abs_diff(28)).map(|(key, _)| key), Some(30));
+    }
+}

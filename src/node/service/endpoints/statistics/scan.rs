@@ -1,0 +1,141 @@
+//! The reads of a count, page by page.
+
+use std::panic::resume_unwind;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+
+use dancu_domain::fields::Fields;
+use dancu_domain::statistics::{Events, FIELDS, Month, Population};
+use dancu_runtime::background::Pace;
+use tonic::Status;
+
+use super::counting::Progress;
+use crate::raft::{ReadError, ScanLimit};
+use crate::service::read::LicensedView;
+use crate::service::status;
+
+/// A page takes some milliseconds.
+const PAGE: ScanLimit = ScanLimit { people: 1000, bytes: usize::MAX };
+
+/// A change is read from several places, which takes as long as reading this many people in order.
+const CHANGE: u64 = 10;
+
+/// Why a count ended early.
+pub(super) enum Interrupted {
+    /// A read failed.
+    Read(ReadError),
+    /// The node is stopping.
+    Stopping,
+}
+
+impl From<ReadError> for Interrupted {
+    fn from(error: ReadError) -> Self {
+        Self::Read(error)
+    }
+}
+
+impl Interrupted {
+    /// The status of the request; reports a failed disk.
+    pub fn status(&self, view: &LicensedView) -> Status {
+        match self {
+            Self::Read(error) => view.failed(error),
+            Self::Stopping => status::stopping(),
+        }
+    }
+}
+
+/// The fields that a count of people reads.
+pub(super) fn fields() -> Fields {
+    FIELDS.into_iter().fold(Fields::IDENTITY, Fields::with)
+}
+
+/// The population at a view, from the one at another revision if there are few changes in between.
+pub(super) fn population(
+    view: &LicensedView,
+    nearest: Option<(u64, Arc<Population>)>,
+    progress: &Progress,
+) -> Result<Population, Interrupted> {
+    let is_near = |(known, people): &(u64, Arc<Population>)| {
+        let changes = known.abs_diff(view.revision());
+        *known <= view.newest_revision() && changes.saturating_mul(CHANGE) <= people.total()
+    };
+    if let Some((known, people)) = nearest.filter(is_near) {
+        match moved(view, known, Population::clone(&people), progress) {
+            // The history in between has been deleted.
+            Err(Interrupted::Read(ReadError::AsOf(_))) => {}
+            done => return done,
+        }
+    }
+    everybody(view, progress)
+}
+
+/// Reads all people, on every processor: each thread takes the next block of uids.
+fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Interrupted> {
+    let block = PAGE.people as u64;
+    let next = AtomicU64::new(1);
+    let count_blocks = || -> Result<Population, Interrupted> {
+        let (mut people, mut pace) = (Population::default(), Pace::default());
+        loop {
+            pace.rest_blocking();
+            let first = next.fetch_add(block, Ordering::Relaxed);
+            let (page, following) = pace.piece(|| view.people_as_of(view.revision(), first, PAGE))?;
+            let found = || page.iter().filter_map(|row| row.person.as_ref());
+            // Where uids are missing, a page reaches into the next blocks.
+            found().filter(|person| person.uid < first + block).for_each(|person| people.add(person));
+            progress.add_among_all(page.len())?;
+            if following.is_none() && found().all(|person| person.uid < first + block) {
+                return Ok(people);
+            }
+        }
+    };
+    // After an error the other threads continue past the last uid, and so end.
+    let count = || count_blocks().inspect_err(|_| next.store(u64::MAX / 2, Ordering::Relaxed));
+    thread::scope(|scope| {
+        let others = thread::available_parallelism().map_or(0, |all| all.get() - 1);
+        // They have the low priority of this thread. If the system refuses one, the others do its work.
+        let start = |_| thread::Builder::new().name("statistics".to_owned()).spawn_scoped(scope, count).ok();
+        let others: Vec<_> = (0..others).filter_map(start).collect();
+        let mut people = count()?;
+        for other in others {
+            people.merge(other.join().unwrap_or_else(|panic| resume_unwind(panic))?);
+        }
+        Ok(people)
+    })
+}
+
+/// Applies the changes between a known revision and the view's, in either direction.
+fn moved(
+    view: &LicensedView,
+    known: u64,
+    mut people: Population,
+    progress: &Progress,
+) -> Result<Population, Interrupted> {
+    let forwards = known <= view.revision();
+    let (mut after, until) = if forwards { (known, view.revision()) } else { (view.revision(), known) };
+    let mut pace = Pace::default();
+    while after < until {
+        pace.rest_blocking();
+        let page = pace.piece(|| view.changes_between(after, until, PAGE))?;
+        page.changes.iter().for_each(|change| people.apply(change, forwards));
+        after = page.through;
+        progress.add(page.changes.len())?;
+    }
+    Ok(people)
+}
+
+/// The events of a month, as far as the view includes them.
+pub(super) fn events(view: &LicensedView, month: Month, progress: &Progress) -> Result<Events, Interrupted> {
+    let mut events = Events::default();
+    let mut after = view.revision_at(month.start_ms())?;
+    let until = view.revision_at(month.next().start_ms())?;
+    let mut pace = Pace::default();
+    while after < until {
+        pace.rest_blocking();
+        let page = pace.piece(|| view.changes_between(after, until, PAGE))?;
+        page.changes.iter().for_each(|change| events.add(change));
+        after = page.through;
+        progress.add(page.changes.len())?;
+    }
+    Ok(events)
+}

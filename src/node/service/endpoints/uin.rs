@@ -1,0 +1,125 @@
+//! UinManagement: generating, cancelling and replacing personal ids, and checking their structure. The leader adds the random
+//! digits of a new number to the command. Every node decides alike which numbers are free.
+
+use dancu_domain::identifier::{PersonalId, check_structure};
+use dancu_domain::{date, units};
+use dancu_proto::error::rejection;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{
+    AssignPersonalId, CheckUinStructureRequest, CheckUinStructureResponse, ErrorReason, Gender, UnitEdition,
+};
+use tonic::Status;
+
+use crate::service::status;
+
+service! {
+    registry::uin_management_server::UinManagement;
+    write generate_uin(GenerateUinRequest) -> WriteResponse = |it| assigned(it.assign, false);
+    write reissue_uin(ReissueUinRequest) -> WriteResponse = |it| assigned(it.assign, true);
+    write cancel_uin(CancelUinRequest) -> WriteResponse =
+        |it| Ok(Op::CancelPersonalId(status::required(it.cancel, "cancel")?));
+    call check_uin_structure(CheckUinStructureRequest) -> CheckUinStructureResponse = async |_, it| check(&it);
+}
+
+fn assigned(assign: Option<AssignPersonalId>, replace: bool) -> Result<Op, Status> {
+    let assign = status::required(assign, "assign")?;
+    Ok(Op::AssignPersonalId(AssignPersonalId { replace, ..assign }))
+}
+
+/// Decodes a number and compares it with the values in the request.
+fn check(request: &CheckUinStructureRequest) -> Result<CheckUinStructureResponse, Status> {
+    let Ok(gender) = Gender::try_from(request.gender) else {
+        return Err(status::invalid("gender", "not a known gender"));
+    };
+    let place = request.place_code.as_str();
+    let three_digits = place.len() == 3 && place.bytes().all(|byte| byte.is_ascii_digit());
+    if !place.is_empty() && !three_digits {
+        return Err(status::invalid("place_code", "3 digits, or empty"));
+    }
+    if let Some(birth) = &request.birth_date {
+        date::check(birth).map_err(|detail| rejection(ErrorReason::DateInvalid, "birth_date", detail))?;
+    }
+    let id = match PersonalId::parse(&request.personal_id) {
+        Ok(id) => id,
+        Err(problem) => {
+            let problem = problem.to_owned();
+            return Ok(CheckUinStructureResponse { problem, ..CheckUinStructureResponse::default() });
+        }
+    };
+    let place_code = format!("{:03}", id.place());
+    let agrees = match &request.birth_date {
+        Some(birth) => check_structure(&request.personal_id, birth, gender),
+        None if matches!(gender, Gender::Male | Gender::Female) && id.gender() != gender => {
+            Err("digit 4 must agree with the gender")
+        }
+        None => Ok(()),
+    };
+    let agrees = agrees.and_then(|()| {
+        let same_place = place.is_empty() || place == place_code;
+        if same_place { Ok(()) } else { Err("digits 1 to 3 must be the code of the place") }
+    });
+    Ok(CheckUinStructureResponse {
+        valid: agrees.is_ok(),
+        problem: agrees.err().unwrap_or_default().to_owned(),
+        place_name: province(&place_code).to_owned(),
+        place_code,
+        gender: id.gender().into(),
+        birth_year: id.birth_year(),
+    })
+}
+
+/// The name of a province before the merger, whose code has a leading zero here; empty for a country code and for an unknown
+/// code.
+fn province(code: &str) -> &'static str {
+    let province = code.strip_prefix('0').and_then(|code| units::find(UnitEdition::V63, code));
+    province.map_or("", |province| province.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::PartialDate;
+
+    use super::*;
+
+    #[test]
+    fn digits_are_decoded_and_compared() {
+        let born = |year| Some(PartialDate { year, month: 0, day: 0 });
+        let request =
+            |personal_id: &str, birth_date, gender: Gender, place_code: &str| CheckUinStructureRequest {
+                personal_id: personal_id.to_owned(),
+                birth_date,
+                gender: gender.into(),
+                place_code: place_code.to_owned(),
+            };
+        use Gender::{Female, Male, Unknown, Unspecified};
+        #[rustfmt::skip]
+        let cases = [
+            (request("001190000001", None, Unspecified, ""), ""),
+            (request("001190000001", born(1990), Female, "001"), ""),
+            (request("001190000001", born(1990), Unknown, ""), ""),
+            (request("001190000001", born(2090), Unspecified, ""), "century"),
+            (request("001190000001", born(1991), Unspecified, ""), "birth year"),
+            (request("001190000001", None, Male, ""), "gender"),
+            (request("001190000001", born(1990), Male, ""), "gender"),
+            (request("001190000001", None, Unspecified, "079"), "place"),
+            (request("000190000001", None, Unspecified, ""), "000"),
+            (request("00119000000", None, Unspecified, ""), "12 digits"),
+        ];
+        for (i, (request, problem)) in cases.into_iter().enumerate() {
+            let answer = check(&request).expect("the request is well formed");
+            assert_eq!(answer.valid, problem.is_empty(), "case {i} (from 0)");
+            assert!(answer.problem.contains(problem), "case {i} (from 0): {}", answer.problem);
+        }
+        let answer = check(&request("079305123456", None, Unspecified, "")).expect("well formed");
+        assert_eq!((answer.place_code.as_str(), answer.gender(), answer.birth_year), ("079", Female, 2005));
+        assert_eq!(answer.place_name, "Hồ Chí Minh");
+        assert_eq!((province("024"), province("999"), province("003")), ("Bắc Giang", "", ""));
+        for (request, field) in [
+            (CheckUinStructureRequest { gender: 9, ..Default::default() }, "gender"),
+            (CheckUinStructureRequest { place_code: "01".into(), ..Default::default() }, "place_code"),
+            (CheckUinStructureRequest { birth_date: born(1), ..Default::default() }, "birth_date"),
+        ] {
+            assert!(check(&request).expect_err("malformed").message().starts_with(field));
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! AdminUnits: administrative units and their conversion between editions, by `domain::units`. It does not read the registry,
+//! so a node answers in any state.
+
+use dancu_domain::{text, units};
+use dancu_proto::error::rejection;
+use dancu_proto::registry::{
+    ConvertUnitResponse, ErrorReason, GetUnitRequest, GetUnitResponse, Unit, UnitEdition,
+};
+use tonic::Status;
+
+use crate::service::status;
+
+/// The longest name or address.
+const NAME_CHARS: usize = 300;
+
+service! {
+    registry::admin_units_server::AdminUnits;
+    call get_unit(GetUnitRequest) -> GetUnitResponse = async |_, it| {
+        if !it.name.is_empty() {
+            return named(&it);
+        }
+        let unit = Some(Unit::from(find(&it.code, it.edition)?));
+        Ok(GetUnitResponse { unit, ..GetUnitResponse::default() })
+    };
+    call convert_unit(ConvertUnitRequest) -> ConvertUnitResponse = async |_, it| {
+        let from = find(&it.code, it.edition)?;
+        let units = units::convert(from, edition(it.to, "to")?).into_iter().map(Unit::from).collect();
+        Ok(ConvertUnitResponse { from: Some(Unit::from(from)), units })
+    };
+}
+
+/// The unit in a request.
+fn find(code: &str, of: i32) -> Result<&'static units::Unit, Status> {
+    let of = edition(of, "edition")?;
+    units::find(of, code).ok_or_else(|| {
+        let detail = "this edition has no unit with this code; the other one may have";
+        rejection(ErrorReason::UnitUnknown, "code", detail).into()
+    })
+}
+
+/// The unit whose name is in a request, or those that have this name.
+fn named(request: &GetUnitRequest) -> Result<GetUnitResponse, Status> {
+    if !request.code.is_empty() {
+        return Err(status::invalid("code", "must be empty beside a name"));
+    }
+    if text::longer_than(&request.name, NAME_CHARS) {
+        let detail = format!("at most {NAME_CHARS} characters");
+        return Err(rejection(ErrorReason::TooLarge, "name", detail).into());
+    }
+    let of = match request.edition() {
+        UnitEdition::Unspecified if request.edition != 0 => edition(request.edition, "edition")?,
+        of => of,
+    };
+    match units::addressed(&request.name, of) {
+        Ok(found) => Ok(GetUnitResponse {
+            unit: Some(Unit::from(found.unit)),
+            detail: found.rest,
+            candidates: Vec::new(),
+        }),
+        Err(several) if several.is_empty() => {
+            let detail = "no unit has this name: write it with its province, as in phường Hoàn Kiếm, Hà Nội";
+            Err(rejection(ErrorReason::UnitUnknown, "name", detail).into())
+        }
+        Err(several) => Ok(GetUnitResponse {
+            candidates: several.into_iter().map(Unit::from).collect(),
+            ..GetUnitResponse::default()
+        }),
+    }
+}
+
+fn edition(number: i32, field: &str) -> Result<UnitEdition, Status> {
+    match UnitEdition::try_from(number) {
+        Ok(edition @ (UnitEdition::V63 | UnitEdition::V34)) => Ok(edition),
+        _ => Err(status::invalid(field, "required: V63 or V34, because a code alone is ambiguous")),
+    }
+}

@@ -1,0 +1,175 @@
+//! Verify and BatchVerify: finds the people and compares the claims by `domain::matching`, a whole batch in one view. Receipts
+//! are prepared before the read, so that a node without a key refuses at once.
+
+use dancu_domain::policy::Licence;
+use dancu_domain::{matching, validate};
+use dancu_proto::registry::{
+    AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Person, Rejection,
+    Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
+};
+use tonic::Status;
+
+use super::receipts::{self, Unsigned};
+use crate::service::access_record::AccessRecordBuilder;
+use crate::service::budget::{self, Wrong};
+use crate::service::lookup::Lookup;
+use crate::service::read::{self, Found, LicensedView};
+use crate::service::status;
+
+/// The verdicts on one person.
+pub async fn verify(call: &Lookup, request: VerifyRequest) -> Result<Unsigned, Status> {
+    call.identify_reader(request.context.as_ref())?;
+    let draft = if request.receipt { Some(Box::new(receipts::begin(call, &request)?)) } else { None };
+    let subject = status::required(request.subject.as_ref(), "subject")?;
+    validate::subject(subject)?;
+    let need = |licence: &Licence| licence.may_verify_some(&subject.claims, "subject.claims");
+    let view = call.read(request.options.as_ref(), need).await?;
+    let view = view.of_fields(matching::fields_of(&subject.claims));
+    let (mut answer, wrong) = answer(call, &view, subject)?;
+    answer.guesses = charge_wrong_claims(call, &view, wrong).await?;
+    Ok(Unsigned { answer, draft, level: view.level() })
+}
+
+/// The response for one person, and the wrong claims.
+fn answer(call: &Lookup, view: &LicensedView, subject: &Subject) -> Result<(VerifyResponse, Wrong), Status> {
+    let key = status::required(subject.key.as_ref(), "subject.key")?;
+    let Found { person, resolution } = view.only(key, "subject.key")?;
+    let (verdicts, all_match, wrong) =
+        compare_within_budget(view, &person, &subject.claims)?.map_err(|refused| view.refusal(&refused))?;
+    call.access_record.set_verdicts(person.uid, &verdicts);
+    let meta = Some(call.meta_of_read(view, person.record_revision));
+    let resolution = Some(resolution);
+    Ok((VerifyResponse { meta, all_match, verdicts, resolution, receipt: None, guesses: None }, wrong))
+}
+
+/// The verdicts on several people, from one view.
+pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<BatchVerifyResponse, Status> {
+    validate::subjects(&request.subjects)?;
+    let claims = || request.subjects.iter().flat_map(|subject| &subject.claims);
+    let need = |licence: &Licence| licence.may_verify_some(claims(), "subjects");
+    let view = call.read(request.options.as_ref(), need).await?;
+    call.spend(view.licence().agency(), request.subjects.len() as u64 - 1).await?;
+    let view = view.of_fields(matching::fields_of(claims()));
+    let licence = view.licence().clone();
+    let meta = call.meta_of_read(&view, 0);
+    let access_record = call.access_record.clone();
+    let results = call.run_batch(move || {
+        let (mut results, mut wrong) = (Vec::with_capacity(request.subjects.len()), Wrong::default());
+        for (position, subject) in request.subjects.iter().enumerate() {
+            let (uid, result, more) = result(&view, &access_record, subject, position)?;
+            wrong = wrong.and(more);
+            results.push((uid, result));
+        }
+        Ok((results, wrong))
+    });
+    let (results, wrong) = results.await?;
+    let counted = call.charge(&licence, wrong).await?;
+    call.access_record.withdraw_verdicts(|uid| counted.refused.contains_key(&uid));
+    let told =
+        results.into_iter().enumerate().map(|(position, (uid, result))| match counted.refused.get(&uid) {
+            Some(until_ms) => missing(position, budget::over_budget(*until_ms)),
+            None => SubjectResult { guesses: counted.left.get(&uid).copied(), ..result },
+        });
+    let answer = BatchVerifyResponse { meta: Some(meta), results: told.collect() };
+    call.sendable(answer, "subjects")
+}
+
+/// The result for one person of a batch, with the uid and the wrong claims.
+fn result(
+    view: &LicensedView,
+    access_record: &AccessRecordBuilder,
+    subject: &Subject,
+    position: usize,
+) -> Result<(u64, SubjectResult, Wrong), Status> {
+    let found = match read::lookup(view, subject.key.as_ref(), "key")? {
+        Err(why) => return Ok((0, missing(position, why), Wrong::default())),
+        Ok(found) => found,
+    };
+    let Found { person, resolution } = found;
+    let (verdicts, all_match, wrong) = match compare_within_budget(view, &person, &subject.claims)? {
+        Err(why) => return Ok((person.uid, missing(position, why), Wrong::default())),
+        Ok(judged) => judged,
+    };
+    access_record.set_verdicts(person.uid, &verdicts);
+    let record_revision = view.licence().known(person.record_revision);
+    let resolution = Some(resolution);
+    let result =
+        SubjectResult { all_match, verdicts, resolution, record_revision, ..SubjectResult::default() };
+    Ok((person.uid, result, wrong))
+}
+
+fn missing(position: usize, why: Rejection) -> SubjectResult {
+    let field = match why.field.as_str() {
+        "" => format!("subjects[{position}]"),
+        field => format!("subjects[{position}].{field}"),
+    };
+    SubjectResult { missing: Some(Rejection { field, ..why }), ..SubjectResult::default() }
+}
+
+/// Counts the wrong claims before the verdicts may leave. Returns the remaining budget if there were any.
+///
+/// # Errors
+/// `GUESS_BUDGET` when the budget is exceeded; see [`crate::service::call::Call::write`].
+pub async fn charge_wrong_claims(
+    call: &Lookup,
+    view: &LicensedView,
+    wrong: Wrong,
+) -> Result<Option<GuessBudget>, Status> {
+    let counted = call.charge(view.licence(), wrong).await?;
+    match counted.refused.values().next() {
+        Some(until_ms) => Err(view.refusal(&budget::over_budget(*until_ms))),
+        None => Ok(counted.left.into_values().min_by_key(|budget| budget.left)),
+    }
+}
+
+/// The verdicts on a person, whether all are MATCH, and the wrong claims.
+type Judged = (Vec<AttributeVerdict>, bool, Wrong);
+
+/// Compares claims about a person, if the agency has budget left for wrong claims.
+///
+/// # Errors
+/// `GUESS_BUDGET` when it has none; see [`LicensedView::failed`].
+pub fn compare_within_budget(
+    view: &LicensedView,
+    person: &Person,
+    claims: &[Claim],
+) -> Result<Result<Judged, Rejection>, Status> {
+    // Before the comparison, whose duration would reveal something.
+    if let Err(refused) = view.has_guesses_left(person.uid)? {
+        return Ok(Err(refused));
+    }
+    let (verdicts, all_match) = compare(view, person, claims);
+    let mut wrong = Wrong::default();
+    if verdicts.iter().any(|verdict| verdict.verdict() == Verdict::NoMatch) {
+        match view.known_of(person.uid)? {
+            Ok(known) => wrong.note(person.uid, claims, &verdicts, &known),
+            Err(refused) => return Ok(Err(refused)),
+        }
+    }
+    Ok(Ok((verdicts, all_match, wrong)))
+}
+
+/// The verdicts in the order of the claims, and whether all are MATCH. Claims that the licence does not permit are left out of
+/// the comparison, because joined name parts could reveal something about them.
+fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> (Vec<AttributeVerdict>, bool) {
+    let (licence, level) = (view.licence(), view.level());
+    let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();
+    let verdicts = if claims.iter().all(|claim| licence.permits(claim)) {
+        matching::verify_within(person, claims, &weakest, level)
+    } else {
+        let permitted: Vec<Claim> = claims.iter().filter(|claim| licence.permits(claim)).cloned().collect();
+        let mut judged = matching::verify_within(person, &permitted, &weakest, level).into_iter();
+        let verdict = |claim: &Claim| match licence.permits(claim) {
+            true => judged.next().unwrap_or_default(),
+            false => AttributeVerdict {
+                attribute: claim.attribute,
+                verdict: Verdict::NotPermitted.into(),
+                note: licence.may_verify(&[claim.attribute()], "").err().unwrap_or_default().detail,
+                ..AttributeVerdict::default()
+            },
+        };
+        claims.iter().map(verdict).collect()
+    };
+    let all_match = verdicts.iter().all(|verdict| verdict.verdict() == Verdict::Match);
+    (verdicts, all_match)
+}

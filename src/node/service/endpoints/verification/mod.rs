@@ -1,0 +1,59 @@
+//! Verification: compares claims with records and returns verdicts.
+//!
+//! | file | methods |
+//! |---|---|
+//! | `claims` | Verify, BatchVerify |
+//! | `stream` | VerifyStream: the same as a stream of requests |
+//! | `identifiers` | VerifyIdentifierLink, ResolveIdentifier |
+//! | `credential` | VerifyCredential |
+//! | `household` | VerifyHousehold |
+//! | `receipts` | VerifyReceipt, and the receipts of Verify |
+
+mod claims;
+mod credential;
+mod household;
+mod identifiers;
+mod receipts;
+mod stream;
+
+use dancu_proto::registry::{
+    VerifyReceiptRequest, VerifyReceiptResponse, VerifyRequest, VerifyResponse, VerifyStreamRequest,
+    VerifyStreamResponse,
+};
+use futures::stream::BoxStream;
+use tonic::{Request, Response, Status, Streaming};
+
+use crate::service::dispatch;
+
+service! {
+    registry::verification_server::Verification;
+    read batch_verify(BatchVerifyRequest) -> BatchVerifyResponse = claims::batch_verify;
+    read verify_identifier_link(VerifyIdentifierLinkRequest) -> VerifyIdentifierLinkResponse = identifiers::link;
+    read resolve_identifier(ResolveIdentifierRequest) -> ResolveIdentifierResponse = identifiers::resolve;
+    read verify_credential(VerifyCredentialRequest) -> VerifyCredentialResponse = credential::verify;
+    read verify_household(VerifyHouseholdRequest) -> VerifyHouseholdResponse = household::verify;
+    {
+        async fn verify(&self, request: Request<VerifyRequest>) -> Result<Response<VerifyResponse>, Status> {
+            let (unsealed, position) = self.lookup_placed(request, claims::verify).await?;
+            unsealed.sealed(position).map(Response::new)
+        }
+
+        type VerifyStreamStream = BoxStream<'static, Result<VerifyStreamResponse, Status>>;
+
+        async fn verify_stream(
+            &self,
+            request: Request<Streaming<VerifyStreamRequest>>,
+        ) -> Result<Response<Self::VerifyStreamStream>, Status> {
+            let stream = dispatch::begin_stream(request.extensions())?;
+            Ok(Response::new(stream::answers(self.0.clone(), stream, request.into_inner())))
+        }
+
+        async fn verify_receipt(
+            &self,
+            request: Request<VerifyReceiptRequest>,
+        ) -> Result<Response<VerifyReceiptResponse>, Status> {
+            // The method reads no person's data and has no context, but a forged receipt is worth an audit record.
+            self.lookup(request, receipts::verify).await
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! VerifyStream: a stream of verifications, processed concurrently.
+//!
+//! ```text
+//! request 1 ─┬─ read, compare ─────┬─> answer 1
+//! request 2 ─┼─ read, compare ─┬───┼─> answer 2      at most 64 at once, answers in the order of requests
+//! request 3 ─┼─ read, compare ─┼─┬─┼─> answer 3
+//! request 4  └─── in flight ───┘ │ │
+//! ```
+//!
+//! Each request is handled like a call of its own, with its own read, its own (default) deadline and its own permit. All share
+//! the stream's task, and linearizable reads that wait at the same time share a round trip to the leader. So throughput depends
+//! on the window of 64 requests and not on the round-trip time. A request is read from the stream only when there is room for
+//! its answer, so HTTP/2 flow control slows down a client that sends more than it reads. A request that fails gets an error as
+//! its answer, and the stream goes on. It ends early only when the node stops or the stream itself breaks.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use dancu_proto::registry::verify_stream_response::Result as Answer;
+use dancu_proto::registry::{VerifyResponse, VerifyStreamRequest, VerifyStreamResponse};
+use futures::stream::{self, BoxStream, StreamExt};
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Status, Streaming};
+use tracing::{Instrument, Span};
+
+use super::claims;
+use crate::service::dispatch::{self, ConnectionContext, Record, VERIFY_STREAM};
+use crate::service::lookup::Lookup;
+use crate::service::{Shared, status};
+
+/// Requests in flight on one stream.
+const IN_FLIGHT: usize = 64;
+
+/// An answer, or the error that ends the stream.
+type Part = Result<VerifyStreamResponse, Status>;
+
+/// The answers to the requests of a stream, in order.
+pub fn answers(
+    shared: Arc<Shared>,
+    (connection, place): (Arc<ConnectionContext>, OwnedSemaphorePermit),
+    requests: Streaming<VerifyStreamRequest>,
+) -> BoxStream<'static, Part> {
+    let (answers, ready) = mpsc::channel(IN_FLIGHT);
+    let reader = Reader { shared: shared.clone(), requests, answers, _place: place };
+    let serving = tokio::spawn(serve(shared, connection, reader, Span::current()));
+    // Without this, a stream whose task panicked would look complete.
+    let died = stream::once(serving)
+        .filter_map(async |ended| ended.err().map(|_| Err(status::broken("the task of a stream panicked"))));
+    ReceiverStream::new(ready).chain(died).boxed()
+}
+
+async fn serve(shared: Arc<Shared>, connection: Arc<ConnectionContext>, reader: Reader, span: Span) {
+    let received = stream::unfold(Some(reader), |reader| async {
+        let mut reader = reader?;
+        // The client reads no more answers.
+        let room = reader.answers.clone().reserve_owned().await.ok()?;
+        match reader.shared.next_part(&mut reader.requests).await {
+            Ok(None) => None,
+            Ok(Some(request)) => Some(((room, Ok(request)), Some(reader))),
+            Err(status) => Some(((room, Err(status)), None)),
+        }
+    });
+    let answered = received.map(|(room, request)| async {
+        let answer = match request {
+            Ok(request) => {
+                Ok(answer(&shared, connection.clone(), request).instrument(dispatch::part_span(&span)).await)
+            }
+            Err(broken) => Err(broken),
+        };
+        (room, answer)
+    });
+    let mut answered = pin!(answered.buffered(IN_FLIGHT));
+    while let Some((room, answer)) = answered.next().await {
+        room.send(answer);
+    }
+}
+
+/// Reads the requests of one stream.
+struct Reader {
+    shared: Arc<Shared>,
+    requests: Streaming<VerifyStreamRequest>,
+    answers: mpsc::Sender<Part>,
+    _place: OwnedSemaphorePermit,
+}
+
+async fn answer(
+    shared: &Arc<Shared>,
+    connection: Arc<ConnectionContext>,
+    request: VerifyStreamRequest,
+) -> VerifyStreamResponse {
+    let sequence = request.sequence;
+    let answer = Record::of_part(&shared.metrics, VERIFY_STREAM, one(shared, connection, request)).await;
+    // Errors of a request travel as messages: a status would end the stream.
+    let result = answer.map_or_else(|status| Answer::Error(status::within_stream(&status)), Answer::Response);
+    VerifyStreamResponse { sequence, result: Some(result) }
+}
+
+async fn one(
+    shared: &Arc<Shared>,
+    connection: Arc<ConnectionContext>,
+    request: VerifyStreamRequest,
+) -> Result<VerifyResponse, Status> {
+    let serve = async |call: &Lookup, asked: VerifyStreamRequest| {
+        claims::verify(call, status::required(asked.request, "request")?).await
+    };
+    let (unsealed, position) = shared.lookup_part(VERIFY_STREAM, connection, request, serve).await?;
+    unsealed.sealed(position)
+}

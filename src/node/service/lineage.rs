@@ -1,0 +1,55 @@
+//! Refuses callers that were last served by a cluster that this one does not continue. In that case, this node may belong to an
+//! old majority that a recovery has replaced: its responses would be outdated, and its writes lost.
+//!
+//! ```text
+//! call      dancu-cluster-id: the cluster that served the caller last
+//! response  dancu-cluster-id: the cluster of this node
+//! ```
+//!
+//! Calls without the header are served, because earlier clients send none and other callers need not.
+
+use dancu_proto::CLUSTER_ID;
+use dancu_proto::registry::ErrorReason;
+use hyper::HeaderMap;
+use hyper::header::HeaderValue;
+use tonic::Status;
+
+use super::caller::RequiredRole;
+use super::{Shared, status};
+
+impl Shared {
+    /// Checks the caller's last cluster, and for agencies also that an operator has confirmed a recovery.
+    ///
+    /// # Errors
+    /// `OTHER_CLUSTER`, `RECOVERY_UNCONFIRMED`.
+    pub(super) fn check_lineage(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status> {
+        let known = headers.get(CLUSTER_ID).filter(|known| Some(*known) != self.cluster.get());
+        let known = known.and_then(|id| id.to_str().ok());
+        let is_other = |id: &str| self.node.replica().is_ok() && !self.node.goes_on_from(id, 0);
+        if known.is_some_and(is_other) {
+            let message = "the caller was last served by another cluster, which this one does not continue. This node may belong to a \
+                           cluster that was replaced. Nothing was read or applied; ask another node. After a new cluster was formed, \
+                           restart the client";
+            return Err(status::denied(ErrorReason::OtherCluster, message.to_owned()));
+        }
+        if matches!(role, RequiredRole::Agencies | RequiredRole::Writers) {
+            let served = self.node.serves_agencies();
+            served.map_err(|why| status::denied(ErrorReason::RecoveryUnconfirmed, why))?;
+        }
+        Ok(())
+    }
+
+    /// Adds the id of this cluster to a response.
+    pub(super) fn name_cluster(&self, headers: &mut HeaderMap) {
+        if self.cluster.get().is_none()
+            && let Ok(replica) = self.node.replica()
+            && let Ok(id) = HeaderValue::from_str(&replica.identity.cluster_id)
+        {
+            // Another call may have set the same id first.
+            let _ = self.cluster.set(id);
+        }
+        if let Some(id) = self.cluster.get() {
+            headers.insert(CLUSTER_ID, id.clone());
+        }
+    }
+}

@@ -1,0 +1,505 @@
+//! Reading: the read mode of a request, and the rows of one consistent view.
+
+mod counts;
+mod directory;
+mod shown;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tonic::Status;
+
+pub(super) use self::shown::shown;
+use dancu_domain::command::Alias;
+use dancu_domain::feed::Sight;
+use dancu_domain::fields::Fields;
+use dancu_domain::policy::Licence;
+use dancu_domain::validate;
+use dancu_proto::error::rejection;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    ConsentRecord, Consistency, ErrorReason, KeyResolution, LegalBasis, PartialDate, Person, PersonKey,
+    Procedure, ReadOptions, Rejection, RequestContext,
+};
+use dancu_proto::store::{GuessRow, PersonRow};
+use dancu_runtime::machine::now_ms;
+
+use super::access_record::AccessRecordBuilder;
+use super::status;
+use super::uncounted::Uncounted;
+use crate::raft::{
+    AsOf, ChangeScan, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView,
+};
+
+/// One consistent view of local state at the requested position. It adds every person found to the audit record of the access;
+/// there is no other way to read a person.
+pub(super) struct LicensedView {
+    /// The rows.
+    state: StateView,
+    /// The current rows, when `state` shows the past.
+    now: Option<StateView>,
+    /// The read mode that was served.
+    pub served: Consistency,
+    /// Upper bound of the view's age; `u32::MAX` when unknown.
+    pub staleness_bound_ms: u32,
+    /// Receives disk failures.
+    fault: Fault,
+    /// Collects the people found.
+    access_record: AccessRecordBuilder,
+    /// The caller's licence.
+    licence: Licence,
+    /// Wrong claims that the state does not include yet.
+    pub uncounted: Arc<Uncounted>,
+}
+
+/// A uid that no person has.
+const NOBODY: u64 = 0;
+
+/// A person found by a key.
+pub(super) struct Found {
+    /// The record.
+    pub person: Person,
+    /// How the key led to it.
+    pub resolution: KeyResolution,
+}
+
+/// The read mode in a request's options; linearizable when absent.
+///
+/// # Errors
+/// `FIELD_INVALID` for an unknown mode, a bound out of range, or a field of another mode. Otherwise a caller who sets a
+/// revision but forgets the mode would silently read the present.
+pub(super) fn mode(options: Option<&ReadOptions>) -> Result<ReadMode, Rejection> {
+    let Some(options) = options else { return Ok(ReadMode::Linearizable) };
+    validate::read_options(options)?;
+    let invalid = |field, detail: &str| Err(rejection(ErrorReason::FieldInvalid, field, detail));
+    use Consistency::{AsOf as AtTime, AtLeast, BoundedStale, Linearizable, Unspecified};
+    let consistency = options.consistency();
+    if options.revision != 0 && !matches!(consistency, AtLeast | AtTime) {
+        return invalid("options.revision", "goes with AT_LEAST and AS_OF only");
+    }
+    if options.max_staleness_ms != 0 && consistency != BoundedStale {
+        return invalid("options.max_staleness_ms", "goes with BOUNDED_STALE only");
+    }
+    if options.as_of_ms != 0 && consistency != AtTime {
+        return invalid("options.as_of_ms", "goes with AS_OF only");
+    }
+    Ok(match consistency {
+        Unspecified | Linearizable => ReadMode::Linearizable,
+        AtLeast if options.revision == 0 => return invalid("options.revision", "AT_LEAST needs one from 1"),
+        AtLeast => ReadMode::AtLeast(options.revision),
+        BoundedStale => ReadMode::BoundedStale(Duration::from_millis(options.max_staleness_ms)),
+        AtTime if options.revision != 0 => ReadMode::AsOf(AsOf::Revision(options.revision)),
+        AtTime => ReadMode::AsOf(AsOf::Instant(options.as_of_ms)),
+    })
+}
+
+impl LicensedView {
+    /// Creates a view for a permitted read, with the licence of the calling agency; without an agency nothing is hidden.
+    ///
+    /// # Errors
+    /// The reason why the agency's licence does not cover this context; `REVISION_FUTURE` when the view has not reached the
+    /// requested position, `REVISION_COMPACTED` when the history there has been deleted.
+    pub fn of(
+        reading: Reading,
+        access_record: AccessRecordBuilder,
+        asker: Option<&RequestContext>,
+        uncounted: Arc<Uncounted>,
+    ) -> Result<Self, Status> {
+        Self::licensed(reading, access_record, uncounted, |view, fault| match asker {
+            Some(asker) => licence(view, asker, fault),
+            None => Ok(Licence::everything()),
+        })
+    }
+
+    /// The same for a feed, which consents limit for each person by themselves.
+    ///
+    /// # Errors
+    /// As [`LicensedView::of`].
+    pub fn of_feed(
+        reading: Reading,
+        access_record: AccessRecordBuilder,
+        asker: Option<&RequestContext>,
+        uncounted: Arc<Uncounted>,
+    ) -> Result<Self, Status> {
+        Self::licensed(reading, access_record, uncounted, |view, _| {
+            let Some(asker) = asker else { return Ok(Licence::everything()) };
+            let licence = view.policies().covering(&asker.agency_id, asker, now_ms());
+            licence.map_err(|refused| status::rejected_at(&refused, view.revision()))
+        })
+    }
+
+    fn licensed(
+        reading: Reading,
+        access_record: AccessRecordBuilder,
+        uncounted: Arc<Uncounted>,
+        licence: impl FnOnce(&StateView, &Fault) -> Result<Licence, Status>,
+    ) -> Result<Self, Status> {
+        let Reading { state, at, served, staleness_bound_ms, fault } = reading;
+        let view = state.view();
+        let licence = licence(&view, &fault)?;
+        if at.is_some() && !licence.knows_uids() {
+            let detail =
+                "the agency knows people by tokens, and the past would tell when their records were made";
+            let refused = rejection(ErrorReason::AttributeNotPermitted, "options.consistency", detail);
+            return Err(refused.into());
+        }
+        let now = at.map(|_| view.clone());
+        let state = match at {
+            None => view,
+            Some(at) => view.at(at).map_err(|error| status::unread(&error, &fault))?,
+        };
+        access_record.set_view(state.revision(), served, staleness_bound_ms);
+        access_record.withhold(licence.withheld_days());
+        Ok(Self { state, now, served, staleness_bound_ms, fault, access_record, licence, uncounted })
+    }
+
+    /// The caller's licence.
+    pub fn licence(&self) -> &Licence {
+        &self.licence
+    }
+
+    /// The registry's revision that this view reads at.
+    pub fn revision(&self) -> u64 {
+        self.state.revision()
+    }
+
+    /// The level that determines the codes in its records: see [`StateView::level`].
+    pub fn level(&self) -> u32 {
+        self.state.level()
+    }
+
+    /// The view reduced to these fields: see [`StateView::of_fields`].
+    pub fn of_fields(self, fields: Fields) -> Self {
+        let fields = self.licence.looks_at(fields);
+        Self { state: self.state.of_fields(fields), ..self }
+    }
+
+    /// The view as of an instant.
+    ///
+    /// # Errors
+    /// As [`LicensedView::of`].
+    pub fn at_instant(self, instant_ms: u64) -> Result<Self, Status> {
+        let state =
+            self.state.at(AsOf::Instant(instant_ms)).map_err(|error| status::unread(&error, &self.fault))?;
+        self.access_record.set_view(state.revision(), Consistency::AsOf, self.staleness_bound_ms);
+        Ok(Self { state, served: Consistency::AsOf, ..self })
+    }
+
+    /// Converts a failed read. `REVISION_COMPACTED` when the history was deleted meanwhile; `NODE_FAULT` when the disk failed,
+    /// which also takes the node out of service and out of elections.
+    pub fn failed(&self, error: &ReadError) -> Status {
+        status::unread(error, &self.fault)
+    }
+
+    /// The status for a rejection by the state that was read.
+    pub fn refusal(&self, why: &Rejection) -> Status {
+        status::rejected_at(why, self.revision())
+    }
+
+    /// The only person of a request.
+    ///
+    /// # Errors
+    /// `PERSON_NOT_FOUND` and `AMBIGUOUS_KEY` at the revision read; see [`LicensedView::failed`].
+    pub fn only(&self, key: &PersonKey, field: &str) -> Result<Found, Status> {
+        self.person(key, field)?.map_err(|missing| self.refusal(&missing))
+    }
+
+    /// The record with this uid, merged or not.
+    ///
+    /// # Errors
+    /// As [`LicensedView::only`].
+    pub fn record(&self, uid: u64, field: &str) -> Result<Person, Status> {
+        let row = self.state.person(uid).map_err(|error| self.failed(&error))?;
+        let person = row.and_then(|row| row.person);
+        let person = person.ok_or_else(|| self.refusal(&self.person_not_found(field)))?;
+        self.access_record.add_person(person.uid, 0);
+        self.may_see(&person, field)?.map_err(|refused| self.refusal(&refused))?;
+        Ok(person)
+    }
+
+    /// Checks that the caller may see a person. `PERSON_NOT_FOUND` for a person outside the agency's provinces, because even
+    /// their existence is hidden; `CONSENT_MISSING` without the consent that the call relies on.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    fn may_see(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
+        if let Err(refused) = self.licence.of_person(person.uid, field) {
+            return Ok(Err(refused));
+        }
+        Ok(if self.covers(person)? { Ok(()) } else { Err(not_found(field)) })
+    }
+
+    /// True when the person now lives in the agency's provinces. A person who has moved away is hidden in reads of the past
+    /// too.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn covers(&self, person: &Person) -> Result<bool, Status> {
+        let Some(now) = self.now.as_ref().filter(|_| self.licence.is_of_provinces()) else {
+            return Ok(self.licence.covers(person));
+        };
+        let row = now.person(person.uid).map_err(|error| self.failed(&error))?;
+        Ok(row.and_then(|row| row.person).is_some_and(|person| self.licence.covers(&person)))
+    }
+
+    /// The error when no person was found. A caller relying on one person's consent gets the same error for anyone else, existing
+    /// or not.
+    fn person_not_found(&self, field: &str) -> Rejection {
+        self.licence.of_person(NOBODY, field).err().unwrap_or_else(|| not_found(field))
+    }
+
+    /// The people with an alias whom the caller may see, by uid.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn holders(&self, alias: &Alias) -> Result<Vec<Person>, Status> {
+        let rows = self.state.holders(alias, usize::MAX).map_err(|error| self.failed(&error))?;
+        let mut persons = Vec::with_capacity(rows.len());
+        for person in rows.into_iter().filter_map(|row| row.person) {
+            if self.may_see(&person, "")?.is_ok() {
+                self.access_record.add_person(person.uid, 0);
+                persons.push(person);
+            }
+        }
+        Ok(persons)
+    }
+
+    /// The records that were merged into a person's: see [`StateView::merged_into`].
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn merged_into(&self, person: &Person) -> Result<Vec<u64>, Status> {
+        self.state.merged_into(person).map_err(|error| self.failed(&error))
+    }
+
+    /// True when only one person has this alias. Reveals no person.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn is_of_one_person(&self, alias: &Alias) -> Result<bool, Status> {
+        // Reading two is sufficient.
+        let holders = self.state.holders(alias, 2).map_err(|error| self.failed(&error))?;
+        Ok(holders.len() == 1)
+    }
+
+    /// The people with a name: see [`StateView::named`]. The caller reports those in the answer by [`LicensedView::shows`].
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn named(
+        &self,
+        folded: &str,
+        born: Option<PartialDate>,
+        after: Option<NameCursor>,
+        limit: usize,
+    ) -> Result<(Vec<PersonRow>, Option<NameCursor>), Status> {
+        self.state.named(folded, born, after, limit).map_err(|error| self.failed(&error))
+    }
+
+    /// The name of an agency; empty if it is unknown.
+    pub fn agency_name(&self, id: &str) -> String {
+        self.state.policies().agency(id).map(|agency| agency.name.clone()).unwrap_or_default()
+    }
+
+    /// The active procedure with this code.
+    pub fn procedure(&self, code: &str) -> Option<Procedure> {
+        self.state.policies().procedure(code)
+    }
+
+    /// The current state of a consent.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, Status> {
+        self.state.consent(id).map_err(|error| self.failed(&error.into()))
+    }
+
+    /// The current state of all consents of a person.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn consents_of(&self, uid: u64) -> Result<Vec<ConsentRecord>, Status> {
+        self.state.consents_of(uid).map_err(|error| self.failed(&error.into()))
+    }
+
+    /// The wrong claims of an agency about a person.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, Status> {
+        self.state.guesses(agency, uid).map_err(|error| self.failed(&error.into()))
+    }
+
+    /// False when the agency has certainly not used up its allowance of wrong claims about a person: see
+    /// [`StateView::may_have_spent`].
+    pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
+        self.state.may_have_spent(agency, uid)
+    }
+
+    /// Records that a person found by [`LicensedView::named`], or by a consent, is part of the answer.
+    pub fn shows(&self, uid: u64) {
+        self.access_record.add_person(uid, 0);
+    }
+
+    /// A person found by a key, with what the caller may know of how it led there, and the caller's token.
+    fn found(&self, person: Person, mut resolution: KeyResolution) -> Found {
+        if !self.licence.shows_numbers() {
+            resolution.superseded_by.clear();
+        }
+        resolution.merged_from = self.licence.known(resolution.merged_from);
+        resolution.token = self.state.policies().token(person.uid, &self.licence);
+        Found { person, resolution }
+    }
+
+    /// The person with a key, wherever they live, or why the key names none: `PERSON_NOT_FOUND`.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    fn resolve(&self, key: &PersonKey, field: &str) -> Result<Result<Resolved, Rejection>, Status> {
+        let by_uid = match &key.key {
+            Some(Key::Token(token)) => match self.state.policies().uid_of(token, &self.licence, field) {
+                Ok(uid) => Some(Key::PersonUid(uid).into()),
+                Err(unknown) => return Ok(Err(unknown)),
+            },
+            _ => None,
+        };
+        let resolved = self.state.resolve(by_uid.as_ref().unwrap_or(key));
+        resolved.map(Ok).map_err(|error| self.failed(&error))
+    }
+
+    /// The person for a valid key, or the reason why there is none: `PERSON_NOT_FOUND` or `AMBIGUOUS_KEY` at `field`.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn person(&self, key: &PersonKey, field: &str) -> Result<Result<Found, Rejection>, Status> {
+        if let Err(refused) = self.licence.may_name(key, field) {
+            return Ok(Err(refused));
+        }
+        let resolved = match self.resolve(key, field)? {
+            Ok(resolved) => resolved,
+            Err(unknown) => return Ok(Err(unknown)),
+        };
+        Ok(match resolved {
+            Resolved::Found { row, resolution } => {
+                let person =
+                    row.person.ok_or_else(|| status::broken("a row of the person table has no person"))?;
+                self.access_record.add_person(person.uid, resolution.merged_from);
+                self.may_see(&person, field)?.map(|()| self.found(person, resolution))
+            }
+            Resolved::NotFound => Err(self.person_not_found(field)),
+            // Only one of them may live in the agency's provinces.
+            Resolved::Ambiguous if self.licence.is_of_provinces() => {
+                let Some(Key::OldIdNumber(number)) = &key.key else {
+                    return Ok(Err(self.person_not_found(field)));
+                };
+                let mut near = self.holders(&Alias::OldId(number.clone()))?;
+                match near.len() {
+                    0 => Err(self.person_not_found(field)),
+                    1 => Ok(self.found(near.remove(0), KeyResolution::default())),
+                    _ => Err(ambiguous(field)),
+                }
+            }
+            Resolved::Ambiguous => Err(ambiguous(field)),
+        })
+    }
+}
+
+/// Reads for feeds. These do not add people to the access record; [`LicensedView::shows`] does.
+impl LicensedView {
+    /// See [`StateView::changes_after`].
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Arc<ChangeScan>, ReadError> {
+        self.state.changes_after(revision, limit)
+    }
+
+    /// See [`StateView::people_from`], as of a revision.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn people_as_of(
+        &self,
+        revision: u64,
+        uid: u64,
+        limit: ScanLimit,
+    ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
+        self.state.clone().at(AsOf::Revision(revision))?.people_from(uid, limit)
+    }
+
+    /// See [`StateView::consenting_from`].
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn consenting_from(
+        &self,
+        uid: u64,
+        limit: ScanLimit,
+        is_wanted: impl Fn(&ConsentRecord) -> bool,
+    ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
+        Ok(self.state.consenting_from(uid, limit, is_wanted)?)
+    }
+
+    /// Index and time of the last log entry of this view.
+    pub fn log_position(&self) -> (u64, u64) {
+        (self.state.log_index(), self.state.time_ms())
+    }
+}
+
+impl Sight for LicensedView {
+    type Error = ReadError;
+
+    fn person(&self, uid: u64) -> Result<Option<PersonRow>, ReadError> {
+        self.state.person(uid)
+    }
+
+    fn consents(&self, uid: u64) -> Result<Vec<ConsentRecord>, ReadError> {
+        Ok(self.state.consents_of(uid)?)
+    }
+}
+
+fn ambiguous(field: &str) -> Rejection {
+    let detail = "several people hold this CMND number: name one by personal id or uid";
+    rejection(ErrorReason::AmbiguousKey, field, detail)
+}
+
+/// The licence of the context's agency, from the policies in a view.
+fn licence(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Licence, Status> {
+    let consent = match asker.legal_basis() {
+        LegalBasis::Consent => {
+            view.consent(&asker.consent_id).map_err(|error| status::unread(&error.into(), fault))?
+        }
+        _ => None,
+    };
+    let licence = view.policies().licence(&asker.agency_id, asker, |_| consent, now_ms());
+    licence.map_err(|refused| status::rejected_at(&refused, view.revision()))
+}
+
+fn not_found(field: &str) -> Rejection {
+    rejection(ErrorReason::PersonNotFound, field, "no such person at the revision that was read")
+}
+
+/// The key in a request about one person.
+///
+/// # Errors
+/// `FIELD_INVALID` or `ID_STRUCTURE_INVALID` when it is absent or malformed.
+pub(super) fn valid_key(key: Option<PersonKey>, field: &str) -> Result<PersonKey, Status> {
+    validate::key(key.as_ref(), field)?;
+    status::required(key, field)
+}
+
+/// The person for one key of a batch. A malformed key is a result, so that the rest of the batch is unaffected.
+///
+/// # Errors
+/// See [`LicensedView::failed`].
+pub(super) fn lookup(
+    view: &LicensedView,
+    key: Option<&PersonKey>,
+    field: &str,
+) -> Result<Result<Found, Rejection>, Status> {
+    match (validate::key(key, field), key) {
+        (Ok(()), Some(key)) => view.person(key, field),
+        (Err(malformed), _) => Ok(Err(malformed)),
+        (Ok(()), None) => Err(status::broken("an absent key was found valid")),
+    }
+}

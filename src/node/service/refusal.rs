@@ -1,0 +1,160 @@
+//! What the caller of a write learns from its outcome: `domain::policy::refusal` limits it, wrong guesses are counted before it
+//! leaves, and the people whom it concerns are recorded.
+//!
+//! ```text
+//! write ─> may the agency still guess at these people? ─> decided ─> refused, or nothing changed?
+//!                                                                           │ no: the history has the change
+//!                                                                           └ yes: limited, counted, recorded ─> answer
+//! ```
+
+use std::sync::Arc;
+
+use dancu_domain::policy::budget::digest_of_write;
+use dancu_domain::policy::refusal::{Attempt, Directory as _, Disclosed, disclose, named};
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{Atomicity, Rejection, RequestContext, WriteOutcome};
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, Reply, reply};
+use dancu_runtime::machine::{self, now_ms};
+use tonic::Status;
+
+use super::access_record::AccessRecordBuilder;
+use super::budget::{self, Wrong};
+use super::call::Call;
+use super::read::LicensedView;
+use super::status;
+use crate::raft::ReadMode;
+use crate::testing::defect::{self, Defect};
+
+/// A request to write, kept until its outcome is known.
+pub(super) struct Asked {
+    context: RequestContext,
+    attempt: Attempt,
+}
+
+impl Asked {
+    /// The writes in a command; `None` if it has none.
+    pub fn of(command: &Command) -> Option<Self> {
+        let writes = command.writes().to_vec();
+        let context = command.context.clone().filter(|_| !writes.is_empty())?;
+        let all_or_nothing =
+            matches!(&command.op, Some(Op::WriteSet(set)) if set.atomicity() != Atomicity::Each);
+        let (confirmed, seen_revision) = (context.confirmed().collect(), context.seen_revision);
+        let attempt = Attempt { writes, all_or_nothing, confirmed, seen_revision, time_ms: now_ms() };
+        Some(Self { context, attempt })
+    }
+
+    /// The number of writes.
+    pub fn writes(&self) -> u64 {
+        self.attempt.writes.len() as u64
+    }
+}
+
+/// Whether every write of a reply changed something, and the reply tells nothing else.
+pub(super) fn is_done(reply: &Reply) -> bool {
+    let is_change = |outcome: &WriteOutcome| match &outcome.outcome {
+        Some(Outcome::Written(written)) => written.changed && written.unusual.is_empty(),
+        _ => false,
+    };
+    reply.outcomes().iter().all(is_change)
+}
+
+/// The reply for an agency that knows people by tokens alone.
+pub(super) fn without_uids(mut reply: Reply) -> Reply {
+    let clear = |outcome: &mut WriteOutcome| match &mut outcome.outcome {
+        Some(Outcome::Written(written)) => {
+            (written.person_uid, written.record_revision) = (0, 0);
+            written.others.clear();
+        }
+        Some(Outcome::Rejected(why)) => (why.person_uid, why.current_record_revision) = (0, 0),
+        None => {}
+    };
+    reply.outcomes_mut().iter_mut().for_each(clear);
+    if let Some(reply::Reply::Consent(consent)) = &mut reply.reply {
+        consent.person_uid = 0;
+    }
+    reply
+}
+
+impl Call {
+    /// Checks that the agency may still make wrong claims about the people whom its writes name, if it may not read why a write is
+    /// refused. The check comes before the write: afterwards, an applied write would differ from a refused one.
+    ///
+    /// # Errors
+    /// `GUESS_BUDGET`.
+    pub(super) async fn may_guess(&self, asked: &Asked) -> Result<(), Status> {
+        let is_naming = asked.attempt.writes.iter().any(|write| !named(write).is_empty());
+        if !self.needs_licence() || !is_naming {
+            return Ok(());
+        }
+        // If there is no state or no licence, the decision says so.
+        let Ok(reading) = self.reading(ReadMode::AtLeast(1)).await else { return Ok(()) };
+        let record = AccessRecordBuilder::default();
+        let Ok(view) = LicensedView::of(reading, record, Some(&asked.context), self.shared.uncounted.clone())
+        else {
+            return Ok(());
+        };
+        let hidden = asked.attempt.writes.iter();
+        let hidden = hidden.filter(|write| asked.attempt.is_guess(write, view.licence()));
+        for (field, key) in hidden.flat_map(named) {
+            if let Ok((uid, _)) = view.find(&key, &field, true)?
+                && let Err(refused) = view.has_guesses_left(uid)?
+            {
+                return Err(view.refusal(&Rejection { field, ..refused }));
+            }
+        }
+        Ok(())
+    }
+
+    /// The reply to writes, as the caller may learn it. `record` receives the people whom it concerns.
+    ///
+    /// # Errors
+    /// See [`crate::raft::Error`]: what cannot be counted is not told.
+    pub(super) async fn told(
+        self: &Arc<Self>,
+        asked: Asked,
+        reply: &Reply,
+        record: &AccessRecordBuilder,
+    ) -> Result<Reply, Status> {
+        let mut answer = reply.clone();
+        if defect::has(Defect::ReasonsForAll) {
+            return Ok(answer);
+        }
+        let reading = self.reading(ReadMode::Linearizable).await?;
+        let asker = self.needs_licence().then_some(&asked.context);
+        let view = LicensedView::of(reading, record.clone(), asker, self.shared.uncounted.clone())?;
+        let licence = view.licence().clone();
+        let outcomes = reply.outcomes().to_vec();
+        let judged = machine::blocking(move || judge(&view, &asked.attempt, outcomes)).await;
+        let (mut told, wrong) = judged.map_err(|_| status::broken("the thread of a refusal panicked"))??;
+        record.add_people(&told.people);
+        let counted = self.charge(&licence, wrong).await?;
+        for (position, people) in told.guesses {
+            if let Some(until_ms) = people.iter().find_map(|uid| counted.refused.get(uid)) {
+                told.outcomes[position] = budget::over_budget(*until_ms).into();
+            }
+        }
+        answer.outcomes_mut().iter_mut().zip(told.outcomes).for_each(|(outcome, told)| *outcome = told);
+        Ok(answer)
+    }
+}
+
+/// The outcomes as the caller may learn them, and the wrong claims in them.
+fn judge(
+    view: &LicensedView,
+    attempt: &Attempt,
+    outcomes: Vec<WriteOutcome>,
+) -> Result<(Disclosed, Wrong), Status> {
+    let mut told = disclose(view, view.licence(), attempt, outcomes)?;
+    let mut wrong = Wrong::default();
+    for (position, people) in &told.guesses {
+        let claim = attempt.claim(*position);
+        for uid in people {
+            match view.known_of(*uid)? {
+                Ok(known) => wrong.add(*uid, digest_of_write(*uid, &claim), &known),
+                Err(refused) => told.outcomes[*position] = refused.into(),
+            }
+        }
+    }
+    Ok((told, wrong))
+}

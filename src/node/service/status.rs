@@ -1,0 +1,221 @@
+//! Conversion of errors to gRPC statuses.
+//!
+//! | from | to |
+//! |---|---|
+//! | `Rejection` (decided alike on every node, or by validation) | the status of its reason: see [`dancu_proto::status`] |
+//! | `raft::Error` | UNAVAILABLE, DEADLINE_EXCEEDED, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION |
+//! | a failed disk (`LicensedView::failed`) | UNAVAILABLE / NODE_FAULT; the details go to the log, not to the caller |
+//! | tonic's own (too large, not protobuf) | INVALID_ARGUMENT |
+//!
+//! Every status of this API carries `google.rpc.ErrorInfo`: the reason, the domain "dancu", and metadata. The metadata has
+//! `retry_safe` ("true" when the same request can succeed later, a write under its request id; "false" when it would be refused
+//! again) and details of the reason, such as `current_record_revision`. A field at fault is in `BadRequest` and in `field`. Temporary errors carry
+//! `RetryInfo`, and the same delay as `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6). Errors of gRPC itself have
+//! no reason: an unknown method, a compressed request, a service unknown to the health check.
+
+use std::time::Duration;
+
+use dancu_proto::error::{reason_named, rejection};
+use dancu_proto::registry::{ErrorReason, Rejection, StreamError};
+use dancu_proto::status::{Answer, answer};
+use tonic::{Code, Status};
+use tonic_types::StatusExt;
+
+use crate::raft::{AsOfError, Error, Fault, FirstRevision, ReadError};
+
+/// The retry delay for a node that has no leader or is starting: about the duration of an election.
+const RETRY_SOON: Duration = Duration::from_millis(200);
+
+/// A rejection based on the registry's state at `revision`. The metadata has the revision, so that the caller knows how recent
+/// the refusal is.
+pub fn rejected_at(rejected: &Rejection, revision: u64) -> Status {
+    answer(rejected).with("revision", revision).status()
+}
+
+/// A field that is missing, unknown or contradicts another.
+pub fn invalid(field: &str, detail: &str) -> Status {
+    rejection(ErrorReason::FieldInvalid, field, detail).into()
+}
+
+/// A required part of a request.
+///
+/// # Errors
+/// `FIELD_INVALID` with the field's path when it is absent.
+pub fn required<T>(part: Option<T>, field: &str) -> Result<T, Status> {
+    part.ok_or_else(|| invalid(field, "is required"))
+}
+
+impl From<Error> for Status {
+    fn from(error: Error) -> Self {
+        let message = error.to_string();
+        let answer = match error {
+            Error::NotReady(_) => Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON),
+            Error::NoQuorum(_) => Answer::new(ErrorReason::NoQuorum, message).retry_after(RETRY_SOON),
+            Error::Deadline(_) => Answer::new(ErrorReason::Deadline, message),
+            Error::StalenessExceeded { bound_ms } => Answer::new(ErrorReason::StalenessExceeded, message)
+                .with("staleness_bound_ms", bound_ms)
+                .retry_after(RETRY_SOON),
+            Error::RevisionFuture { current } => {
+                Answer::new(ErrorReason::RevisionFuture, message).with("current_revision", current)
+            }
+            Error::RevisionLost { last, .. } => {
+                Answer::new(ErrorReason::RevisionLost, message).with("last_revision", last)
+            }
+            Error::Overloaded { retry_after } => {
+                Answer::new(ErrorReason::Overloaded, message).retry_after(retry_after)
+            }
+            Error::Fault(_) => return out_of_service(),
+            // A retry at this node would return the same error; the caller must use another node.
+            Error::Removed => Answer::new(ErrorReason::NotReady, message),
+            Error::ClusterState(_) => Answer::new(ErrorReason::ClusterState, message),
+            Error::Invalid { field, detail } => return invalid(&field, &detail),
+        };
+        answer.status()
+    }
+}
+
+/// Converts a failure to create a view, such as a position out of reach. Reports a failed disk.
+pub fn unread(error: &ReadError, fault: &Fault) -> Status {
+    match error {
+        ReadError::AsOf(AsOfError::RevisionFuture { current }) => {
+            Error::RevisionFuture { current: *current }.into()
+        }
+        ReadError::AsOf(AsOfError::RevisionCompacted { first }) => compacted(*first),
+        ReadError::AsOf(AsOfError::RevisionLost { revision, last }) => {
+            Error::RevisionLost { revision: *revision, last: *last }.into()
+        }
+        ReadError::Storage(failed) => {
+            fault.declare(format!("a read of its state failed: {failed}"));
+            out_of_service()
+        }
+    }
+}
+
+/// The history at the requested position has been deleted; it starts at `first`.
+pub fn compacted(first: FirstRevision) -> Status {
+    let message = format!(
+        "the history starts at revision {}, written at {} ms: earlier revisions can no longer be read",
+        first.revision, first.at_ms
+    );
+    Answer::new(ErrorReason::RevisionCompacted, message)
+        .with("first_revision", first.revision)
+        .with("first_revision_at_ms", first.at_ms)
+        .status()
+}
+
+/// The caller lacks a permission.
+pub fn denied(reason: ErrorReason, message: String) -> Status {
+    Answer::new(reason, message).status()
+}
+
+/// The server does not have this method.
+pub fn unknown_method() -> Status {
+    Status::unimplemented("this server has no such method; gRPC reflection lists its methods")
+}
+
+/// The node cannot write its audit log. The cause goes to the log, not to the caller.
+pub fn unrecorded() -> Status {
+    let message =
+        "this node cannot write its audit log, so it answers no reads; nothing is lost: try another node";
+    Answer::new(ErrorReason::AuditUnavailable, message).status()
+}
+
+/// The node cannot sign receipts now.
+pub fn unsigned() -> Status {
+    let message = "this node cannot sign receipts: its audit log is off, or the cluster has not accepted its key yet; ask \
+                   without a receipt, retry in a moment, or try another node";
+    Answer::new(ErrorReason::ReceiptUnavailable, message).retry_after(RETRY_SOON).status()
+}
+
+/// Too many requests are in flight.
+pub fn overloaded(retry_after: Duration) -> Status {
+    let message = "this node has reached its limit of requests: nothing was applied; wait as RetryInfo says, then retry";
+    Answer::new(ErrorReason::Overloaded, message).retry_after(retry_after).status()
+}
+
+/// The agency has this many streams of feeds at this node.
+pub fn too_many_streams(streams: usize) -> Status {
+    let message = format!(
+        "this agency already has {streams} streams of feeds at this node: end one, or follow at another node"
+    );
+    Answer::new(ErrorReason::Overloaded, message).retry_after(Duration::from_secs(1)).status()
+}
+
+/// The agency has used up its calls for today.
+pub fn over_quota(calls_per_day: u64, retry_after: Duration) -> Status {
+    let message = format!(
+        "this agency has used up its quota of {calls_per_day} people a day: nothing was read or applied; an operator \
+         can raise calls_per_day with `dancu policy apply`"
+    );
+    Answer::new(ErrorReason::Quota, message).retry_after(retry_after).status()
+}
+
+/// The deadline passed on this node.
+pub fn out_of_time() -> Status {
+    let message = "the deadline passed before this node had the answer. A write may or may not have been applied: \
+                   repeat it with the same request_id and a longer deadline";
+    Answer::new(ErrorReason::Deadline, message).status()
+}
+
+/// The server is shutting down.
+pub fn stopping() -> Status {
+    let message =
+        "this node is shutting down: everything acknowledged so far is safe; continue at another node";
+    Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON).status()
+}
+
+/// A bug in this program: an impossible state.
+pub fn broken(what: &str) -> Status {
+    tracing::error!("a bug in this program: {what}");
+    out_of_service()
+}
+
+/// The node is out of service.
+pub fn out_of_service() -> Status {
+    let message =
+        "this node has a fault and is out of service; nothing acknowledged is lost: try another node";
+    Answer::new(ErrorReason::NodeFault, message).status()
+}
+
+/// The error that broke a stream of requests, with tonic's own errors translated.
+pub fn of_stream(status: Status, max_message_bytes: usize) -> Status {
+    of_transport(status.code(), !status.details().is_empty(), max_message_bytes).unwrap_or(status)
+}
+
+/// The reason in a status of this API.
+pub fn reason_of(status: &Status) -> Option<ErrorReason> {
+    status.get_details_error_info().and_then(|info| reason_named(&info.reason))
+}
+
+/// The end of a temporary refusal, if the status has one.
+fn until_ms(status: &Status) -> Option<u64> {
+    status.get_details_error_info()?.metadata.get("until_ms")?.parse().ok()
+}
+
+/// The status as the response to one request of a stream.
+pub fn within_stream(status: &Status) -> StreamError {
+    StreamError {
+        code: status.code() as i32,
+        reason: reason_of(status).unwrap_or(ErrorReason::NodeFault).into(),
+        message: status.message().to_owned(),
+        until_ms: until_ms(status).unwrap_or_default(),
+    }
+}
+
+/// Translates an error that tonic created; `None` for this API's own statuses, which always have details.
+///
+/// tonic uses OUT_OF_RANGE for messages over the limit and INTERNAL for messages that are not protobuf. Both are invalid input.
+pub fn of_transport(code: Code, has_details: bool, max_message_bytes: usize) -> Option<Status> {
+    match code {
+        _ if has_details => None,
+        Code::OutOfRange => {
+            let detail = format!("the request is larger than {max_message_bytes} bytes: split it");
+            Some(rejection(ErrorReason::TooLarge, "", detail).into())
+        }
+        Code::Internal => {
+            let detail = "the request is not the protobuf message that this method takes";
+            Some(rejection(ErrorReason::FieldInvalid, "", detail).into())
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,220 @@
+//! Questions about one person for every method that agencies call: those that rules answer by a record, and valid ones.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::*;
+use dancu_testkit::events::Events;
+use prost::Message;
+
+use super::super::{context, person};
+
+/// What is asked about a person.
+pub struct About {
+    pub uid: u64,
+    /// A person whom events need besides.
+    pub other: u64,
+    /// Somebody who may be the same: what writes say about people.
+    pub like: Person,
+    /// A revision of the register.
+    pub revision: u64,
+}
+
+/// A method, and a request.
+pub type Question = (&'static str, Vec<u8>);
+
+pub const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
+
+/// A context with a request id of its own that confirms every doubt.
+pub fn fresh() -> Option<RequestContext> {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    let request_id = format!("q-{}", NEXT.fetch_add(1, Ordering::Relaxed));
+    Some(RequestContext { confirmed: Events::confirmed(), ..context(&request_id) })
+}
+
+pub fn by_uid(uid: u64) -> Option<PersonKey> {
+    Some(PersonKey { key: Some(Key::PersonUid(uid)) })
+}
+
+/// A person without numbers.
+pub fn named() -> Person {
+    Person { personal_id: String::new(), ..person(0) }
+}
+
+/// All questions. Those that may take the record out of use come last.
+pub fn questions(of: &About) -> Vec<Question> {
+    [reads(of), verifications(of), writes(of), papers(of), events(of), last(of)].concat()
+}
+
+#[rustfmt::skip]
+fn reads(of: &About) -> Vec<Question> {
+    let key = || by_uid(of.uid);
+    let procedure_code = "1.000656".to_owned();
+    let by = vec![StatisticsGroup::Province.into(), StatisticsGroup::Gender.into(), StatisticsGroup::YearOfAge.into()];
+    let count = |options| CountPopulationRequest { context: fresh(), exact: true, by: by.clone(), options: Some(options), ages_on: None };
+    let in_procedure = fresh().map(|it| RequestContext { procedure_code, ..it });
+    vec![
+        ("PopulationRegistry/ReadPerson", ReadPersonRequest { context: fresh(), key: key(), options: None }.encode_to_vec()),
+        ("PopulationRegistry/BatchReadPersons", BatchReadPersonsRequest { context: fresh(), keys: key().into_iter().collect(), options: None }.encode_to_vec()),
+        ("PopulationRegistry/ReadPersonHistory", ReadPersonHistoryRequest { context: fresh(), key: key(), ..Default::default() }.encode_to_vec()),
+        ("PopulationRegistry/FindPersons", FindPersonsRequest { context: fresh(), name: "Nguyễn Thị Thúy".into(), ..Default::default() }.encode_to_vec()),
+        ("DataAccess/ReadPersonAttributes", ReadPersonAttributesRequest { context: fresh(), key: key(), fields: vec![PersonField::BirthName.into()], options: None }.encode_to_vec()),
+        ("DataAccess/ReadAttributeSet", ReadAttributeSetRequest { context: in_procedure, key: key(), options: None }.encode_to_vec()),
+        ("DataAccess/ReadHousehold", ReadHouseholdRequest { context: fresh(), key: key(), options: None }.encode_to_vec()),
+        ("DataAccess/ListAttributeSets", Vec::new()),
+        ("Consent/Check", CheckConsentRequest { context: fresh(), consent_id: "c-1".into() }.encode_to_vec()),
+        ("Consent/Withdraw", WithdrawConsentRequest { context: fresh(), consent_id: "c-1".into() }.encode_to_vec()),
+        ("Consent/Grant", GrantConsentRequest { context: fresh(), key: key(), consent: None }.encode_to_vec()),
+        ("Consent/List", ListConsentsRequest { context: fresh(), key: key() }.encode_to_vec()),
+        ("Audit/DiscloseAccesses", DiscloseAccessesRequest { context: fresh(), key: key(), ..Default::default() }.encode_to_vec()),
+        ("ChangeFeed/Follow", FollowRequest { context: fresh(), feed: "tax".into(), cursor: None }.encode_to_vec()),
+        ("Policy/Explain", Vec::new()),
+        ("Statistics/CountPopulation", CountPopulationRequest { context: fresh(), exact: true, ..Default::default() }.encode_to_vec()),
+        ("Statistics/CountPopulation", count(ReadOptions::default()).encode_to_vec()),
+        ("Statistics/CountPopulation", count(ReadOptions { consistency: Consistency::AsOf.into(), revision: of.revision, ..Default::default() }).encode_to_vec()),
+        ("Statistics/CountEvents", CountEventsRequest { context: fresh(), exact: true, from: Some(PartialDate { year: 2026, month: 1, day: 0 }), ..Default::default() }.encode_to_vec()),
+        ("AdminUnits/GetUnit", Vec::new()),
+        ("AdminUnits/ConvertUnit", Vec::new()),
+    ]
+}
+
+fn subject(of: &About) -> Subject {
+    let name = claim::Value::Text("Nguyễn Thị Thúy".into());
+    let claim = Claim { attribute: Attribute::FullName.into(), value: Some(name), ..Claim::default() };
+    Subject { key: by_uid(of.uid), claims: vec![claim] }
+}
+
+/// A verification that asks for a receipt.
+pub fn with_receipt(of: &About) -> VerifyRequest {
+    VerifyRequest { context: fresh(), subject: Some(subject(of)), receipt: true, options: None }
+}
+
+#[rustfmt::skip]
+fn verifications(of: &About) -> Vec<Question> {
+    let (key, unknown) = (|| by_uid(of.uid), || "001190999999".to_owned());
+    let subject = || subject(of);
+    let verify = || VerifyRequest { receipt: false, ..with_receipt(of) };
+    vec![
+        ("Verification/Verify", verify().encode_to_vec()),
+        ("Verification/Verify", with_receipt(of).encode_to_vec()),
+        ("Verification/BatchVerify", BatchVerifyRequest { context: fresh(), subjects: vec![subject()], options: None }.encode_to_vec()),
+        ("Verification/VerifyStream", VerifyStreamRequest { sequence: 1, request: Some(verify()) }.encode_to_vec()),
+        ("Verification/VerifyIdentifierLink", VerifyIdentifierLinkRequest { context: fresh(), old_id_number: "271450001".into(), personal_id: unknown(), options: None }.encode_to_vec()),
+        ("Verification/ResolveIdentifier", ResolveIdentifierRequest { context: fresh(), personal_id: unknown(), options: None }.encode_to_vec()),
+        ("Verification/VerifyHousehold", VerifyHouseholdRequest { context: fresh(), person: key(), other: by_uid(of.other), ..Default::default() }.encode_to_vec()),
+        ("Verification/VerifyReceipt", Vec::new()),
+        ("UinManagement/CheckUinStructure", Vec::new()),
+    ]
+}
+
+#[rustfmt::skip]
+fn writes(of: &About) -> Vec<Question> {
+    let key = || by_uid(of.uid);
+    let mask = |path: &str| Some(prost_types::FieldMask { paths: vec![path.to_owned()] });
+    let patch = |person: Person, path: &str| Some(PatchPerson { key: key(), person: Some(person), update_mask: mask(path), expected_record_revision: 0 });
+    let phone = Person { phone_numbers: vec!["0901234567".into()], ..Person::default() };
+    let unconfirmed = fresh().map(|it| RequestContext { confirmed: Vec::new(), ..it });
+    let paper = Credential { r#type: CredentialType::Passport.into(), number: "P".into(), ..Credential::default() };
+    let updated = Some(Person { credentials: vec![paper], ..of.like.clone() });
+    let place = || Some(NewPersonalId { place_code: "001".into() });
+    vec![
+        ("PopulationRegistry/CreatePerson", CreatePersonRequest { context: unconfirmed, create: Some(CreatePerson { person: Some(of.like.clone()), accept_existing: false }) }.encode_to_vec()),
+        ("PopulationRegistry/Import", ImportRequest { context: fresh(), chunk: 1, persons: vec![of.like.clone()] }.encode_to_vec()),
+        ("PopulationRegistry/UpdatePerson", UpdatePersonRequest { context: fresh(), update: Some(UpdatePerson { key: key(), person: updated, expected_record_revision: 0 }) }.encode_to_vec()),
+        ("PopulationRegistry/PatchPerson", PatchPersonRequest { context: fresh(), patch: patch(phone, "phone_numbers") }.encode_to_vec()),
+        ("UinManagement/GenerateUin", GenerateUinRequest { context: fresh(), assign: Some(AssignPersonalId { key: key(), new_personal_id: place(), replace: false }) }.encode_to_vec()),
+        ("UinManagement/ReissueUin", ReissueUinRequest { context: fresh(), ..Default::default() }.encode_to_vec()),
+        ("UinManagement/CancelUin", CancelUinRequest { context: fresh(), cancel: Some(CancelPersonalId { personal_id: "001190999999".into() }) }.encode_to_vec()),
+    ]
+}
+
+#[rustfmt::skip]
+fn papers(of: &About) -> Vec<Question> {
+    let key = || by_uid(of.uid);
+    // Numbers of one length, which belong to the two people.
+    let number = || format!("P{:06}", of.uid);
+    let card = || Some(CredentialKey { r#type: CredentialType::Passport.into(), number: number() });
+    let paper = || Some(Credential { r#type: CredentialType::Passport.into(), number: number(), issued_on: Some(TODAY), ..Credential::default() });
+    let status = || CredentialStatusRequest { context: fresh(), credential: card(), since: Some(TODAY) }.encode_to_vec();
+    let eid = || ReadEidRequest { context: fresh(), key: key(), options: None }.encode_to_vec();
+    vec![
+        ("Credentials/IssueCredential", IssueCredentialRequest { context: fresh(), key: key(), credential: paper() }.encode_to_vec()),
+        ("Credentials/UpdateCredential", UpdateCredentialRequest { context: fresh(), credential: paper() }.encode_to_vec()),
+        ("Credentials/SuspendCredential", status()),
+        ("Credentials/UnsuspendCredential", status()),
+        ("Credentials/ReadCredentials", ReadCredentialsRequest { context: fresh(), key: key(), options: None }.encode_to_vec()),
+        ("Verification/VerifyCredential", VerifyCredentialRequest { context: fresh(), credential: card(), on: Some(TODAY), ..Default::default() }.encode_to_vec()),
+        ("Credentials/RevokeCredential", status()),
+        ("EidAccount/SetEidLevel", SetEidLevelRequest { context: fresh(), key: key(), level: EidLevel::EidLevel2.into(), on: Some(TODAY) }.encode_to_vec()),
+        ("EidAccount/LockEid", LockEidRequest { context: fresh(), key: key(), reason: "lost".into() }.encode_to_vec()),
+        ("EidAccount/UnlockEid", UnlockEidRequest { context: fresh(), key: key() }.encode_to_vec()),
+        ("EidAccount/ReadEid", eid()),
+        ("EidAccount/UseEid", eid()),
+    ]
+}
+
+/// Each life event in three ways: in a batch that is never applied, in one that may be, and by itself.
+#[rustfmt::skip]
+fn events(of: &About) -> Vec<Question> {
+    let (key, other) = (|| by_uid(of.uid), || by_uid(of.other));
+    let grounds = || Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() });
+    let day = |year| Some(PartialDate { year, ..TODAY });
+    let child = Some(Person { birth_date: day(2025), ..of.like.clone() });
+    let place = Some(NewPersonalId { place_code: "001".into() });
+    let home = Some(Address { unit_code: "01".into(), unit_edition: UnitEdition::V34.into(), ..Address::default() });
+    let movers = vec![Mover { person: key(), household_role: 0 }];
+    // Nobody dies in 1850.
+    let impossible = Life::Death(Death { person: other(), on: day(1850), missing: false });
+    let events = [
+        Life::Marriage(Marriage { one: key(), other: other(), unregistered: None, on: day(2000) }),
+        Life::Marriage(Marriage { one: other(), other: key(), unregistered: None, on: day(2025) }),
+        Life::Divorce(Divorce { one: key(), other: other(), on: day(2025) }),
+        Life::Divorce(Divorce { one: key(), other: None, on: day(2025) }),
+        Life::Adoption(Adoption { child: key(), father: other(), ..Adoption::default() }),
+        Life::Birth(Birth { child, mother: key(), ..Birth::default() }),
+        Life::Move(Move { movers, to: home, kind: ResidenceKind::Current.into(), ..Move::default() }),
+        Life::Correction(Correction { person: key(), gender: Gender::Female.into(), new_personal_id: place, ..Correction::default() }),
+        Life::AnnulDeath(AnnulDeath { person: key(), grounds: grounds(), missing: true, ..AnnulDeath::default() }),
+        Life::AnnulMarriage(AnnulMarriage { one: key(), other: None, grounds: grounds() }),
+        Life::AnnulMerge(AnnulMerge { duplicate: key(), grounds: grounds(), ..AnnulMerge::default() }),
+        Life::RevivePersonalId(RevivePersonalId { personal_id: "001190999999".into(), grounds: grounds(), replace: false }),
+        Life::Death(Death { person: key(), on: day(1850), missing: false }),
+    ];
+    let event = |life: &Life| Event { event: Some(life.clone()), source: None };
+    let write = |life: &Life| Write { write: Some(Kind::Event(event(life).into())) };
+    let batch = |writes, atomicity: Atomicity| CommitBatchRequest { context: fresh(), writes, atomicity: atomicity.into() };
+    let each = |life: &Life| [
+        ("PopulationRegistry/CommitBatch", batch(vec![write(life), write(&impossible)], Atomicity::AllOrNothing).encode_to_vec()),
+        ("PopulationRegistry/CommitBatch", batch(vec![write(life)], Atomicity::Each).encode_to_vec()),
+        ("PopulationRegistry/CommitEvent", CommitEventRequest { context: fresh(), event: Some(event(life)) }.encode_to_vec()),
+    ];
+    events.iter().flat_map(each).collect()
+}
+
+fn last(of: &About) -> Vec<Question> {
+    let patch = |person: Person, path: &str| {
+        let update_mask = Some(prost_types::FieldMask { paths: vec![path.to_owned()] });
+        let patch = PatchPerson {
+            key: by_uid(of.uid),
+            person: Some(person),
+            update_mask,
+            expected_record_revision: 0,
+        };
+        (
+            "PopulationRegistry/PatchPerson",
+            PatchPersonRequest { context: fresh(), patch: Some(patch) }.encode_to_vec(),
+        )
+    };
+    let merge = MergePersons { survivor: by_uid(of.other), duplicate: by_uid(of.uid) };
+    let merge = MergePersonsRequest { context: fresh(), merge: Some(merge) };
+    let set = SetPersonStatus { key: by_uid(of.uid), status: PersonStatus::Active.into() };
+    let set = SetPersonStatusRequest { context: fresh(), set: Some(set) };
+    vec![
+        patch(Person { gender: Gender::Male.into(), ..Person::default() }, "gender"),
+        patch(Person { birth_date: Some(TODAY), ..Person::default() }, "birth_date"),
+        ("PopulationRegistry/SetPersonStatus", set.encode_to_vec()),
+        ("PopulationRegistry/MergePersons", merge.encode_to_vec()),
+    ]
+}

@@ -1,0 +1,469 @@
+//! A seeded search for questions that tell one person's field.
+//!
+//! Two registers are the same but for one field of one person. An agency whose licence does not name that field asks both the same
+//! questions; with every other seed it names people by tokens. While all answers are equal, so is whatever can be computed from them:
+//! differences between figures, counts of wrong claims, ids, revisions, what receipts say, and who is said to have asked. They may differ
+//! only by a limit that `cluster/access.md` states:
+//!
+//! | one register | the other | what there must be |
+//! |---|---|---|
+//! | refuses a write | applies it | a record of the access, and a wrong claim |
+//! | has already what a write says | changes the record | a record of the access |
+//! | changes other people by a write, or shows what a write did | does not | the history |
+//!
+//! The registers differ from there on, so that the seed ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dancu_domain::matching;
+use dancu_domain::population::{PEOPLE, Population};
+use dancu_domain::statistics::FIELDS;
+use dancu_proto::registry::change_feed_client::ChangeFeedClient;
+use dancu_proto::registry::{
+    Address, Feed, FeedCursor, FollowRequest, FollowResponse, PutFeedRequest, UnitEdition,
+    VerifyReceiptRequest, VerifyResponse,
+};
+use prost::Message as _;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+
+use super::answers::{REFUSED, UNCHANGED, WRITTEN, changed, in_words, limit, told};
+use super::questions::{About, by_uid, fresh, questions, with_receipt};
+use super::types::{Known, Types, with_field_of};
+use super::{raw, *};
+use crate::testing::defect::Defect;
+
+/// Seeds of a usual run, from 1.
+const SEEDS: u64 = 300;
+
+/// Seeds that found a leak.
+const FOUND: [u64; 1] = [3_965_978_201];
+
+/// Questions of a seed.
+const QUESTIONS: usize = 12;
+
+/// Each seed has this many people of its own, whole blocks of households: the registers differ in the people of earlier seeds.
+const OWN_PEOPLE: u64 = 21 * 50;
+
+/// Fields with numbers that lead to a person: who knows the number may ask whether it is in use.
+const NUMBERS: [PersonField; 3] =
+    [PersonField::PersonalId, PersonField::CancelledPersonalIds, PersonField::OldIdNumbers];
+
+/// An operator could change the field in one register only, so that there was nothing to ask.
+const NONE: &str = "no case";
+
+/// What a seed came to: the stated limit by which two answers differed, or none.
+type Found = Result<Option<&'static str>, String>;
+
+/// Two registers, and the agency at each.
+struct Registers {
+    servers: [Server; 2],
+    agencies: [Licensed; 2],
+    types: Types,
+    asked: BTreeSet<&'static str>,
+    /// The number of answers to questions that name somebody by a token.
+    by_token: u64,
+}
+
+/// The case of a seed.
+struct Case {
+    about: About,
+    known: Known,
+    /// The field that differs.
+    hidden: PersonField,
+}
+
+impl Registers {
+    async fn ready() -> Self {
+        let ready = || Server::ready(LimitsConfig::default());
+        let servers: [Server; 2] = tokio::join!(ready(), ready()).into();
+        let agencies = [servers[0].licensed().await, servers[1].licensed().await];
+        let registers = Self { servers, agencies, types: Types::new(), asked: BTreeSet::new(), by_token: 0 };
+        // Figures about a few people are hidden.
+        for n in 0..CROWD.len() as u64 * 11 {
+            let person = of_crowd(PEOPLE - 1 - n, CROWD[n as usize % CROWD.len()]);
+            for server in &registers.servers {
+                add(server, person.clone()).await.unwrap();
+            }
+        }
+        registers
+    }
+
+    /// Adds the people of a seed. One field of one of them differs.
+    async fn people(&self, seed: u64, random: &mut ChaCha8Rng) -> Option<Case> {
+        let all = Population::new(1);
+        let first = seed % (PEOPLE / 2 / OWN_PEOPLE) * OWN_PEOPLE;
+        let index = first + random.random_range(0..20);
+        let donor = first + PEOPLE / 2 / OWN_PEOPLE * OWN_PEOPLE + random.random_range(0..20);
+        let crowd = random.random_ratio(1, 3);
+        let somebody = |index: u64, random: &mut ChaCha8Rng| {
+            if crowd { of_crowd(index, *CROWD.choose(random).unwrap()) } else { all.person(index) }
+        };
+        let (mut spouse, whole) = (all.person(index), somebody(index + 1, random));
+        let mut person = whole.clone();
+        if random.random() {
+            // Its digits tell the year of birth and the gender.
+            person.personal_id.clear();
+        }
+        if random.random() {
+            // Papers name them as a couple.
+            marry(&mut spouse, &whole);
+            marry(&mut person, &spouse);
+        }
+        let mut both = Vec::new();
+        for server in &self.servers {
+            both.push(add(server, spouse.clone()).await.unwrap().0);
+        }
+        assert_eq!(both[0], both[1], "both registers have the same uids");
+        let other = both[0];
+        let (uid, revision) = match add(&self.servers[1], person.clone()).await {
+            Ok(added) => added,
+            Err(_) => {
+                person = whole;
+                add(&self.servers[1], person.clone()).await.unwrap()
+            }
+        };
+        let plain = person.encode_to_vec();
+        let twistable: Vec<_> = fields().filter(|field| !NUMBERS.contains(field)).collect();
+        for n in 0..OWN_PEOPLE - 20 {
+            let (donor, hidden) = (somebody(donor + n, random), *twistable.choose(random).unwrap());
+            let twisted = with_field_of(&plain, &donor.encode_to_vec(), hidden as u32);
+            let twisted = Person::decode(&twisted[..]).unwrap();
+            if twisted == person {
+                continue;
+            }
+            let Ok(added) = add(&self.servers[0], twisted.clone()).await else { continue };
+            assert_eq!(added, (uid, revision), "both registers have the same uids");
+            if random.random() {
+                // The field has changed, in both registers.
+                let path = hidden.as_str_name().trim_start_matches("PERSON_FIELD_").to_lowercase();
+                let changed = [
+                    change(&self.servers[0], uid, person.clone(), &path).await.is_ok(),
+                    change(&self.servers[1], uid, twisted, &path).await.is_ok(),
+                ];
+                if changed[0] != changed[1] {
+                    return None;
+                }
+            }
+            let like = Person { personal_id: String::new(), credentials: Vec::new(), ..person.clone() };
+            let mut texts = Types::texts(&plain, hidden as u32);
+            texts.extend(["01", "001", "VN", "HS001", "birth_date", "gender"].map(str::to_owned));
+            let known = Known { numbers: vec![uid, uid, other, revision, revision - 1, 1], texts };
+            return Some(Case { about: About { uid, other, like, revision }, known, hidden });
+        }
+        panic!("seed {seed}: no other value of any field is valid")
+    }
+
+    /// Gives the agency a random licence that does not name the field, with tokens or without.
+    async fn license(&self, hidden: PersonField, tokens: bool, random: &mut ChaCha8Rng) -> AccessPolicy {
+        let share = *[0.1, 0.5, 0.95].choose(random).unwrap();
+        let shown = |field: &PersonField| *field != hidden;
+        let attributes = (1..40).filter_map(|number| Attribute::try_from(number).ok());
+        let attributes = attributes.filter(|it| matching::held_in(*it).iter().all(shown));
+        // The verdict on a paper tells its status.
+        let tells = |it: &Operation| *it == Operation::VerifyCredential && hidden == PersonField::Credentials;
+        let policy = AccessPolicy {
+            read: fields().filter(shown).filter(|_| random.random_bool(share)).map(Into::into).collect(),
+            verify: attributes
+                .filter(|_| random.random())
+                .map(|attribute| VerifyPermission { attribute: attribute.into(), weakest: 0 })
+                .collect(),
+            write: fields().filter(|_| random.random()).map(Into::into).collect(),
+            operations: all_operations()
+                .into_iter()
+                .filter(|it| *it != Operation::Token && !tells(it) && random.random_ratio(3, 4))
+                .chain(tokens.then_some(Operation::Token))
+                .map(Into::into)
+                .collect(),
+            sensitive: true,
+            ..narrow()
+        };
+        use PersonField::{CurrentResidence, PermanentResidence, TemporaryResidences};
+        let is_home = [CurrentResidence, PermanentResidence, TemporaryResidences].contains(&hidden);
+        let provinces = if !is_home && random.random_ratio(1, 5) { vec!["01".into()] } else { Vec::new() };
+        let guesses_per_person = *[2, 1000].choose(random).unwrap();
+        let everything: Vec<i32> = fields().map(Into::into).collect();
+        for server in &self.servers {
+            let agency = Agency { provinces: provinces.clone(), guesses_per_person, ..agency() };
+            // The feed was put when the agency might read more.
+            server.put(AccessPolicy { read: everything.clone(), ..policy.clone() }, agency.clone()).await;
+            let feed = Feed {
+                name: "all".into(),
+                agency_id: AGENCY.into(),
+                purpose: "a feed".into(),
+                fields: everything.clone(),
+                ..Feed::default()
+            };
+            let put = PutFeedRequest { feed: Some(feed) };
+            ChangeFeedClient::new(server.channel.clone()).put_feed(put).await.unwrap();
+            server.put(policy.clone(), agency).await;
+        }
+        policy
+    }
+
+    /// Asks the questions of a seed.
+    async fn search(&mut self, seed: u64) -> Found {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let Some(Case { about, known, hidden }) = self.people(seed, &mut random).await else {
+            return Ok(Some(NONE));
+        };
+        let tokens = seed.is_multiple_of(2);
+        let policy = self.license(hidden, tokens, &mut random).await;
+        // Who may read everything that is counted learns nothing from figures, and the people of earlier seeds differ.
+        let counts = FIELDS.iter().all(|field| policy.read().any(|read| read == *field));
+        let (one, other) = tokio::join!(self.followed(0, about.revision), self.followed(1, about.revision));
+        if one != other {
+            let [one, other] = [told(&one, &other), told(&other, &one)];
+            return Err(format!(
+                "seed {seed}: the feed tells {hidden:?}\n{one}\n--- other\n{other}\n--- {policy:?}"
+            ));
+        }
+        let mut has_written = false;
+        for _ in 0..QUESTIONS {
+            let mut all = questions(&about);
+            all.retain(|(method, _)| !counts || !method.starts_with("Statistics/"));
+            let (method, mut message) = all.swap_remove(random.random_range(0..all.len()));
+            for _ in 0..random.random_range(0..4) {
+                message = self.types.varied(method, &message, &known, &mut random);
+            }
+            self.asked.insert(method);
+            let named = |n| if tokens { self.by_token(n, method, &message) } else { message.clone() };
+            let mut messages = [named(0), named(1)];
+            if method == "Verification/VerifyReceipt" {
+                let receipt = |n| self.receipt(n, &about, tokens);
+                messages = tokio::join!(receipt(0), receipt(1)).into();
+            }
+            let before = self.servers.each_ref().map(|server| audited(server).size());
+            let (one, other) =
+                tokio::join!(self.ask(0, method, &messages[0]), self.ask(1, method, &messages[1]));
+            self.by_token += u64::from(messages[0] != message && one.is_ok());
+            // A feed records each message, and how many there are depends on time.
+            let is_repeated = method == "Audit/DiscloseAccesses"
+                && told(&one, &other).is_empty()
+                && told(&other, &one).is_empty();
+            if one == other || is_repeated {
+                has_written |= one.as_ref().is_ok_and(|text| changed(text));
+                continue;
+            }
+            let request = self.types.request(method, &message);
+            let is_shown = has_written && one.is_ok() && other.is_ok();
+            let limit = limit(&one, &other).or(is_shown.then_some(WRITTEN)).ok_or("tells it");
+            let is_added = ["CreatePerson", "Import"].iter().any(|it| method.ends_with(it))
+                || ["/create/", "/birth/"].iter().any(|it| request.contains(it));
+            let proven = |limit: &'static str| {
+                // An addition names nobody, and a wrong guess adds a person.
+                let is_proven = is_added || self.is_proven(limit, [&one, &other], before);
+                is_proven.then_some(limit).ok_or("is not recorded and counted")
+            };
+            return limit.and_then(proven).map(Some).map_err(|why| {
+                format!(
+                    "seed {seed}: {method} {why}: {hidden:?} of person {}\n{request}\n--- one\n{}\n--- other\n{}\n--- {policy:?}",
+                    about.uid,
+                    told(&one, &other),
+                    told(&other, &one)
+                )
+            });
+        }
+        Ok(None)
+    }
+
+    /// A check of a receipt that this register signs for the agency; of none, if it may verify nothing.
+    async fn receipt(&self, n: usize, about: &About, tokens: bool) -> Vec<u8> {
+        let path = "/dancu.registry.v1.Verification/Verify";
+        let mut message = with_receipt(about).encode_to_vec();
+        if tokens {
+            message = self.by_token(n, "Verification/Verify", &message);
+        }
+        let verified = raw::call(&self.agencies[n].channel, path, message.into()).await;
+        let verified = verified.ok().flatten().map(|answer| VerifyResponse::decode(answer).unwrap());
+        let signed = verified.and_then(|answer| answer.receipt).unwrap_or_default();
+        let shown = signed.disclosures.iter().map(|disclosure| format!("{disclosure}~"));
+        let receipt = format!("{}~{}", signed.jws, shown.collect::<String>());
+        VerifyReceiptRequest { receipt }.encode_to_vec()
+    }
+
+    /// The request with the agency's tokens at this register instead of uids.
+    fn by_token(&self, n: usize, method: &str, message: &[u8]) -> Vec<u8> {
+        let state = self.servers[n].node.replica().unwrap().state.view();
+        let context = RequestContext::default();
+        let licence = state.policies().licence(AGENCY, &context, |_| None, now_ms()).unwrap();
+        self.types.by_token(method, message, &|uid| state.policies().token(uid, &licence))
+    }
+
+    /// The person, and the changes since then, in the agency's feed.
+    async fn followed(&self, n: usize, revision: u64) -> Result<String, String> {
+        let ask =
+            |cursor| FollowRequest { context: fresh(), feed: "all".into(), cursor }.encode_to_vec().into();
+        let path = "/dancu.registry.v1.ChangeFeed/Follow";
+        let first =
+            raw::call(&self.agencies[n].channel, path, ask(None)).await.map_err(|why| why.to_string())?;
+        let cursor = FollowResponse::decode(first.unwrap()).unwrap().cursor.unwrap();
+        let since = FeedCursor { revision: revision - 1, next_uid: 0, ..cursor };
+        self.ask(n, "ChangeFeed/Follow", &ask(Some(since))).await
+    }
+
+    async fn ask(&self, n: usize, method: &str, message: &[u8]) -> Result<String, String> {
+        let path = format!("/dancu.registry.v1.{method}");
+        let mut answer = raw::call(&self.agencies[n].channel, &path, message.to_vec().into()).await;
+        // A count takes longer while the machine is busy.
+        while method.starts_with("Statistics/") && self.is_counting(method, &answer) {
+            answer = raw::call(&self.agencies[n].channel, &path, message.to_vec().into()).await;
+        }
+        in_words(&self.types, method, answer)
+    }
+
+    fn is_counting(&self, method: &str, answer: &Result<Option<bytes::Bytes>, Status>) -> bool {
+        let answer = answer.as_ref().ok().and_then(Option::as_ref);
+        answer.is_some_and(|answer| self.types.answer(method, answer).contains("/still_counting="))
+    }
+
+    /// Whether a limit left the traces that it must.
+    fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [u64; 2]) -> bool {
+        let quiet = match limit {
+            REFUSED => usize::from(answers[1].is_err()),
+            UNCHANGED => usize::from(!answers[1].as_ref().is_ok_and(|text| changed(text))),
+            _ => return true,
+        };
+        let server = &self.servers[quiet];
+        let records = audited(server).read(before[quiet], usize::MAX).unwrap();
+        let records = records.iter().map(|(at, bytes)| crate::audit::record::decode(bytes, 1, *at).unwrap());
+        let mut people = records.flat_map(|it| it.persons);
+        let state = server.node.replica().unwrap().state.view();
+        people.any(|person| limit != REFUSED || state.guesses(AGENCY, person.uid).unwrap().is_some())
+    }
+
+    /// Makes the next uid and the revision of both registers equal.
+    async fn level(&self) {
+        let somebody = || of_crowd(0, CROWD[0]);
+        let mut at = [(0, 0); 2];
+        for (at, server) in at.iter_mut().zip(&self.servers) {
+            *at = add(server, somebody()).await.unwrap();
+        }
+        while at[0].0 != at[1].0 {
+            let behind = usize::from(at[1].0 < at[0].0);
+            at[behind] = add(&self.servers[behind], somebody()).await.unwrap();
+        }
+        while at[0].1 != at[1].1 {
+            let behind = usize::from(at[1].1 < at[0].1);
+            let (uid, revision) = at[behind];
+            let person = Person { phone_numbers: vec![format!("09{revision:08}")], ..Person::default() };
+            at[behind].1 = change(&self.servers[behind], uid, person, "phone_numbers").await.unwrap();
+        }
+    }
+}
+
+fn fields() -> impl Iterator<Item = PersonField> {
+    (1..64).filter_map(|number| PersonField::try_from(number).ok())
+}
+
+/// Has a paper name somebody as the spouse, by name alone.
+fn marry(person: &mut Person, spouse: &Person) {
+    let name = spouse.full_name();
+    person.relations.retain(|relation| relation.kind() != RelationKind::Spouse);
+    person.relations.push(RelatedPerson { kind: RelationKind::Spouse.into(), name, ..Default::default() });
+}
+
+fn audited(server: &Server) -> Arc<crate::audit::Segments> {
+    server.node.audit().unwrap().log().unwrap().segments().clone()
+}
+
+/// Genders and years of birth of people of whom there are many.
+const CROWD: [(Gender, u32); 4] =
+    [(Gender::Female, 1990), (Gender::Female, 1991), (Gender::Male, 1990), (Gender::Male, 1991)];
+
+/// One of them, with a name of their own.
+fn of_crowd(index: u64, (gender, year): (Gender, u32)) -> Person {
+    let (unit_code, unit_edition) = ("01".to_owned(), UnitEdition::V34.into());
+    Person {
+        birth_name: Population::new(1).person(index).birth_name,
+        birth_date: Some(PartialDate { year, month: 1, day: 1 }),
+        gender: gender.into(),
+        permanent_residence: Some(Address { unit_code, unit_edition, ..Address::default() }),
+        ..Person::default()
+    }
+}
+
+/// The context of somebody else's write: the agency may compare records with its own ones.
+fn by_another() -> Option<RequestContext> {
+    fresh().map(|context| RequestContext { agency_id: "G01".into(), ..context })
+}
+
+/// Adds a person as an operator does. Returns the uid and the revision.
+async fn add(server: &Server, person: Person) -> Result<(u64, u64), String> {
+    let request = CreatePersonRequest { context: by_another(), create: Some(create(person)) };
+    let added = server.registry().create_person(request).await.map_err(|why| why.to_string())?;
+    let written = added.into_inner().written.unwrap();
+    Ok((written.person_uid, written.record_revision))
+}
+
+/// Changes a field as an operator does. Returns the revision.
+async fn change(server: &Server, uid: u64, person: Person, path: &str) -> Result<u64, String> {
+    let update_mask = Some(prost_types::FieldMask { paths: vec![path.to_owned()] });
+    let (key, person) = (by_uid(uid), Some(person));
+    let patch = Some(PatchPerson { key, person, update_mask, expected_record_revision: 0 });
+    let request = PatchPersonRequest { context: by_another(), patch };
+    let changed = server.registry().patch_person(request).await.map_err(|why| why.to_string())?;
+    Ok(changed.into_inner().written.unwrap().record_revision)
+}
+
+/// `DANCU_SEED` runs one seed, `DANCU_SEEDS` this many, from a random one on. Without either, the seeds are always the same.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn licence_tells_no_field_that_it_does_not_name() {
+    let given = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
+    #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
+    let (first, many) = match (given("DANCU_SEED"), given("DANCU_SEEDS")) {
+        (Some(seed), _) => (seed, 1),
+        (_, Some(many)) => (u64::from(rand::random::<u32>()), many),
+        _ => (1, SEEDS),
+    };
+    let mut registers = Registers::ready().await;
+    let (mut limits, mut leak) = (BTreeMap::<_, u64>::new(), None);
+    let found = FOUND.into_iter().filter(|_| many >= SEEDS);
+    for seed in found.chain(first..first + many) {
+        match registers.search(seed).await {
+            Ok(None) => continue,
+            Ok(Some(limit)) => *limits.entry(limit).or_default() += 1,
+            Err(found) => {
+                leak = Some(found);
+                break;
+            }
+        }
+        registers.level().await;
+    }
+    println!("{many} seeds from {first}: {limits:?}, {} methods", registers.asked.len());
+    assert!(
+        leak.is_none(),
+        "{}\nrepeat it: DANCU_SEED=.. scripts/test --lib -E 'test(licence_tells_no_field)'",
+        leak.unwrap_or_default()
+    );
+    if many >= SEEDS {
+        assert!(limits.contains_key(REFUSED), "no write was refused: {limits:?}");
+        assert!(registers.by_token > 100, "tokens led to {} answers", registers.by_token);
+        for method in methods().iter().filter(|method| !registers.asked.contains(method.as_str())) {
+            let refused = registers.ask(0, method, &[]).await;
+            assert!(
+                refused.is_err_and(|why| why.contains("this method is for")),
+                "{method} needs a question"
+            );
+        }
+    }
+    for server in registers.servers {
+        server.shutdown().await;
+    }
+}
+
+/// Each defect in a process of its own, because a process has one at most.
+#[test]
+fn search_finds_seeded_defects() {
+    for defect in [Defect::ReasonsForAll, Defect::FiguresOfAnyMoment] {
+        let mut search = std::process::Command::new(std::env::current_exe().unwrap());
+        search.args([
+            "service::tests::live::licensed::search::licence_tells_no_field_that_it_does_not_name",
+            "--exact",
+        ]);
+        let found = search.env("DANCU_DEFECT", defect.name()).env_remove("DANCU_SEED").output().unwrap();
+        let printed = String::from_utf8_lossy(&found.stdout);
+        assert!(printed.contains(" tells it: ") && !found.status.success(), "{defect:?}: {printed}");
+    }
+}

@@ -1,0 +1,82 @@
+//! Writes of agencies: from the request to one command, and from its reply to the answer.
+
+use dancu_domain::validate;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{
+    Atomicity, CommitBatchRequest, CommitBatchResponse, RequestContext, Write, WriteOutcome, WriteResponse,
+};
+use dancu_proto::store::WriteSet;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::reply::Reply;
+use tonic::Status;
+
+use super::call::Call;
+use super::status;
+
+/// Applies the write that `make` finds in the rest of a request.
+pub async fn one<Q>(
+    call: &Call,
+    context: Option<RequestContext>,
+    request: Q,
+    make: impl FnOnce(Q) -> Result<Kind, Status>,
+) -> Result<WriteResponse, Status> {
+    let context = validated_context(call, context)?;
+    let write = Write { write: Some(make(request)?) };
+    validate::write(&write)?;
+    let (mut outcomes, revision) = decided(call, context, Op::Write(write)).await?;
+    match outcomes.pop().and_then(|outcome| outcome.outcome) {
+        Some(Outcome::Written(written)) => Ok(WriteResponse {
+            meta: Some(call.meta_of_write(revision, written.record_revision)),
+            written: Some(written),
+        }),
+        Some(Outcome::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
+        None => Err(status::broken("a write has no outcome")),
+    }
+}
+
+/// CommitBatch: applies several writes, with no other write in between.
+pub async fn batch(call: &Call, request: CommitBatchRequest) -> Result<CommitBatchResponse, Status> {
+    let context = validated_context(call, request.context)?;
+    let Ok(atomicity) = Atomicity::try_from(request.atomicity) else {
+        return Err(status::invalid("atomicity", "is not a known value"));
+    };
+    validate::writes(&request.writes)?;
+    if atomicity != Atomicity::Each {
+        // Each write of another batch is rejected by itself, where the command is decided.
+        for (position, write) in request.writes.iter().enumerate() {
+            validate::write(write).map_err(|mut rejection| {
+                rejection.field = format!("writes[{position}].{}", rejection.field);
+                rejection
+            })?;
+        }
+    }
+    let set = WriteSet { writes: request.writes, atomicity: atomicity.into() };
+    let (outcomes, revision) = decided(call, context, Op::WriteSet(set)).await?;
+    Ok(CommitBatchResponse { meta: Some(call.meta_of_write(revision, 0)), outcomes })
+}
+
+/// The outcomes of the writes in a command, and the registry's revision after it.
+pub async fn decided(
+    call: &Call,
+    context: RequestContext,
+    op: Op,
+) -> Result<(Vec<WriteOutcome>, u64), Status> {
+    match call.write(Some(context), op).await? {
+        (Reply::Write(outcome), revision) => Ok((vec![outcome], revision)),
+        (Reply::WriteSet(set), revision) => Ok((set.outcomes, revision)),
+        _ => Err(status::broken("the reply to a write has the wrong kind")),
+    }
+}
+
+/// The validated context of a write, checked against the caller and added to the span. Call it before examining the rest of the
+/// request, so that a caller without permission learns nothing else.
+///
+/// # Errors
+/// The validation error; as [`Call::identify`].
+pub fn validated_context(call: &Call, context: Option<RequestContext>) -> Result<RequestContext, Status> {
+    let context = context.unwrap_or_default();
+    validate::context_for_write(&context)?;
+    call.identify(&context)?;
+    Ok(context)
+}

@@ -1,0 +1,383 @@
+//! The hosts of a simulated cluster, each with one node.
+
+use std::cell::{Cell, RefCell};
+use std::fmt::Write as _;
+use std::fs;
+use std::rc::Rc;
+use std::sync::{Arc, Weak};
+
+use dancu_proto::store::LogId;
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::metrics::Metrics;
+use dancu_testkit::image;
+use prometheus_client::metrics::counter::Counter;
+use rand::RngExt as _;
+use rand_chacha::ChaCha8Rng;
+use turmoil::Sim;
+
+use crate::raft::Node;
+use crate::service;
+use crate::storage::data_dir::DataDir;
+use crate::storage::state::{StateOptions, StateStore, Wrong, falsify};
+use crate::testing::simulated;
+
+const CLIENT_PORT: u16 = 7000;
+const PEER_PORT: u16 = 7001;
+
+/// The hosts. Clones share them.
+#[derive(Clone)]
+pub struct Cluster {
+    hosts: Rc<Vec<Host>>,
+    _folder: Rc<tempfile::TempDir>,
+}
+
+/// A host, and the state of its node as seen from outside.
+pub struct Host {
+    pub name: String,
+    pub role: Role,
+    config: NodeConfig,
+    /// The running node, if there is one.
+    node: RefCell<Weak<Node>>,
+    metrics: RefCell<Arc<Metrics>>,
+    /// Those of its former processes.
+    former_metrics: RefCell<Vec<Arc<Metrics>>>,
+    /// The end of the log on disk at the last crash: this entry must still exist afterwards.
+    durable: Cell<Option<LogId>>,
+    starts: Cell<u64>,
+    /// Whether its folder is an outdated copy, so that its node must go out of service.
+    outdated: Cell<bool>,
+    /// The same for a falsified state.
+    wrong: Cell<bool>,
+    /// Whether its node went out of service.
+    left: Cell<bool>,
+}
+
+impl Cluster {
+    /// Three to five central nodes and one or two provincial ones, which wait for a cluster.
+    pub fn start(sim: &mut Sim<'_>, random: &mut ChaCha8Rng) -> Self {
+        let folder = match fs::exists("/dev/shm") {
+            Ok(true) => tempfile::tempdir_in("/dev/shm"),
+            _ => tempfile::tempdir(),
+        };
+        let folder = folder.expect("a temporary folder");
+        let central = if random.random_ratio(1, 4) { 5 } else { 3 };
+        let provincial = random.random_range(1..=2);
+        let keep = random.random_range(2..20);
+        let every = random.random_range(5..80);
+        let catch_up_mb = if random.random() { 0 } else { 16 };
+        // Not always, because an entry with a check is applied alone.
+        let check_every = random.random_range(1..4);
+        let host = |number: usize| {
+            let name = format!("node{number}");
+            let role = if number <= central { Role::Central } else { Role::Provincial };
+            let mut config = NodeConfig::loopback(&name, role, &folder.path().join(&name));
+            config.client_advertise = Some(format!("{name}:{CLIENT_PORT}"));
+            config.peer_advertise = Some(format!("{name}:{PEER_PORT}"));
+            config.raft.snapshot_every_entries = every;
+            config.raft.keep_entries = keep;
+            config.raft.catch_up_mb = catch_up_mb;
+            config.raft.check_every_entries = check_every;
+            config.storage.block_cache_mb = 1;
+            config.storage.memtable_mb = 1;
+            // The audit log uses a real thread and disk. It is tested in src/node/audit, src/node/service/tests, and with real
+            // processes in tests/it.
+            config.audit.enabled = false;
+            Host {
+                name,
+                role,
+                config,
+                node: RefCell::default(),
+                metrics: RefCell::default(),
+                former_metrics: RefCell::default(),
+                durable: Cell::new(None),
+                starts: Cell::new(0),
+                outdated: Cell::new(false),
+                wrong: Cell::new(false),
+                left: Cell::new(false),
+            }
+        };
+        let hosts = (1..=central + provincial).map(host).collect();
+        let cluster = Self { hosts: Rc::new(hosts), _folder: Rc::new(folder) };
+        for number in 0..cluster.hosts.len() {
+            let cluster = cluster.clone();
+            let name = cluster.hosts[number].name.clone();
+            sim.host(name, move || {
+                let cluster = cluster.clone();
+                async move { cluster.hosts[number].serve().await }
+            });
+        }
+        cluster
+    }
+
+    /// The hosts: central ones first.
+    pub fn hosts(&self) -> &[Host] {
+        &self.hosts
+    }
+
+    /// The client addresses of the nodes.
+    pub fn client_addresses(&self) -> Vec<String> {
+        self.hosts.iter().map(|host| format!("{}:{CLIENT_PORT}", host.name)).collect()
+    }
+
+    /// Drops everything that runs on the host. Its folder stays as it was at that moment: writes by RocksDB while it
+    /// closes, such as flushing its memory, are reverted.
+    pub fn crash(&self, sim: &mut Sim<'_>, host: usize) {
+        let host = &self.hosts[host];
+        if let Some(node) = host.node() {
+            host.durable.set(node.replica().ok().and_then(|replica| *replica.log.durable().borrow()));
+        }
+        let (folder, image) = (&host.config.data_dir, host.config.data_dir.with_extension("image"));
+        image::take(folder, &image);
+        sim.crash(host.name.as_str());
+        assert!(host.node().is_none(), "something of {} outlived its crash", host.name);
+        fs::remove_dir_all(folder).expect("the folder goes");
+        fs::rename(image, folder).expect("the image takes its place");
+    }
+
+    /// Keeps an image of the folder of a stopped host.
+    pub fn keep(&self, host: usize) {
+        let folder = &self.hosts[host].config.data_dir;
+        image::take(folder, &folder.with_extension("kept"));
+    }
+
+    /// Replaces the folder by the image, as when a machine is restored, and starts the host on it.
+    pub fn put_back(&self, sim: &mut Sim<'_>, host: usize) {
+        self.crash(sim, host);
+        self.wipe(host);
+        let host = &self.hosts[host];
+        let folder = &host.config.data_dir;
+        fs::rename(folder.with_extension("kept"), folder).expect("the image takes its place");
+        host.outdated.set(true);
+        sim.bounce(host.name.as_str());
+    }
+
+    /// Falsifies the state of a node while it is stopped, and restarts it.
+    pub fn falsify(&self, sim: &mut Sim<'_>, host: usize, wrong: Wrong) {
+        self.crash(sim, host);
+        let host = &self.hosts[host];
+        let options = StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() };
+        let state =
+            StateStore::open(&host.config.data_dir, &options, Arc::new(())).expect("the state is usable");
+        falsify(&state, wrong).expect("the disk works");
+        drop(state);
+        host.wrong.set(true);
+        sim.bounce(host.name.as_str());
+    }
+
+    /// The configuration of a node, for a copy of it.
+    pub fn config(&self, host: usize) -> &NodeConfig {
+        &self.hosts[host].config
+    }
+
+    /// Restarts the host.
+    pub fn restart(&self, sim: &mut Sim<'_>, host: usize) {
+        sim.bounce(self.hosts[host].name.as_str());
+    }
+
+    /// Empties the folder of a stopped host.
+    pub fn wipe(&self, host: usize) {
+        let host = &self.hosts[host];
+        assert!(host.node().is_none());
+        fs::remove_dir_all(&host.config.data_dir).expect("the folder goes");
+        host.durable.set(None);
+        host.outdated.set(false);
+        host.wrong.set(false);
+        host.left.set(false);
+    }
+
+    /// The index of the leader with the highest term, if there is one.
+    pub fn leader(&self) -> Option<usize> {
+        let leads = |(position, host): (usize, &Host)| {
+            let node = host.node()?;
+            let replica = node.replica().ok()?;
+            let leads = replica.leads();
+            leads.then(|| (node.about().term, position))
+        };
+        self.hosts.iter().enumerate().filter_map(leads).max().map(|(_, position)| position)
+    }
+
+    /// Whether every node runs, serves, and has caught up with the others.
+    pub fn is_whole(&self) -> bool {
+        let applied: Option<Vec<_>> = self
+            .hosts
+            .iter()
+            .map(|host| {
+                let node = host.node()?;
+                node.readiness().ok()?;
+                node.replica().ok().map(|replica| replica.state.applied().revision)
+            })
+            .collect();
+        // Clients are still writing, so a small difference is accepted until the end.
+        let spread =
+            |all: &Vec<u64>| all.iter().max().zip(all.iter().min()).map(|(most, least)| most - least);
+        applied.as_ref().and_then(spread).is_some_and(|spread| spread < 20) && self.leader().is_some()
+    }
+
+    /// Whether all nodes have applied the same entries.
+    pub fn has_converged(&self) -> bool {
+        let applied = |host: &Host| Some(host.node()?.replica().ok()?.state.last_applied());
+        let first = applied(&self.hosts[0]);
+        first.is_some() && self.hosts.iter().all(|host| applied(host) == first)
+    }
+
+    /// Whether a change of voters is unfinished. Until it is finished a majority of the former voters is needed, so
+    /// none may be lost.
+    pub fn changes_voters(&self) -> bool {
+        let changes = |host: &Host| host.node().is_some_and(|node| node.status().voter_change.is_some());
+        self.hosts.iter().any(changes)
+    }
+
+    /// Checks that all nodes have the same state, once they have converged.
+    pub fn alike(&self) -> Result<(), String> {
+        let digests: Vec<_> = self
+            .hosts
+            .iter()
+            .map(|host| {
+                let node = host.node().ok_or(format!("{} is down", host.name))?;
+                let replica = node.replica().map_err(|error| error.to_string())?;
+                let digest = replica.state.digest().map_err(|error| error.to_string())?;
+                Ok::<_, String>((digest, host.name.as_str()))
+            })
+            .collect::<Result<_, _>>()?;
+        for pair in digests.windows(2) {
+            let [(first, one), (second, other)] = pair else { continue };
+            if first != second {
+                return Err(format!("{one} and {other} differ at revision {}", first.revision));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a node decides a log entry otherwise than its leader did.
+    pub fn decide_alike(&self) -> Result<(), String> {
+        let differs =
+            |host: &&Host| !host.is_wrong() && host.metrics.borrow().decisions_differ_total.get() > 0;
+        match self.hosts.iter().find(differs) {
+            Some(host) => {
+                Err(format!("same decisions: {} decides an entry otherwise than its leader", host.name))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// The number of restarts of all hosts.
+    pub fn restarts(&self) -> u64 {
+        self.hosts.iter().map(|host| host.starts.get().saturating_sub(1)).sum()
+    }
+
+    /// The sum of a counter over all nodes since the beginning.
+    pub fn total(&self, counter: impl Fn(&Metrics) -> &Counter) -> u64 {
+        let of = |host: &Host| {
+            let former = host.former_metrics.borrow();
+            former.iter().map(|metrics| counter(metrics).get()).sum::<u64>()
+                + counter(&host.metrics.borrow()).get()
+        };
+        self.hosts.iter().map(of).sum()
+    }
+
+    /// A description of all nodes.
+    pub fn describe(&self) -> String {
+        let mut text = String::new();
+        for host in self.hosts.iter() {
+            let state = match host.node() {
+                Some(node) => match node.replica() {
+                    Ok(replica) => format!(
+                        "term {} leads {} applied {:?} revision {} ready {:?}",
+                        node.about().term,
+                        replica.leads(),
+                        replica.state.last_applied().map(|id| id.index),
+                        replica.state.applied().revision,
+                        node.readiness(),
+                    ),
+                    Err(error) => error.to_string(),
+                },
+                None => "down".to_owned(),
+            };
+            write!(text, "\n  {}: {state}", host.name).expect("a string takes it");
+        }
+        text
+    }
+}
+
+/// Starts a node on the calling host.
+pub async fn start(
+    config: NodeConfig,
+    metrics: Arc<Metrics>,
+) -> Result<Arc<Node>, Box<dyn std::error::Error>> {
+    let folder = DataDir::open(&config.data_dir, &config.name)?;
+    let address = ([0, 0, 0, 0], PEER_PORT).into();
+    Ok(Node::start_on(config, metrics, folder, address, simulated::incoming(PEER_PORT), None).await?)
+}
+
+impl Host {
+    /// The node, if it runs.
+    pub fn node(&self) -> Option<Arc<Node>> {
+        self.node.borrow().upgrade()
+    }
+
+    /// Its address for peers.
+    pub fn peer_address(&self) -> String {
+        format!("{}:{PEER_PORT}", self.name)
+    }
+
+    /// The number of starts.
+    pub fn starts(&self) -> u64 {
+        self.starts.get()
+    }
+
+    /// Whether its state is falsified.
+    pub fn is_wrong(&self) -> bool {
+        self.wrong.get()
+    }
+
+    /// Whether a snapshot has replaced its falsified state, which is then over.
+    pub fn mends(&self) -> bool {
+        let is_replaced = self.metrics.borrow().snapshots_installed_total.get() > 0;
+        is_replaced && self.wrong.replace(false)
+    }
+
+    /// Whether its node went out of service, as required on an outdated copy or a falsified state.
+    pub fn has_left(&self) -> bool {
+        self.left.get()
+    }
+
+    /// Whether the folder of this stopped host has log entries.
+    pub fn has_log(&self) -> bool {
+        self.durable.get().is_some()
+    }
+
+    /// Runs the node like `dancu node`.
+    async fn serve(&self) -> turmoil::Result {
+        self.starts.set(self.starts.get() + 1);
+        let metrics = Arc::new(Metrics::new());
+        self.former_metrics.borrow_mut().push(self.metrics.replace(metrics.clone()));
+        let limits = self.config.limits.clone();
+        let node = start(self.config.clone(), metrics.clone()).await?;
+        *self.node.borrow_mut() = Arc::downgrade(&node);
+        self.nothing_durable_is_lost(&node)?;
+        let clients = simulated::incoming(CLIENT_PORT);
+        let served = service::serve_on(node.clone(), clients, None, &limits, metrics, std::future::pending());
+        tokio::select! {
+            biased;
+            why = node.out_of_service() => {
+                if self.outdated.get() || self.wrong.get() {
+                    self.left.set(true);
+                    // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
+                    std::future::pending::<()>().await;
+                }
+                Err(why.into())
+            }
+            served = served => Ok(served?),
+        }
+    }
+
+    /// Checks, before any peer is contacted, that all entries synced before the crash still exist.
+    fn nothing_durable_is_lost(&self, node: &Node) -> Result<(), String> {
+        let Some(durable) = self.durable.take() else { return Ok(()) };
+        let last = node.replica().ok().and_then(|replica| replica.log.last());
+        if last.map(|id| id.index) < Some(durable.index) {
+            return Err(format!("{}: {durable:?} was synced, the log ends at {last:?}", self.name));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,45 @@
+//! Leader completeness: a new leader has every entry that was applied anywhere before (Ongaro 2014, figure 3.2).
+//!
+//! openraft orders leaders by term and id: a term may have several, one after another, each with the votes of a
+//! majority. The same rule applies to two consecutive leaders in one term, which is the purpose of election safety.
+
+use std::collections::BTreeSet;
+
+use dancu_proto::store::LogId;
+
+use super::Seen;
+
+#[derive(Default)]
+pub struct Complete {
+    /// The newest entry that was applied on any node.
+    newest: Option<LogId>,
+    /// All leaders so far: term and id.
+    leaders: BTreeSet<(u64, u64)>,
+}
+
+impl Complete {
+    pub fn check(&mut self, seen: &[Seen<'_>]) -> Result<(), String> {
+        for leader in seen.iter().filter(|one| one.leads) {
+            let later = self.leaders.last().is_none_or(|last| *last < (leader.term, leader.node_id));
+            // A leader that was replaced before it was observed may lack entries that its successor had applied.
+            if !self.leaders.insert((leader.term, leader.node_id)) || !later {
+                continue;
+            }
+            if leader.last.map(|id| id.index) < self.newest.map(|id| id.index) {
+                return Err(format!(
+                    "complete: {} leads in term {} with a log up to {:?}; {:?} was applied before",
+                    leader.name, leader.term, leader.last, self.newest
+                ));
+            }
+        }
+        let newest = seen.iter().filter_map(|one| one.applied).max_by_key(|id| id.index);
+        if newest.map(|id| id.index) > self.newest.map(|id| id.index) {
+            self.newest = newest;
+        }
+        Ok(())
+    }
+
+    pub fn leaders(&self) -> usize {
+        self.leaders.len()
+    }
+}

@@ -1,0 +1,371 @@
+//! Deterministic simulation of whole clusters in one thread and in simulated time: real nodes with their real stores
+//! and gRPC services, on a network, clocks and a scheduler that are controlled by a seed.
+//!
+//! ```text
+//! mod         a run of one seed: form, inject faults, heal, check; many seeds
+//! cluster     the hosts: each with a node and its folder; crashes and restarts
+//! distance    network latency: within a building, or across a country
+//! nemesis     the schedule of faults, from the seed
+//! elections   the time without a leader, by latency
+//! latency     the number of round trips of each call
+//! operator    an operator who replaces lost nodes through the API
+//! image       the folder after a crash
+//! twin        a copy of a node's folder that runs beside the node
+//! invariants  conditions that hold at any moment, one file each
+//! probes      the readiness probes for load balancers
+//! workload    (tests/testkit/workload) clients that write, read and verify at every node
+//! check       (tests/testkit/check) checkers for the history of the clients
+//! ```
+//!
+//! `turmoil` gives each host a runtime whose clock only advances with the simulation, and a network that loses, holds
+//! and delays messages. dancu's own replacements for the machine are in `src/node/testing/simulated.rs`: the log's I/O
+//! thread becomes a task that takes simulated time, blocking work is done at once, and openraft's random numbers come
+//! from the seed.
+//!
+//! A crash drops the host's runtime at the end of a tick, with all its tasks at their current await points. Data in the
+//! log's queue or in RocksDB's memory is lost. Data that was written to files survives: the loss of unsynced writes is
+//! tested by `scripts/chaos --disks`, which cuts the power of real file systems.
+//!
+//! Deliberately absent: duplicated and reordered messages within a connection, because nodes use TCP, which prevents
+//! both. Several connections between two nodes can overtake each other, and callers repeat requests. Paused nodes are
+//! also left to `scripts/chaos`, because turmoil cannot stop the clock of one host.
+
+mod cluster;
+mod distance;
+mod elections;
+mod invariants;
+mod latency;
+mod nemesis;
+mod operator;
+mod probes;
+mod twin;
+
+use parking_lot::Mutex;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::process::Command;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, UNIX_EPOCH};
+use std::{panic, thread};
+
+use cluster::Cluster;
+use dancu_testkit::check::history::Answer;
+use dancu_testkit::check::judge as judge_record;
+use dancu_testkit::workload::{Told, Workload};
+use distance::Distances;
+use invariants::Invariants;
+use nemesis::Nemesis;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
+
+use crate::testing::simulated;
+
+/// Duration of a tick.
+const TICK: Duration = Duration::from_millis(2);
+/// The start of the hosts' clocks: January 2027, in every run.
+const EPOCH: Duration = Duration::from_secs(1_800_000_000);
+/// Simulated time during which faults are injected.
+const HURT: Duration = Duration::from_secs(12);
+/// Simulated time within which the cluster must be formed, and must have recovered after the last fault.
+const TIMEOUT: Duration = Duration::from_secs(40);
+/// Number of seeds in a normal run, starting from 1.
+const SEEDS: u64 = 60;
+
+/// The prefix of a seed's summary in the output.
+const SUMMARY: &str = "summary: ";
+
+/// The summary of a run.
+#[derive(Default, Serialize, Deserialize)]
+struct Summary {
+    /// 1 if the hosts were far apart.
+    far: u64,
+    faults: BTreeMap<String, u64>,
+    leaders: u64,
+    restarts: u64,
+    /// Installed snapshots.
+    installs: u64,
+    /// Read rounds of nodes that did not lead, confirmed by votes.
+    rounds_by_votes: u64,
+    /// Those confirmed by logs.
+    rounds_by_logs: u64,
+    /// Answered calls.
+    operations: u64,
+    /// Writes without an answer.
+    unknown: u64,
+}
+
+impl Summary {
+    /// Parses the printed summary.
+    fn find(printed: &str) -> Self {
+        let line =
+            printed.lines().find_map(|line| line.split_once(SUMMARY)).expect("a run prints its summary");
+        serde_json::from_str(line.1).expect("a summary")
+    }
+
+    fn add(&mut self, other: &Self) {
+        for (fault, times) in &other.faults {
+            *self.faults.entry(fault.clone()).or_default() += times;
+        }
+        self.far += other.far;
+        self.leaders += other.leaders;
+        self.restarts += other.restarts;
+        self.installs += other.installs;
+        self.rounds_by_votes += other.rounds_by_votes;
+        self.rounds_by_logs += other.rounds_by_logs;
+        self.operations += other.operations;
+        self.unknown += other.unknown;
+    }
+}
+
+/// The phase of a run.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Phase {
+    Forming,
+    Hurting,
+    /// Faults are over, and the clients continue until the cluster has recovered.
+    Healing,
+    /// The clients make their last reads, and the nodes catch up.
+    Ending,
+}
+
+/// Runs one seed. Returns the summary and the history of the clients.
+fn run(seed: u64) -> Result<(Summary, Told), String> {
+    simulated::seed(seed);
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    let mut sim = turmoil::Builder::new()
+        .rng_seed(seed)
+        .epoch(UNIX_EPOCH + EPOCH)
+        .tick_duration(TICK)
+        .simulation_duration(Duration::from_secs(600))
+        .min_message_latency(Duration::from_micros(200))
+        .max_message_latency(Duration::from_millis(random.random_range(2..30)))
+        .tcp_capacity(4096)
+        .enable_random_order()
+        .build();
+    let cluster = Cluster::start(&mut sim, &mut random);
+    let distances = Distances::draw(&cluster, &mut random);
+    if distances.are_far() {
+        distances.set(&sim, &cluster);
+    }
+    let phase = Rc::new(Cell::new(Phase::Forming));
+    let told = Rc::new(RefCell::new(None));
+    let orders = operator::Orders::default();
+    sim.client("clients", clients(cluster.clone(), seed, phase.clone(), told.clone(), orders.clone()));
+
+    let twin = twin::Twin::add(&mut sim);
+    let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, random);
+    let mut invariants = Invariants::default();
+    let mut entered = (phase.get(), sim.elapsed());
+    loop {
+        let ended = sim.step().map_err(|error| format!("a host ended: {error}"))?;
+        invariants.check(&cluster)?;
+        if ended && cluster.has_converged() {
+            break;
+        }
+        let now = sim.elapsed();
+        if entered.0 != phase.get() {
+            entered = (phase.get(), now);
+        }
+        let long = now - entered.1;
+        match entered.0 {
+            Phase::Hurting if long < HURT => nemesis.step(&mut sim, now),
+            Phase::Hurting => phase.set(Phase::Healing),
+            Phase::Healing => {
+                nemesis.heal_all(&mut sim, now);
+                if nemesis.is_over() && cluster.is_whole() {
+                    phase.set(Phase::Ending);
+                }
+            }
+            Phase::Forming | Phase::Ending => {}
+        }
+        if entered.0 != Phase::Hurting && long > TIMEOUT {
+            return Err(format!(
+                "liveness: {:?} after {} s: {}",
+                entered.0,
+                TIMEOUT.as_secs(),
+                cluster.describe()
+            ));
+        }
+    }
+    let told = told.take().ok_or("the clients told nothing")?;
+    cluster.alike()?;
+    let summary = judge(&told, &cluster, &nemesis, &invariants)?;
+    Ok((summary, told))
+}
+
+/// Forms the cluster, lets clients work until the end, and reads everything back.
+async fn clients(
+    cluster: Cluster,
+    seed: u64,
+    phase: Rc<Cell<Phase>>,
+    told: Rc<RefCell<Option<Told>>>,
+    orders: operator::Orders,
+) -> turmoil::Result {
+    operator::form(&cluster).await?;
+    phase.set(Phase::Hurting);
+    let workload =
+        Workload::start(&cluster.client_addresses(), &dancu_client::Certificates::default(), 1, seed);
+    let working = async {
+        while phase.get() != Phase::Ending {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = working => {}
+        never = operator::work(&cluster, &orders) => match never {},
+    }
+    *told.borrow_mut() = Some(workload.stop(true).await);
+    Ok(())
+}
+
+/// Checks the history of the clients, and builds the summary.
+fn judge(
+    told: &Told,
+    cluster: &Cluster,
+    nemesis: &Nemesis,
+    invariants: &Invariants,
+) -> Result<Summary, String> {
+    if let Some(strange) = told.strange.first() {
+        return Err(format!("an answer that nothing explains: {strange}"));
+    }
+    if let Some(wrong) = told.judged.wrong.first() {
+        return Err(wrong.what.clone());
+    }
+    for record in &told.history {
+        if let Some(broken) = judge_record(record).broken {
+            return Err(broken);
+        }
+    }
+    let all = || told.history.iter().flatten();
+    let unknown = all().filter(|one| one.answer == Answer::Unknown).count();
+    Ok(Summary {
+        far: nemesis.is_far().into(),
+        faults: nemesis.made().clone(),
+        leaders: invariants.leaders() as u64,
+        restarts: cluster.restarts(),
+        installs: cluster.total(|metrics| &metrics.snapshots_installed_total),
+        rounds_by_votes: cluster.total(|metrics| &metrics.read_rounds_by_votes_total),
+        rounds_by_logs: cluster.total(|metrics| &metrics.read_rounds_by_logs_total),
+        operations: (all().count() - unknown) as u64,
+        unknown: unknown as u64,
+    })
+}
+
+/// Whether there was a panic, which would otherwise go unnoticed in a task of a node.
+static PANICKED: AtomicBool = AtomicBool::new(false);
+
+/// Like [`run`], with a panic of a node as an error. Only once per process, because counters in tokio influence its
+/// scheduling.
+fn run_alone(seed: u64) -> Result<(Summary, Told), String> {
+    if let Ok(level) = std::env::var("DANCU_LOG") {
+        let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
+        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
+        tracing_subscriber::registry().with(lines).with(levels).init();
+    }
+    let usual = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        PANICKED.store(true, Ordering::Relaxed);
+        usual(info);
+    }));
+    // A new thread, which has not used random numbers yet.
+    let outcome =
+        thread::spawn(move || run(seed)).join().unwrap_or_else(|_| Err("the harness panicked".to_owned()));
+    if PANICKED.load(Ordering::Relaxed) {
+        return Err("something panicked".to_owned());
+    }
+    outcome
+}
+
+/// Runs a seed in a separate process, and returns its output.
+fn run_apart(seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
+    let test = "simulation::simulated_clusters_keep_their_promises";
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([test, "--exact", "--nocapture"]).env("DANCU_SEED", seed.to_string());
+    command.envs(variables.iter().copied());
+    let output = command.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    if output.status.success() {
+        return Ok(printed);
+    }
+    let again = format!("DANCU_SEED={seed} scripts/test --lib -E 'test({test})' --no-capture");
+    Err(format!("again: {again}\n{printed}\n{}", String::from_utf8_lossy(&output.stderr)))
+}
+
+/// A number in a variable.
+fn given(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
+}
+
+/// All guarantees hold under the faults of every seed, and afterwards the cluster recovers. `DANCU_SEED` runs one seed,
+/// with the nodes' log if `DANCU_LOG` is a level. `DANCU_SEEDS` runs this many, from a random one on. Without either,
+/// the seeds are always the same.
+#[test]
+fn simulated_clusters_keep_their_promises() {
+    if let Some(seed) = given("DANCU_SEED") {
+        let (summary, told) = run_alone(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        println!("{SUMMARY}{}", serde_json::to_string(&summary).unwrap());
+        if std::env::var_os("DANCU_HISTORY").is_some() {
+            told.history.iter().flatten().for_each(|operation| println!("{operation}"));
+        }
+        return;
+    }
+    #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
+    let (first, many) =
+        given("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
+    let (next, total, failures) =
+        (AtomicU64::new(first), Mutex::new(Summary::default()), Mutex::new(Vec::new()));
+    let work = || {
+        loop {
+            let seed = next.fetch_add(1, Ordering::Relaxed);
+            if seed >= first + many || !failures.lock().is_empty() {
+                return;
+            }
+            match run_apart(seed, &[]) {
+                Ok(printed) => total.lock().add(&Summary::find(&printed)),
+                Err(why) => failures.lock().push(why),
+            }
+        }
+    };
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(work);
+        }
+    });
+    let failures = failures.into_inner();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    let total = total.into_inner();
+    println!("{many} seeds from {first}: {}", serde_json::to_string(&total).unwrap());
+    // A simulation without events would prove nothing.
+    if many >= 50 {
+        let missing: Vec<_> =
+            nemesis::FAULTS.iter().filter(|fault| !total.faults.contains_key(fault.name())).collect();
+        assert!(missing.is_empty(), "never made: {missing:?}");
+        assert!(
+            total.far > many / 4 && total.far < many * 3 / 4,
+            "{} of {many} runs at a distance",
+            total.far
+        );
+        assert!(total.leaders > 2 * many, "{} leaders in {many} runs", total.leaders);
+        assert!(total.installs > many / 5, "{} snapshots installed in {many} runs", total.installs);
+        assert!(total.rounds_by_votes > many, "{} read rounds by votes", total.rounds_by_votes);
+        assert!(total.rounds_by_logs > many, "{} read rounds by logs", total.rounds_by_logs);
+        assert!(total.operations > 200 * many, "{} calls answered in {many} runs", total.operations);
+    }
+}
+
+/// Failures are reproducible: the same seed gives the same run.
+#[test]
+fn a_seed_of_a_simulation_repeats_itself() {
+    let run = || run_apart(7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
+    let (once, again) = (run(), run());
+    assert!(once.lines().count() > 100, "{once}");
+    for (one, other) in once.lines().zip(again.lines()).filter(|(line, _)| !line.contains("finished in")) {
+        assert_eq!(one, other);
+    }
+}

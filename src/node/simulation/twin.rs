@@ -1,0 +1,73 @@
+//! An additional host, on which a copy of a node's data folder is started while the node is running.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::metrics::Metrics;
+use dancu_testkit::image;
+use turmoil::Sim;
+
+use super::cluster::{self, Cluster};
+
+const NAME: &str = "twin";
+
+/// The host. Clones share it.
+#[derive(Clone, Default)]
+pub struct Twin(Rc<State>);
+
+#[derive(Default)]
+struct State {
+    /// The configuration of the copy, if there is one.
+    config: RefCell<Option<NodeConfig>>,
+    left: Cell<bool>,
+}
+
+impl Twin {
+    /// Adds the idle host.
+    pub fn add(sim: &mut Sim<'_>) -> Self {
+        let twin = Self::default();
+        let served = twin.clone();
+        sim.host(NAME, move || {
+            let twin = served.clone();
+            async move { twin.serve().await }
+        });
+        twin
+    }
+
+    /// Copies the folder of a stopped host, and starts the copy.
+    pub fn copy(&self, sim: &mut Sim<'_>, cluster: &Cluster, host: usize) {
+        let original = cluster.config(host);
+        let data_dir = original.data_dir.with_extension(NAME);
+        image::take(&original.data_dir, &data_dir);
+        *self.0.config.borrow_mut() = Some(NodeConfig { data_dir, ..original.clone() });
+        self.0.left.set(false);
+        sim.bounce(NAME);
+    }
+
+    /// Whether a copy runs.
+    pub fn is_there(&self) -> bool {
+        self.0.config.borrow().is_some()
+    }
+
+    /// Ends the copy once it has gone out of service, as it must; false until then.
+    pub fn has_gone(&self, sim: &mut Sim<'_>) -> bool {
+        if self.0.left.get() {
+            sim.crash(NAME);
+            *self.0.config.borrow_mut() = None;
+        }
+        !self.is_there()
+    }
+
+    async fn serve(&self) -> turmoil::Result {
+        let config = self.0.config.borrow().clone();
+        if let Some(config) = config {
+            let node = cluster::start(config, Arc::new(Metrics::new())).await?;
+            node.out_of_service().await;
+            self.0.left.set(true);
+        }
+        // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
+        std::future::pending().await
+    }
+}

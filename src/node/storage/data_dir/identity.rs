@@ -1,0 +1,133 @@
+//! The file IDENTITY: the format of the data folder, and the node that it belongs to.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use dancu_domain::level::CHANGES;
+use serde::{Deserialize, Serialize};
+
+use crate::storage::error::StorageError;
+use crate::storage::files::{self, write_atomically};
+
+/// Its name.
+pub(super) const IDENTITY: &str = "IDENTITY";
+
+/// The formats of the whole folder that this version reads.
+///
+/// | format | written by |
+/// |---|---|
+/// | 1 | a version that was never released |
+/// | 2 | all versions, while the cluster is at level 0 or 1 |
+/// | 3 | versions that support level 2, from there on: earlier ones refuse the folder by this number |
+const FORMATS: RangeInclusive<u32> = 2..=3;
+const CRC_LINE: &str = "crc32 = \"";
+
+/// The identity of a node. Assigned by the cluster once and never changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Identity {
+    /// The cluster's id; every message between nodes carries it.
+    pub cluster_id: String,
+    /// The node's id in the cluster, never used for another node.
+    pub node_id: u64,
+    /// The node's name, as in its configuration.
+    pub name: String,
+}
+
+impl Identity {
+    /// The identity in a folder; `None` when it has no node of a cluster. Does not lock the folder.
+    ///
+    /// # Errors
+    /// `Corrupt`, `Format` and `Io` for IDENTITY.
+    pub fn read(data: &Path) -> Result<Option<Self>, StorageError> {
+        Ok(read(&data.join(IDENTITY))?.map(|(_, identity)| identity))
+    }
+}
+
+/// Writes the identity durably. The folder keeps its format; a new one gets the oldest, until its cluster needs another.
+pub(super) fn write(data: &Path, identity: &Identity) -> Result<(), StorageError> {
+    let path = data.join(IDENTITY);
+    let format = read(&path)?.map_or(*FORMATS.start(), |(format, _)| format);
+    write_atomically(&path, render(format, identity).as_bytes())
+}
+
+/// Gives the folder the format of a level, before anything of that level is written to it; durable on return. The format never
+/// falls. A folder without an identity gets it when its state is opened with one.
+///
+/// # Errors
+/// As [`Identity::read`]; `Io` or `Full`.
+pub(in crate::storage) fn reach_level(data: &Path, level: u32) -> Result<(), StorageError> {
+    if level < CHANGES {
+        return Ok(());
+    }
+    let (path, newest) = (data.join(IDENTITY), *FORMATS.end());
+    match read(&path)? {
+        Some((format, identity)) if format < newest => {
+            write_atomically(&path, render(newest, &identity).as_bytes())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The content of IDENTITY.
+pub(in crate::storage) fn render(format: u32, identity: &Identity) -> String {
+    let body = toml::to_string(identity).expect("three plain fields can be written as TOML");
+    let text = format!("format = {format}\n{body}");
+    format!("{text}{CRC_LINE}{:08x}\"\n", crc32fast::hash(text.as_bytes()))
+}
+
+/// The format and identity of the folder.
+fn read(path: &Path) -> Result<Option<(u32, Identity)>, StorageError> {
+    let Some(bytes) = files::read_if_there(path)? else { return Ok(None) };
+    parse(&path.display().to_string(), &String::from_utf8_lossy(&bytes)).map(Some)
+}
+
+/// Parses IDENTITY. Checks the format before the checksum, because a newer version may compute the checksum differently.
+pub(in crate::storage) fn parse(what: &str, text: &str) -> Result<(u32, Identity), StorageError> {
+    #[derive(Deserialize)]
+    struct Head {
+        format: u32,
+    }
+    let damaged = |detail: &str| StorageError::corrupt(what, detail);
+    let head: Head = toml::from_str(text).map_err(|_| damaged("it is not readable"))?;
+    let (oldest, newest) = (*FORMATS.start(), *FORMATS.end());
+    if head.format > newest {
+        return Err(StorageError::Format { what: what.to_owned(), found: head.format, supported: newest });
+    }
+    if head.format < oldest {
+        return Err(StorageError::OldFormat { what: what.to_owned(), found: head.format, supported: oldest });
+    }
+    let split = text.rfind(CRC_LINE).ok_or_else(|| damaged("its checksum is missing"))?;
+    let (body, crc) = text.split_at(split);
+    if crc != format!("{CRC_LINE}{:08x}\"\n", crc32fast::hash(body.as_bytes())) {
+        return Err(damaged("its checksum differs"));
+    }
+    let identity = toml::from_str(body).map_err(|_| damaged("a field is missing"))?;
+    Ok((head.format, identity))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::DataDir;
+    use super::*;
+
+    fn identity() -> Identity {
+        Identity { cluster_id: "5f0c2f9e".to_owned(), node_id: 12, name: "a".to_owned() }
+    }
+
+    #[test]
+    fn format_follows_the_level_of_the_cluster() {
+        let tmp = tempfile::tempdir().unwrap();
+        reach_level(tmp.path(), CHANGES).unwrap();
+        let dir = DataDir::open(tmp.path(), "a").unwrap();
+        dir.join(identity()).unwrap();
+        let format = || read(&tmp.path().join(IDENTITY)).unwrap().unwrap().0;
+        for (level, expected) in [(0, 2), (CHANGES - 1, 2), (CHANGES, 3), (0, 3)] {
+            reach_level(tmp.path(), level).unwrap();
+            assert_eq!(format(), expected, "level {level}");
+        }
+        dir.go_on_as(identity()).unwrap();
+        assert_eq!(format(), 3, "its content stays");
+        drop(dir);
+        assert_eq!(DataDir::open(tmp.path(), "a").unwrap().identity(), Some(identity()));
+    }
+}

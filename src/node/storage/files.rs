@@ -1,0 +1,236 @@
+//! Files and folders that after a power cut either exist completely or not at all.
+//!
+//! A new file is durable once the file and its folder are synced. A small file is written under a name that ends with `.tmp`, and
+//! a folder is built under one that begins with `.tmp-`; then it is renamed, so that it appears complete. Before deletion a folder
+//! is renamed to such a name again. Anything with such a name in the folders of the state is deleted at the start of a node.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use dancu_runtime::background::Pace;
+use prost::Message;
+
+use super::codec;
+use super::error::StorageError;
+use crate::testing::failpoint::{Failpoint, reached};
+
+/// The prefix of unfinished files and folders.
+pub(super) const TMP: &str = ".tmp-";
+
+/// Maximum number of bytes of a file in memory.
+const CHUNK: usize = 1 << 20;
+
+/// `path` with the prefix in its last part.
+pub(super) fn tmp_of(path: &Path) -> PathBuf {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    path.with_file_name(format!("{TMP}{name}"))
+}
+
+/// Makes the content of a file durable.
+pub(super) fn sync_file(path: &Path) -> Result<(), StorageError> {
+    File::open(path).and_then(|file| file.sync_all()).map_err(StorageError::io("sync", path))
+}
+
+/// Renames within one folder, durably. Replaces an existing target.
+pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StorageError> {
+    fs::rename(from, to).map_err(StorageError::io("rename to", to))?;
+    reached(Failpoint::StateNamed);
+    fsync_dir(parent_of(to))
+}
+
+/// Creates the folder and its missing parents, accessible only to the owner. All are durable on return: each is synced before
+/// the next one is created in it.
+///
+/// # Errors
+/// `Io` or `Full`.
+pub fn create_dir(path: &Path) -> Result<(), StorageError> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    let parent = parent_of(path);
+    create_dir(parent)?;
+    // Recursive, so that it succeeds if another process has just created the folder.
+    let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    made.map_err(StorageError::io("make the folder", path))?;
+    fsync_dir(parent)
+}
+
+/// Makes creations, renames and removals in the folder durable.
+///
+/// # Errors
+/// `Io`; never retried.
+pub fn fsync_dir(path: &Path) -> Result<(), StorageError> {
+    #[cfg(test)]
+    tests::note_sync(path);
+    File::open(path).and_then(|dir| dir.sync_all()).map_err(StorageError::io("sync the folder", path))
+}
+
+/// Replaces a file atomically: after a crash it has either its former content or all of `bytes`. Durable on return. Only its
+/// owner may read it. Uses `<path>.tmp` as a temporary file.
+///
+/// # Errors
+/// `Io` or `Full`: the file then has its former content.
+pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
+    let mut tmp = path.as_os_str().to_owned();
+    tmp.push(".tmp");
+    let tmp = PathBuf::from(tmp);
+    let mut options = OpenOptions::new();
+    options.write(true).create(true).truncate(true).mode(0o600);
+    options
+        .open(&tmp)
+        .and_then(|mut file| {
+            file.write_all(bytes)?;
+            file.sync_all()
+        })
+        .map_err(StorageError::io("write", &tmp))?;
+    reached(Failpoint::FileWritten);
+    fs::rename(&tmp, path).map_err(StorageError::io("replace", path))?;
+    reached(Failpoint::FileNamed);
+    fsync_dir(parent_of(path))
+}
+
+/// The folder that contains a path: for a name alone, the current one.
+fn parent_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// The content of a small file; `None` if it does not exist.
+pub(super) fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
+    match fs::read(path) {
+        Ok(content) => Ok(Some(content)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(StorageError::io("read", path)(error)),
+    }
+}
+
+/// The message in a small file that is written by [`write_message`]; `None` if it does not exist.
+///
+/// # Errors
+/// `Corrupt`, `Format` and `Io`.
+pub fn read_message<M: Message + Default>(path: &Path) -> Result<Option<M>, StorageError> {
+    let Some(sealed) = read_if_there(path)? else { return Ok(None) };
+    codec::unseal_message(&path.display().to_string(), &sealed).map(Some)
+}
+
+/// Replaces a small file by a message with a checksum: see [`write_atomically`].
+///
+/// # Errors
+/// `Io` or `Full`: the file then has its former content.
+pub fn write_message(path: &Path, message: &impl Message) -> Result<(), StorageError> {
+    write_atomically(path, &codec::seal(&message.encode_to_vec()))
+}
+
+/// Removes a file or folder, if it exists.
+pub fn remove(path: &Path) -> Result<(), StorageError> {
+    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    match removed {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(StorageError::io("remove", path)(error)),
+        _ => Ok(()),
+    }
+}
+
+/// Removes a folder and its content. After a crash it is complete, or has an unfinished name.
+pub(super) fn remove_folder(path: &Path) -> Result<(), StorageError> {
+    let tmp = tmp_of(path);
+    match fs::rename(path, &tmp) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        other => other.map_err(StorageError::io("rename to", &tmp))?,
+    }
+    reached(Failpoint::FolderDoomed);
+    fs::remove_dir_all(&tmp).map_err(StorageError::io("remove", &tmp))
+}
+
+/// Removes unfinished files and folders.
+pub(super) fn clean(folder: &Path) -> Result<(), StorageError> {
+    for name in names(folder)? {
+        if name.starts_with(TMP) || name.ends_with(".tmp") {
+            remove(&folder.join(name))?;
+        }
+    }
+    Ok(())
+}
+
+/// The sorted names in a folder. Skips names that are not UTF-8, which are never dancu's.
+pub(super) fn names(folder: &Path) -> Result<Vec<String>, StorageError> {
+    let list = || -> io::Result<Vec<String>> {
+        let mut names = Vec::new();
+        for entry in fs::read_dir(folder)? {
+            if let Ok(name) = entry?.file_name().into_string() {
+                names.push(name);
+            }
+        }
+        names.sort();
+        Ok(names)
+    };
+    list().map_err(StorageError::io("list", folder))
+}
+
+/// Length and CRC-32 (IEEE) of a file, read in chunks, in the background.
+pub(super) fn checksum(path: &Path) -> Result<(u64, u32), StorageError> {
+    let read = || -> io::Result<(u64, u32)> {
+        let mut file = File::open(path)?;
+        let (mut hasher, mut size) = (crc32fast::Hasher::new(), 0);
+        let (mut chunk, mut pace) = (vec![0; CHUNK], Pace::default());
+        loop {
+            pace.rest_blocking();
+            let read = pace.piece(|| file.read(&mut chunk).inspect(|read| hasher.update(&chunk[..*read])))?;
+            size += read as u64;
+            if read == 0 {
+                return Ok((size, hasher.finalize()));
+            }
+        }
+    };
+    read().map_err(StorageError::io("read", path))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    thread_local! {
+        /// The folders synced by this thread, with their number of entries at that time.
+        static SYNCED: RefCell<Vec<(PathBuf, usize)>> = RefCell::default();
+    }
+
+    pub(super) fn note_sync(path: &Path) {
+        let entries = fs::read_dir(path).map_or(0, Iterator::count);
+        SYNCED.with_borrow_mut(|synced| synced.push((path.to_owned(), entries)));
+    }
+
+    /// A power cut may remove a folder if the entry in its parent was not synced, with everything synced inside it.
+    #[test]
+    fn each_new_parent_folder_is_durable() {
+        let tmp = tempfile::tempdir().unwrap();
+        let deepest = tmp.path().join("a/b/c");
+        create_dir(&deepest).unwrap();
+        let above = [tmp.path().to_owned(), tmp.path().join("a"), tmp.path().join("a/b")];
+        assert_eq!(
+            SYNCED.take(),
+            above.map(|folder| (folder, 1)),
+            "each folder is synced with its new entry"
+        );
+        create_dir(&deepest).unwrap();
+        assert!(SYNCED.take().is_empty(), "an existing folder needs no sync");
+    }
+
+    #[test]
+    fn file_without_a_folder_is_in_the_current_one() {
+        for (path, parent) in [("secret", "."), ("./secret", "."), ("a/secret", "a"), ("/secret", "/")] {
+            assert_eq!(parent_of(Path::new(path)), Path::new(parent), "{path}");
+        }
+    }
+
+    #[test]
+    fn files_are_replaced_atomically() {
+        let tmp = tempfile::tempdir().unwrap();
+        let path = tmp.path().join("CURRENT");
+        write_atomically(&path, b"g000001").unwrap();
+        write_atomically(&path, b"g000002").unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"g000002");
+        assert_eq!(fs::read_dir(tmp.path()).unwrap().count(), 1);
+    }
+}

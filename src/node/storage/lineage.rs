@@ -1,0 +1,88 @@
+//! `DATA/lineage`: the earlier clusters whose register this node's cluster continues.
+//!
+//! ```text
+//! 5f0c.. ---- revision 8,812 x       lost its majority; a new cluster was made from one node
+//!                            \
+//!                             a17e.. ---- 8,813 ...       another cluster with the same register
+//! ```
+//!
+//! The cluster id controls communication: nodes of the earlier cluster are refused. Signed data (receipts, checkpoints of audit
+//! logs) names the first cluster of the lineage instead, so that it stays valid. All nodes of a cluster have the same lineage,
+//! received when they joined. A cluster without predecessors has no lineage and no file.
+
+use std::path::Path;
+
+use dancu_proto::LineageFileError;
+use dancu_proto::store::Lineage;
+
+use super::error::StorageError;
+use super::files;
+
+const NAME: &str = "lineage";
+
+/// The lineage in a data folder.
+///
+/// # Errors
+/// `Corrupt`, `Format` and `Io` for the file.
+pub fn read(data: &Path) -> Result<Lineage, StorageError> {
+    Ok(files::read_message(&data.join(NAME))?.unwrap_or_default())
+}
+
+/// Writes the lineage to a data folder, durable on return.
+///
+/// # Errors
+/// `Io` and `Full`: the folder then has its former lineage.
+pub fn write(data: &Path, lineage: &Lineage) -> Result<(), StorageError> {
+    files::write_message(&data.join(NAME), lineage)
+}
+
+impl From<LineageFileError> for StorageError {
+    fn from(error: LineageFileError) -> Self {
+        match error.source.kind() {
+            std::io::ErrorKind::InvalidData => {
+                Self::corrupt(error.path.display().to_string(), error.source.to_string())
+            }
+            _ => Self::io(error.action, &error.path)(error.source),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::store::Fork;
+
+    use super::*;
+
+    #[test]
+    fn lineage_survives_the_round_trip_and_its_first_cluster_signs() {
+        let folder = tempfile::tempdir().unwrap();
+        let none = read(folder.path()).unwrap();
+        assert_eq!((none.forks.len(), none.origin("a")), (0, "a"));
+        let fork = |id: &str| Fork { cluster_id: id.to_owned(), revision: Some(7), ..Fork::default() };
+        let lineage = Lineage { forks: vec![fork("a"), fork("b")] };
+        write(folder.path(), &lineage).unwrap();
+        assert_eq!(read(folder.path()).unwrap(), lineage);
+        assert_eq!(lineage.origin("c"), "a");
+        let own = Fork { revision: Some(5), ..fork("b") };
+        let lineage = Lineage { forks: vec![fork("a"), own] };
+        let has = |cluster, revision| lineage.has("c", cluster, revision);
+        assert!(has("c", 9) && has("b", 5) && has("a", 5));
+        assert!(!has("b", 6) && !has("a", 6) && !has("a", 8) && !has("d", 1));
+        std::fs::write(folder.path().join(NAME), b"\x01damaged").unwrap();
+        assert!(matches!(read(folder.path()), Err(StorageError::Corrupt { .. })));
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "the released methods must keep working")]
+    fn deprecated_methods_use_the_same_file() {
+        let (old, new) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        assert_eq!(Lineage::read(old.path()).unwrap(), Lineage::default());
+        let lineage = Lineage { forks: vec![Fork { revision: Some(7), ..Fork::default() }] };
+        lineage.write(old.path()).unwrap();
+        write(new.path(), &lineage).unwrap();
+        assert_eq!((&read(old.path()).unwrap(), &Lineage::read(new.path()).unwrap()), (&lineage, &lineage));
+        std::fs::write(old.path().join(NAME), b"\x01damaged").unwrap();
+        let damaged = Lineage::read(old.path()).map_err(StorageError::from);
+        assert!(matches!(damaged, Err(StorageError::Corrupt { .. })));
+    }
+}

@@ -1,0 +1,297 @@
+//! The only thread that writes the log. It takes all queued operations, writes them as one RocksDB batch, syncs once, and calls
+//! the callbacks. Meanwhile the next batch accumulates, so more callers share each sync, and no timer delays a single caller.
+//!
+//! ```text
+//! drain -> lower the mark if the log is truncated or purged -> one WriteBatch, one fsync -> raise the mark
+//!       -> publish the durable id -> call the callbacks, in order
+//! ```
+//!
+//! A vote without entries is written only to the mark, which takes one fsync, because a candidate waits for it. The database
+//! gets it with the next batch.
+//!
+//! **Every batch is synced before the next one is written**, even if it only truncates or purges. So a power cut can tear only
+//! the last batch, which lets `wal` distinguish a torn batch from damage.
+//!
+//! The commit index is only a hint that saves work after a restart. So it is written with the next batch, or after a short time
+//! without one.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use dancu_proto::store::{LogId, Vote};
+
+use super::mark::{Mark, Promise};
+use super::table::{Batch, Recovered};
+use super::write_queue::{Drained, Op, Sleep, WriteQueue, index};
+use super::{Done, LogObserver, LogOptions, Shared};
+use crate::storage::error::StorageError;
+use crate::testing::defect::{self, Defect};
+use crate::testing::failpoint::{Failpoint, reached};
+
+/// How long the commit index waits for a batch.
+const DOZE: Duration = Duration::from_millis(20);
+
+/// The thread's state: the content of the disk.
+pub(super) struct IoThread {
+    shared: Arc<Shared>,
+    options: LogOptions,
+    observer: Arc<dyn LogObserver>,
+    mark: Mark,
+    on_disk: OnDisk,
+}
+
+/// The log in RocksDB after the current batch.
+struct OnDisk {
+    /// Durable at least in the mark.
+    vote: Option<Vote>,
+    /// True while the database may lack the vote.
+    vote_in_mark: bool,
+    first: u64,
+    last: Option<LogId>,
+}
+
+/// Statistics of a batch, collected while it is built.
+#[derive(Default)]
+struct Tally {
+    entries: usize,
+    bytes: usize,
+    vote: bool,
+}
+
+impl IoThread {
+    /// The thread's initial state, for the log as found.
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        options: LogOptions,
+        observer: Arc<dyn LogObserver>,
+        mark: Mark,
+        found: &Recovered,
+    ) -> Self {
+        // The vote may have been found only in the mark.
+        let vote_in_mark = found.vote.is_some();
+        let on_disk = OnDisk { vote: found.vote, vote_in_mark, first: found.first, last: found.last };
+        Self { shared, options, observer, mark, on_disk }
+    }
+
+    /// Runs until the store is closed and the queue is empty, or until the first failure.
+    pub(super) fn run(mut self) {
+        while let Some(drained) = self.next() {
+            if let Err(error) = self.write(&drained) {
+                return self.fail(drained, &error);
+            }
+            self.publish(drained);
+        }
+        if let Err(error) = self.end() {
+            self.fail(Drained::default(), &error);
+        }
+    }
+
+    /// Writes the same content to the database and the mark.
+    fn end(&mut self) -> Result<(), StorageError> {
+        if self.on_disk.vote_in_mark {
+            self.write(&Drained::default())?;
+        }
+        self.mark.sync()
+    }
+
+    /// As [`Self::run`], as a task of a simulation. A crash ends it at any await point: queued operations are lost then, but
+    /// everything written before its callbacks were called is not.
+    #[cfg(test)]
+    pub(super) async fn run_simulated(mut self) {
+        use crate::testing::simulated;
+        loop {
+            let Some(drained) = self.next_simulated().await else { break };
+            tokio::time::sleep(simulated::sync_time()).await;
+            if let Err(error) = self.write(&drained) {
+                return self.fail(drained, &error);
+            }
+            tokio::time::sleep(simulated::sync_time()).await;
+            self.publish(drained);
+        }
+        if let Err(error) = self.end() {
+            self.fail(Drained::default(), &error);
+        }
+    }
+
+    /// As [`Self::next`].
+    #[cfg(test)]
+    async fn next_simulated(&self) -> Option<Drained> {
+        let mut quiet = false;
+        loop {
+            if let Some(taken) = self.take(&mut self.shared.queue.lock(), quiet) {
+                return taken;
+            }
+            let work = self.shared.simulated_work.notified();
+            if quiet {
+                work.await;
+                quiet = false;
+            } else {
+                quiet = tokio::time::timeout(DOZE, work).await.is_err();
+            }
+            self.shared.queue.lock().sleep = Sleep::Awake;
+        }
+    }
+
+    /// Waits for operations; `None` once the store is closed.
+    fn next(&self) -> Option<Drained> {
+        let mut queue = self.shared.queue.lock();
+        let mut quiet = false;
+        loop {
+            if let Some(taken) = self.take(&mut queue, quiet) {
+                return taken;
+            }
+            quiet = self.shared.wait_for_work(&mut queue, if quiet { None } else { Some(DOZE) });
+            queue.sleep = Sleep::Awake;
+        }
+    }
+
+    /// The next operations: `None` while there are none, `Some(None)` once the store is closed. `quiet` after a short time
+    /// without any.
+    fn take(&self, queue: &mut WriteQueue, quiet: bool) -> Option<Option<Drained>> {
+        let unwritten = queue.committed_changed && (quiet || queue.closed);
+        if queue.has_work() || unwritten {
+            let drained = queue.drain(&self.options);
+            self.shared.space.notify_all();
+            self.observer.queue_depth(drained.ops.len());
+            return Some(Some(drained));
+        }
+        if queue.closed {
+            return Some(None);
+        }
+        queue.sleep = if quiet { Sleep::Asleep } else { Sleep::Dozing };
+        None
+    }
+
+    /// Makes the batch durable, and updates the mark.
+    fn write(&mut self, drained: &Drained) -> Result<(), StorageError> {
+        if let (Some(Op::Vote { vote, .. }), None) = (drained.ops.last(), drained.committed)
+            && drained.ops.iter().all(|op| matches!(op, Op::Vote { .. }))
+        {
+            return self.keep_vote(*vote);
+        }
+        self.lower_mark(drained)?;
+        let shared = Arc::clone(&self.shared);
+        let mut rows = shared.table.batch(drained.bytes);
+        let mut tally = Tally::default();
+        if let (true, Some(vote)) = (std::mem::take(&mut self.on_disk.vote_in_mark), &self.on_disk.vote) {
+            rows.put_vote(vote);
+        }
+        for op in &drained.ops {
+            self.on_disk.add(op, &mut rows, &mut tally);
+        }
+        if let Some(committed) = drained.committed {
+            rows.put_committed(committed);
+        }
+        let started = Instant::now();
+        let left_out = if tally.vote { Defect::NoVoteFsync } else { Defect::NoLogFsync };
+        reached(Failpoint::LogWriting);
+        shared.table.write(rows, !defect::has(left_out))?;
+        reached(Failpoint::LogWritten);
+        self.observer.flushed(tally.entries, tally.bytes, started.elapsed());
+        let promise =
+            Promise { writes: shared.table.writes(), vote: self.on_disk.vote, last: self.on_disk.last };
+        self.mark.raise(promise)?;
+        if tally.vote {
+            self.mark.sync()?;
+        }
+        reached(Failpoint::LogDurable);
+        Ok(())
+    }
+
+    /// Makes a vote durable in the mark only.
+    fn keep_vote(&mut self, vote: Vote) -> Result<(), StorageError> {
+        let started = Instant::now();
+        reached(Failpoint::LogWriting);
+        self.mark.raise(Promise { vote: Some(vote), ..self.mark.promise() })?;
+        if !defect::has(Defect::NoVoteFsync) {
+            self.mark.sync()?;
+        }
+        (self.on_disk.vote, self.on_disk.vote_in_mark) = (Some(vote), true);
+        self.observer.flushed(0, 0, started.elapsed());
+        reached(Failpoint::LogDurable);
+        Ok(())
+    }
+
+    /// Lowers the mark before entries that it covers are deleted. In the opposite order, a crash in between would make an
+    /// intact log look damaged.
+    fn lower_mark(&mut self, drained: &Drained) -> Result<(), StorageError> {
+        let promise = self.mark.promise();
+        let mut last = promise.last;
+        for op in &drained.ops {
+            if let Op::Truncate { last: keep } = op
+                && index(*keep) < index(last)
+            {
+                last = *keep;
+            }
+        }
+        if last == promise.last {
+            return Ok(());
+        }
+        self.mark.replace(Promise { last, ..promise })
+    }
+
+    fn publish(&self, drained: Drained) {
+        self.shared.queue.lock().publish(self.on_disk.last);
+        for done in drained.ops.into_iter().filter_map(Op::into_done) {
+            done(Ok(()));
+        }
+    }
+
+    /// Returns the same error to all present and future callers. Nothing is retried: after a failed fsync the system may have
+    /// dropped the unwritten pages, and the next fsync would report success.
+    fn fail(self, drained: Drained, error: &StorageError) {
+        let reason = error.to_string();
+        let queued = self.shared.queue.lock().fail(reason.clone());
+        self.shared.space.notify_all();
+        let waiting = drained.ops.into_iter().filter_map(Op::into_done);
+        for done in waiting.chain(queued) {
+            refuse(done, StorageError::stopped(&reason));
+        }
+    }
+}
+
+impl OnDisk {
+    /// Adds the operation's rows to the batch.
+    fn add(&mut self, op: &Op, rows: &mut Batch<'_>, tally: &mut Tally) {
+        match op {
+            Op::Append { entries, .. } => {
+                if let (None, Some(begin)) = (self.last, entries.first()) {
+                    self.first = begin.id.index;
+                }
+                for entry in entries {
+                    rows.put_entry(entry);
+                    tally.bytes += entry.bytes.len();
+                    self.last = Some(entry.id);
+                }
+                tally.entries += entries.len();
+            }
+            Op::Vote { vote, .. } => {
+                rows.put_vote(vote);
+                self.vote = Some(*vote);
+                tally.vote = true;
+            }
+            Op::Truncate { last } => {
+                rows.delete_entries(self.first.max(after(*last))..after(self.last));
+                self.last = *last;
+            }
+            Op::Purge { upto } => {
+                rows.delete_entries(self.first..after(Some(*upto)).min(after(self.last)));
+                rows.put_purged(upto);
+                self.first = upto.index + 1;
+                if index(self.last) < Some(upto.index) {
+                    self.last = Some(*upto);
+                }
+            }
+        }
+    }
+}
+
+/// Reports to a caller that the store has stopped.
+pub(super) fn refuse(done: Done, error: StorageError) {
+    done(Err(error.into()));
+}
+
+/// The next index.
+fn after(id: Option<LogId>) -> u64 {
+    id.map_or(0, |id| id.index + 1)
+}

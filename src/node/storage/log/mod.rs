@@ -1,0 +1,331 @@
+//! The Raft log on disk: the entries, the vote, and the commit and purge positions.
+//!
+//! A node may acknowledge an entry only after an fsync, which takes as long as encoding a thousand entries. So this module lets
+//! as many entries as possible share an fsync, and stops at the first sign of an unreliable disk.
+//!
+//! ```text
+//! append ─┐                        ┌─> cache ──────────────┐
+//! vote   ─┼─> WriteQueue (a lock) ─┤                       ├─> read
+//! purge  ─┘                        └─> queue               │
+//!                                        │                 │
+//!                                   I/O thread ──> RocksDB ┘
+//!                                        │    \
+//!                                        │     └──> raft.mark    after each fsync: vote, last entry
+//!                                        └──> durable id, then the callbacks, in order
+//! ```
+//!
+//! - `write_queue`: the log as callers see it, and the queue of operations. An appended entry is readable at once.
+//! - `cache`: the newest entries, so that replication and apply rarely read from RocksDB.
+//! - `io_thread`: takes the queued operations, writes one batch, syncs once. New operations accumulate during the sync.
+//! - `open`: compares the log with the mark. `wal`: removes a batch torn by a power cut.
+//! - `table`: the rows and their checks. `read`: reads from cache and table.
+//! - `look`: read-only access for tools next to a stopped node.
+//! - `mark`: what this node has acknowledged, outside of RocksDB, to detect a log that lost its end.
+//!
+//! # Guarantees
+//! 1. Order: votes, appends, truncations and purges reach the disk in the order of the calls.
+//! 2. Each callback is called exactly once, in the order of the calls: with `Ok` after the fsync, or with `Err` after a
+//!    failure.
+//! 3. After a failure nothing more is written, and every later call returns that failure. No fsync is retried.
+//! 4. The durable id never names a truncated entry. It decreases with the log.
+//! 5. An entry is read exactly as written, or the read fails. Missing entries are always an error.
+//! 6. A log with less than this node has acknowledged is not opened (`mark` states the limits of this check).
+//!
+//! # What is deliberately absent
+//! No index besides RocksDB's: entries are small, and few are read. No compression: entries live for minutes. A purge deletes
+//! no files: it writes a range tombstone, and RocksDB drops the rows at compaction. A deleted file could not be restored if a
+//! crash undid the purge itself. No repair of damage: the other nodes have all entries.
+
+mod cache;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+mod io_thread;
+mod look;
+pub(super) mod mark;
+mod open;
+mod read;
+mod table;
+#[cfg(test)]
+mod tests;
+mod wal;
+mod write_queue;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+use std::{fmt, io};
+
+use bytes::Bytes;
+use tokio::sync::watch;
+
+use self::io_thread::refuse;
+pub use self::look::LogView;
+use dancu_proto::store::{LogId, Vote};
+
+use self::mark::Mark;
+use self::table::Table;
+use self::write_queue::{Sleep, WriteQueue};
+use super::error::StorageError;
+use super::sealing::Keyring;
+
+/// Called once, when the operation is durable or has failed. Runs on the I/O thread, or on the caller's if the store has
+/// stopped. It must be short and must not call the store.
+pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
+
+/// An entry of the log.
+#[derive(Clone, PartialEq)]
+pub struct LogEntry {
+    pub id: LogId,
+    /// The encoded `store::Entry`, its id included. Cache and network share these bytes, and so does the disk unless it
+    /// encrypts them.
+    pub bytes: Bytes,
+}
+
+/// Hides the content, which may be personal data.
+impl fmt::Debug for LogEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LogEntry").field("id", &self.id).field("bytes", &self.bytes.len()).finish()
+    }
+}
+
+/// Limits. The defaults suit a node with a gigabyte of memory or more.
+#[derive(Clone, Debug)]
+pub struct LogOptions {
+    /// Memory for the newest entries, in bytes. Entries that are not durable yet are kept in addition.
+    pub cache_bytes: usize,
+    /// Maximum size of the queue in bytes. Appends wait while it is exceeded.
+    pub queue_bytes: usize,
+    /// Maximum size of one write in bytes. The last operation may exceed it.
+    pub batch_bytes: usize,
+    /// Maximum number of operations in one write.
+    pub batch_ops: usize,
+    /// The keys to encrypt entries on disk; none by default.
+    pub keyring: Arc<Keyring>,
+}
+
+impl Default for LogOptions {
+    fn default() -> Self {
+        Self {
+            cache_bytes: 16 << 20,
+            queue_bytes: 64 << 20,
+            batch_bytes: 4 << 20,
+            batch_ops: 1024,
+            keyring: Arc::default(),
+        }
+    }
+}
+
+/// Observes the disk. Called on the I/O thread.
+pub trait LogObserver: Send + Sync {
+    /// One fsync made `entries` entries with `bytes` bytes in total durable; zero for a vote or a purge alone.
+    fn flushed(&self, entries: usize, bytes: usize, took: Duration);
+    /// The number of operations taken off the queue at once.
+    fn queue_depth(&self, ops: usize);
+}
+
+/// Ignores everything.
+impl LogObserver for () {
+    fn flushed(&self, _entries: usize, _bytes: usize, _took: Duration) {}
+    fn queue_depth(&self, _ops: usize) {}
+}
+
+/// The log. Clones share it; dropping the last one closes it.
+#[derive(Clone)]
+pub struct LogStore {
+    inner: Arc<Inner>,
+}
+
+struct Inner {
+    shared: Arc<Shared>,
+    options: LogOptions,
+    thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+/// The state shared by callers and the I/O thread.
+struct Shared {
+    queue: Mutex<WriteQueue>,
+    /// Notified when there are operations, or when the store was closed.
+    work: Condvar,
+    /// Notified when the queue got shorter, or when the store has stopped.
+    space: Condvar,
+    /// Like `work`, for the simulation, in which the I/O thread is a task.
+    #[cfg(test)]
+    simulated_work: tokio::sync::Notify,
+    table: Table,
+    durable: watch::Receiver<Option<LogId>>,
+}
+
+/// Creates the log's mark in a data folder that is about to get an identity. After that, a folder without a mark has lost its
+/// log.
+pub(super) fn prepare(data: &Path) -> Result<(), StorageError> {
+    Mark::create(data).map(drop)
+}
+
+impl LogStore {
+    /// Appends entries after the last one. They are readable on return and durable when `done` is called with `Ok`. Returns
+    /// without waiting for the disk, unless more than `queue_bytes` are queued.
+    pub fn append(&self, entries: Vec<LogEntry>, done: Done) {
+        let mut queue = self.shared().queue.lock();
+        while queue.is_full(self.inner.options.queue_bytes) && queue.check_open().is_ok() {
+            self.shared().space.wait(&mut queue);
+        }
+        if let Err(error) = queue.check_open() {
+            drop(queue);
+            return refuse(done, error);
+        }
+        if !queue.follows(&entries) {
+            let last = queue.last.map(|id| id.index);
+            drop(queue);
+            let text =
+                format!("entries must follow the last one, {last:?}, without a gap; none was appended");
+            return done(Err(io::Error::new(io::ErrorKind::InvalidInput, text)));
+        }
+        queue.append(entries, done);
+        self.shared().wake(&queue);
+    }
+
+    /// Replaces the vote; durable when `done` is called with `Ok`.
+    pub fn save_vote(&self, vote: Vote, done: Done) {
+        let mut queue = self.shared().queue.lock();
+        if let Err(error) = queue.check_open() {
+            drop(queue);
+            return refuse(done, error);
+        }
+        queue.save_vote(vote, done);
+        self.shared().wake(&queue);
+    }
+
+    /// Removes the entries after `last`, or all entries. On return they are no longer readable, and the durable id is lowered.
+    /// No effect if the log already ends there.
+    pub fn truncate_after(&self, last: Option<LogId>) {
+        let mut queue = self.shared().queue.lock();
+        if queue.check_open().is_ok() && queue.truncate_after(last) {
+            self.shared().wake(&queue);
+        }
+    }
+
+    /// Removes the entries up to and including `upto`. If `upto` is after the last entry, the log becomes empty and continues
+    /// after `upto`, which a durable snapshot must include.
+    pub fn purge(&self, upto: LogId) {
+        let mut queue = self.shared().queue.lock();
+        if queue.check_open().is_ok() && queue.purge(upto) {
+            self.shared().wake(&queue);
+        }
+    }
+
+    /// Stores the commit position. Written within some 20 ms: after a crash it may be older, but never newer than the entries
+    /// found.
+    pub fn save_committed(&self, id: Option<LogId>) {
+        let mut queue = self.shared().queue.lock();
+        if queue.committed == id {
+            return;
+        }
+        queue.committed = id;
+        queue.committed_changed = true;
+        if queue.sleep == Sleep::Asleep {
+            self.shared().signal();
+        }
+    }
+
+    /// The last vote, durable or not.
+    pub fn vote(&self) -> Option<Vote> {
+        self.shared().queue.lock().vote
+    }
+
+    /// The last stored commit position.
+    pub fn committed(&self) -> Option<LogId> {
+        self.shared().queue.lock().committed
+    }
+
+    /// The last entry, durable or not; if the log is empty, the last one purged.
+    pub fn last(&self) -> Option<LogId> {
+        self.shared().queue.lock().last
+    }
+
+    /// The last entry purged.
+    pub fn purged(&self) -> Option<LogId> {
+        self.shared().queue.lock().purged
+    }
+
+    /// Follows the last durable entry: everything up to it survives a power cut. An id purged beyond the last entry counts as
+    /// durable, because the snapshot is. After a failure the channel is closed: see [`LogStore::failed`].
+    pub fn durable(&self) -> watch::Receiver<Option<LogId>> {
+        self.shared().durable.clone()
+    }
+
+    /// The failure that stopped the store, if any.
+    pub fn failed(&self) -> Option<String> {
+        self.shared().queue.lock().failed.clone()
+    }
+
+    /// Writes all queued operations, calls their callbacks and ends the I/O thread. Blocks until then. Later changes of the log
+    /// are refused. The folder can be opened again once the last clone is dropped.
+    pub fn close(&self) {
+        self.inner.close();
+    }
+
+    fn shared(&self) -> &Shared {
+        &self.inner.shared
+    }
+}
+
+impl Inner {
+    fn close(&self) {
+        self.shared.queue.lock().closed = true;
+        self.shared.signal();
+        self.shared.space.notify_all();
+        let thread = self.thread.lock().take();
+        // A callback that drops the last clone runs on the I/O thread, which then ends without being joined. A panic of the
+        // thread has ended the process.
+        if let Some(thread) = thread.filter(|thread| thread.thread().id() != thread::current().id()) {
+            let _ended = thread.join();
+        }
+    }
+}
+
+impl Drop for Inner {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+impl Shared {
+    fn new(queue: Mutex<WriteQueue>, table: Table, durable: watch::Receiver<Option<LogId>>) -> Self {
+        Self {
+            queue,
+            work: Condvar::new(),
+            space: Condvar::new(),
+            #[cfg(test)]
+            simulated_work: tokio::sync::Notify::new(),
+            table,
+            durable,
+        }
+    }
+
+    /// Wakes the I/O thread only if it is not already running, which saves a system call per append.
+    fn wake(&self, queue: &WriteQueue) {
+        if queue.sleep != Sleep::Awake {
+            self.signal();
+        }
+    }
+
+    /// Wakes the I/O thread.
+    fn signal(&self) {
+        self.work.notify_one();
+        #[cfg(test)]
+        self.simulated_work.notify_one();
+    }
+
+    /// Waits on the I/O thread; true if the time ran out.
+    fn wait_for_work(&self, queue: &mut MutexGuard<'_, WriteQueue>, limit: Option<Duration>) -> bool {
+        match limit {
+            Some(limit) => self.work.wait_for(queue, limit).timed_out(),
+            None => {
+                self.work.wait(queue);
+                false
+            }
+        }
+    }
+}

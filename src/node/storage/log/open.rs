@@ -1,0 +1,137 @@
+//! Opening the log: compares RocksDB's content with the mark.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+
+use dancu_proto::store::{LogId, Vote};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::io_thread::IoThread;
+use super::mark::{Mark, Promise};
+use super::table::{self, Recovered, Table};
+use super::wal::{self, TornBatch};
+use super::write_queue::WriteQueue;
+use super::{Inner, LogObserver, LogOptions, LogStore, Shared};
+use crate::storage::data_dir::has_identity;
+use crate::storage::error::StorageError;
+use crate::storage::files::fsync_dir;
+use crate::testing::defect::{self, Defect};
+use crate::testing::failpoint::{Failpoint, reached};
+
+impl LogStore {
+    /// Opens the log in the data folder `data`, and creates it in a new folder. Blocks while RocksDB replays and syncs its
+    /// write-ahead log.
+    ///
+    /// # Errors
+    /// `BehindMark` if the log has less than this node has acknowledged; `Corrupt`, `Format`, `Locked`, `Full`, `Io` and
+    /// `Rocks` as documented there.
+    pub fn open(
+        data: &Path,
+        options: &LogOptions,
+        observer: Arc<dyn LogObserver>,
+    ) -> Result<Self, StorageError> {
+        let found_mark = Mark::open(data)?;
+        let (table, torn) = open_table(data, || Table::open(data, options.keyring.clone()))?;
+        // RocksDB syncs its own folder, but not the parent folder.
+        fsync_dir(data)?;
+        let mut found = table.recover()?;
+        reached(Failpoint::LogOpened);
+        let mut mark = match found_mark {
+            Some(mark) => mark,
+            None => new_mark(data, &found)?,
+        };
+        check_promise(data, &table, &found, &mark.promise())?;
+        // The mark has the newest vote; the database may get it later.
+        let newest = found.vote.into_iter().chain(mark.promise().vote);
+        found.vote = newest.max_by_key(|vote| (vote.term, vote.node_id, vote.committed));
+        mark.raise(Promise { writes: found.writes, vote: found.vote, last: found.last })?;
+        // Data written by a killed process may not be on disk yet, and this process will serve it.
+        mark.sync()?;
+        if let Some(TornBatch { file, offset, bytes }) = torn {
+            tracing::warn!(
+                file = %file.display(),
+                offset,
+                bytes,
+                "the last write to the log was interrupted, by a power cut or a kill, and is removed. Nothing is lost: \
+                 this node acknowledges a write only once it is whole on disk"
+            );
+        }
+
+        let (sender, durable) = watch::channel(None);
+        let queue = Mutex::new(WriteQueue::new(&found, options, sender));
+        let shared = Arc::new(Shared::new(queue, table, durable));
+        let io_thread = IoThread::new(Arc::clone(&shared), options.clone(), observer, mark, &found);
+        let thread = start(io_thread).map_err(StorageError::io("start the I/O thread of", data))?;
+        let inner = Inner { shared, options: options.clone(), thread: Mutex::new(thread) };
+        Ok(Self { inner: Arc::new(inner) })
+    }
+}
+
+/// Opens the database after removing a torn last batch. RocksDB must not read that batch, because it may refuse the log or loop
+/// forever. The caller holds the data folder's lock, so no other process writes to the log.
+pub(super) fn open_table(
+    data: &Path,
+    open: impl FnOnce() -> Result<Table, StorageError>,
+) -> Result<(Table, Option<TornBatch>), StorageError> {
+    let torn = match defect::has(Defect::IgnoredChecksum) {
+        true => None,
+        false => wal::torn_batch(&data.join(table::FOLDER))?,
+    };
+    if let Some(torn) = &torn {
+        torn.cut()?;
+    }
+    Ok((open()?, torn))
+}
+
+/// Starts the thread; in a simulation a task, which uses simulated time.
+fn start(io_thread: IoThread) -> io::Result<Option<JoinHandle<()>>> {
+    #[cfg(test)]
+    if crate::testing::simulated::active() {
+        tokio::spawn(io_thread.run_simulated());
+        return Ok(None);
+    }
+    thread::Builder::new().name("dancu-log".to_owned()).spawn(move || io_thread.run()).map(Some)
+}
+
+/// Creates the mark of a new folder. A folder with data but no mark has lost it.
+fn new_mark(data: &Path, found: &Recovered) -> Result<Mark, StorageError> {
+    if has_identity(data) || found.vote.is_some() || found.last.is_some() {
+        return Err(StorageError::corrupt(
+            format!("the log in {}", data.display()),
+            "its mark raft.mark is missing",
+        ));
+    }
+    Mark::create(data)
+}
+
+/// Refuses a log that has less than the mark covers.
+fn check_promise(
+    data: &Path,
+    table: &Table,
+    found: &Recovered,
+    promise: &Promise,
+) -> Result<(), StorageError> {
+    let holds_last = match promise.last {
+        Some(last) if found.purged.is_none_or(|purged| purged.index < last.index) => {
+            table.id_at(last.index)? == Some(last)
+        }
+        _ => true,
+    };
+    if (found.writes >= promise.writes && holds_last) || defect::has(Defect::IgnoredChecksum) {
+        return Ok(());
+    }
+    Err(StorageError::BehindMark {
+        path: data.to_owned(),
+        recovered: describe(found.writes, found.vote, found.last),
+        mark: describe(promise.writes, promise.vote, promise.last),
+    })
+}
+
+fn describe(writes: u64, vote: Option<Vote>, last: Option<LogId>) -> String {
+    let last = last.map_or("no entry".to_owned(), |id| format!("entry {} of term {}", id.index, id.term));
+    let vote = vote.map_or("no vote".to_owned(), |vote| format!("a vote in term {}", vote.term));
+    format!("{last}, {vote}, {writes} writes")
+}

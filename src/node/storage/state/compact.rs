@@ -1,0 +1,103 @@
+//! Compaction: permanently deletes versions that were superseded long ago.
+//!
+//! ```text
+//! superseded   (9, uid 7)  (12, uid 3)  (12, uid 4) | (15, uid 7) ..     revision and uid of the newer version
+//!                  |            |            |      |
+//! history      7 @ 4        3 @ 1        4 @ 2      | kept: superseded_at_ms is not before the instant
+//!                                                   first revision = 12
+//! ```
+//!
+//! A command of the leader contains the instant and the maximum number of versions to delete. Versions are deleted in the order
+//! in which they were superseded, so the rest is the complete history from the revision `first` on. Reads as of that revision
+//! or a later one are unaffected. The versions to delete follow only from the command and the tables. Remaining versions are
+//! not read.
+//!
+//! When a record loses a number, household or name, its alias row stays for reads as of earlier revisions. The row contains the
+//! revision of the version without the value, and is deleted together with the version before that. If the record had the value
+//! again later, the row contains a later revision and is deleted with that one. Rows that a merge handed on are kept.
+//!
+//! A reader with a view from before the first revision must learn that versions may be missing: see `Generation::begin_at`.
+
+use dancu_domain::command::aliases_of;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, CompactHistory, HolderRow, PersonRow, SupersededRow};
+use rocksdb::ReadOptions;
+
+use super::StateStore;
+use super::commands::Commands;
+use super::generation::{Generation, RawRow};
+use super::position::FirstRevision;
+use super::rows::Rows;
+use super::tables::{Row, Table, holder_key, split_superseded_key};
+use super::view::record;
+use crate::storage::error::StorageError;
+
+/// The compaction in a batch, which must be the batch's only command.
+pub(super) fn asked(batch: &Commands) -> Option<&CompactHistory> {
+    match &batch.commands[..] {
+        [Command { op: Some(Op::CompactHistory(compact)), .. }] => Some(compact),
+        _ => None,
+    }
+}
+
+/// Deletes versions and moves `first`. Reads only the disk, so `rows` must contain no pending change of a record. Returns the
+/// number of deleted versions.
+pub(super) fn compact(
+    generation: &Generation,
+    rows: &mut Rows,
+    first: &mut FirstRevision,
+    ask: &CompactHistory,
+) -> Result<u32, StorageError> {
+    let mut gone = 0;
+    for row in superseded(generation, *first) {
+        let (key, value) = row?;
+        let at_ms = SupersededRow::from_value(&value)?.superseded_at_ms;
+        if at_ms >= ask.superseded_before_ms || gone == ask.max_versions {
+            break;
+        }
+        let (revision, uid) = split_superseded_key(&key)?;
+        remove_version(generation, rows, uid, revision)?;
+        rows.delete(Table::Superseded, &key);
+        *first = FirstRevision { revision, at_ms };
+        gone += 1;
+    }
+    Ok(gone)
+}
+
+/// The rows of the superseded table from the first possible one on. Earlier rows are deleted, and searching through RocksDB's
+/// tombstones would be slow.
+fn superseded(generation: &Generation, first: FirstRevision) -> impl Iterator<Item = RawRow> {
+    generation.rows_from(Table::Superseded, &first.revision.to_be_bytes(), ReadOptions::default())
+}
+
+/// Deletes the version of a person that was superseded at `revision`, and the aliases that only it had.
+fn remove_version(
+    generation: &Generation,
+    rows: &mut Rows,
+    uid: u64,
+    revision: u64,
+) -> Result<(), StorageError> {
+    let missing = || StorageError::corrupt(Table::History.row(), "it is missing");
+    let (key, value) = generation.versions(uid, revision.saturating_sub(1)).next().ok_or_else(missing)??;
+    rows.delete(Table::History, &key);
+    for alias in aliases_of(record(&PersonRow::from_value(&value)?)?) {
+        let key = holder_key(&alias, uid);
+        let holder: Option<HolderRow> = generation.row(&key)?;
+        if holder.is_some_and(|holder| holder.removed_revision == revision && !holder.handed_on) {
+            rows.delete(Table::Alias, &key);
+        }
+    }
+    Ok(())
+}
+
+impl StateStore {
+    /// True if the history has a version that was superseded before an instant, in milliseconds since 1970-01-01T00:00:00Z.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn has_superseded_before(&self, instant_ms: u64) -> Result<bool, StorageError> {
+        let generation = self.live().generation;
+        let Some(row) = superseded(&generation, generation.first()).next() else { return Ok(false) };
+        Ok(SupersededRow::from_value(&row?.1)?.superseded_at_ms < instant_ms)
+    }
+}

@@ -1,0 +1,269 @@
+//! Deciding the commands of a log entry, based on all entries before it.
+//!
+//! `domain::command::decide` decides each command from a view of the state and the counters. This file provides the view (the
+//! tables with the changes of earlier commands applied), turns the effects into rows, and stores the replies. It reads no clock
+//! and no random source, and iterates over no unordered collection, so the same entry on the same state gives the same rows on
+//! every node.
+//!
+//! Used by the leader before it proposes the rows (`decider`), and by every node for entries with commands (`apply`) or with
+//! the account of a decision (`changes`).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use dancu_domain::command::{self, Alias, Counters, Effect, Overlay, View, leads_to};
+use dancu_domain::policy::Policies;
+use dancu_proto::registry::{ErrorReason, Rejection};
+use dancu_proto::store::{
+    Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, Reply, RequestRow,
+    StoredMembership, SupersededRow, reply,
+};
+
+use super::commands::{Commands, op_sha256, undecodable};
+use super::compact;
+use super::generation::Generation;
+use super::position::Position;
+use super::requests::Requests;
+use super::rows::Rows;
+use super::tables::{
+    Row, Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key,
+    receipt_keys_key, request_key, superseded_key,
+};
+use super::view::{Tables, record, version_of};
+use crate::storage::error::StorageError;
+use crate::testing::defect::{self, Defect};
+
+/// The state on which entries are decided, and the rows that they write.
+pub(super) struct EntryBuilder<'a, 't> {
+    pub generation: &'a Generation,
+    pub view: Overlay<'t, Tables<'a>>,
+    /// Effects not applied to the view yet, because no later command has read it.
+    pub pending: Vec<Vec<Effect>>,
+    pub requests: Requests<'a>,
+    pub rows: Rows,
+    pub position: Position,
+    /// Number of versions deleted by compaction.
+    pub compacted: u32,
+    /// The encoded records written by entries of changes: see `changes`.
+    pub written: BTreeMap<u64, Bytes>,
+    /// True once an entry of changes contradicts this state, so that the leader's must differ.
+    pub differs: bool,
+}
+
+impl<'a, 't> EntryBuilder<'a, 't> {
+    /// Without any decision yet.
+    pub fn new(
+        generation: &'a Generation,
+        view: Overlay<'t, Tables<'a>>,
+        requests: Requests<'a>,
+        position: Position,
+    ) -> Self {
+        Self {
+            generation,
+            view,
+            pending: Vec::new(),
+            requests,
+            rows: Rows::default(),
+            position,
+            compacted: 0,
+            written: BTreeMap::new(),
+            differs: false,
+        }
+    }
+
+    /// Starts an entry. The following rows belong to it.
+    pub fn begin(&mut self, id: LogId) {
+        self.rows.begin(&self.position.chain_hash, id);
+    }
+
+    /// Completes the entry.
+    pub fn end(&mut self, id: LogId) {
+        self.position.log_id = Some(id);
+        self.position.chain_hash = self.rows.end();
+    }
+
+    /// Decides commands in order until their rows reach `max_bytes`, but at least one. Returns the replies.
+    pub fn batch(
+        &mut self,
+        id: LogId,
+        commands: &Commands,
+        max_bytes: usize,
+    ) -> Result<Vec<Reply>, StorageError> {
+        let batch = &commands.batch;
+        let time_ms = self.position.counters.time_ms.max(batch.proposed_at_ms);
+        self.position.counters.time_ms = time_ms;
+        self.requests.expire(&mut self.rows, time_ms)?;
+        if let Some(ask) = compact::asked(commands) {
+            return Ok(vec![self.compact(ask)?]);
+        }
+        let expires_at_ms = time_ms.saturating_add(batch.request_window_ms);
+        let mut replies = Vec::with_capacity(batch.commands.len());
+        for (command, encoded) in commands.commands.iter().zip(&batch.commands) {
+            if !replies.is_empty() && self.rows.bytes() > max_bytes {
+                break;
+            }
+            replies.push(self.command(id, command, encoded, expires_at_ms)?);
+        }
+        Ok(replies)
+    }
+
+    fn compact(&mut self, ask: &CompactHistory) -> Result<Reply, StorageError> {
+        let gone = compact::compact(self.generation, &mut self.rows, &mut self.position.first, ask)?;
+        self.compacted += gone;
+        let revision = self.position.counters.revision;
+        Ok(Reply { reply: Some(reply::Reply::Compacted(gone)), revision })
+    }
+
+    /// The first reply to a command: a new one, or the stored one of an earlier attempt.
+    fn command(
+        &mut self,
+        id: LogId,
+        command: &Command,
+        encoded: &[u8],
+        expires_at_ms: u64,
+    ) -> Result<Reply, StorageError> {
+        let key = match &command.context {
+            Some(context) if !context.request_id.is_empty() => {
+                request_key(&context.agency_id, &context.request_id)
+            }
+            // A command of the cluster itself, without a request id.
+            _ => return self.decide(command),
+        };
+        let op_sha256 = op_sha256(encoded).map_err(|e| undecodable(id, &e))?;
+        let there = self.requests.row(&key)?;
+        let live = there.as_ref().filter(|row| row.expires_at_ms >= self.position.counters.time_ms);
+        let live = live.filter(|_| !defect::has(Defect::NoRequestTable));
+        if let Some(row) = live {
+            return Ok(self.again(row, &op_sha256));
+        }
+        let reply = self.decide(command)?;
+        let op_sha256 = op_sha256.to_vec().into();
+        let row = RequestRow { reply: Some(reply.clone()), op_sha256, expires_at_ms };
+        self.requests.put(&mut self.rows, key, row, there.as_ref());
+        Ok(reply)
+    }
+
+    /// The reply to a request with a key that was used before.
+    fn again(&self, row: &RequestRow, op_sha256: &[u8; 32]) -> Reply {
+        if row.op_sha256 == op_sha256[..] {
+            return row.reply.clone().unwrap_or_default();
+        }
+        let rejection = Rejection {
+            reason: ErrorReason::RequestIdReused.into(),
+            field: "context.request_id".to_owned(),
+            detail:
+                "this request_id was used before by this agency for something else; give each write a new one"
+                    .to_owned(),
+            ..Rejection::default()
+        };
+        Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: self.position.counters.revision }
+    }
+
+    fn decide(&mut self, command: &Command) -> Result<Reply, StorageError> {
+        self.apply_pending();
+        let decision = command::decide(&self.view, self.position.counters, command)?;
+        self.position.counters = decision.counters;
+        self.execute(decision.effects)?;
+        Ok(decision.reply)
+    }
+
+    /// Applies earlier effects to the view, for the next command.
+    fn apply_pending(&mut self) {
+        self.pending.drain(..).for_each(|effects| self.view.absorb(effects));
+    }
+
+    /// Adds every member to the node table, and makes sure that ids up to a member's are never assigned again.
+    pub fn membership(&mut self, id: LogId, membership: &Membership) -> Result<(), StorageError> {
+        for member in &membership.members {
+            let Counters { next_node_id, .. } = &mut self.position.counters;
+            *next_node_id = (*next_node_id).max(member.node_id.saturating_add(1));
+            self.apply_pending();
+            if self.view.node(member.node_id)?.is_none() {
+                let name = member.member.as_ref().map(|member| member.name.clone()).unwrap_or_default();
+                let row = NodeRow { name, retired: false };
+                self.execute(vec![Effect::PutNode { id: member.node_id, row }])?;
+            }
+        }
+        let stored = StoredMembership { log_id: Some(id), membership: Some(membership.clone()) };
+        self.position.membership = Some(Arc::new(stored));
+        Ok(())
+    }
+
+    /// Turns effects into rows, visible to later commands.
+    fn execute(&mut self, effects: Vec<Effect>) -> Result<(), StorageError> {
+        let mut versions = Versions::new();
+        for effect in &effects {
+            match effect {
+                Effect::PutPerson { row, previous } => {
+                    let (uid, _) = version_of(row)?;
+                    if let Some(previous) = previous {
+                        self.supersede(previous, row)?;
+                    }
+                    self.rows.put(&id_key(uid), row.as_ref());
+                    versions.insert(uid, (row.as_ref(), previous.as_deref()));
+                }
+                Effect::PutPersonalId { number, row } => self.rows.put(&personal_id_key(number), row),
+                Effect::AddHolder { alias, uid } => {
+                    self.rows.put(&holder_key(alias, *uid), &added(alias, *uid, &versions)?);
+                }
+                Effect::RemoveHolder { alias, uid } => {
+                    self.rows.put(&holder_key(alias, *uid), &removed(alias, *uid, &versions)?);
+                }
+                Effect::PutNode { id, row } => self.rows.put(&id_key(*id), row),
+                Effect::PutAuditLog { id, row } => self.rows.put(&audit_log_key(*id), row),
+                Effect::PutPolicy { key, row } => {
+                    if Policies::keep(key) {
+                        self.position.policies = Arc::new(self.position.policies.with(row));
+                    }
+                    self.rows.put(&policy_key(key), row);
+                }
+                Effect::PutReceiptKeys { id, row } => self.rows.put(&receipt_keys_key(*id), row),
+            }
+        }
+        self.pending.push(effects);
+        Ok(())
+    }
+
+    /// Copies a replaced version to the history, and schedules its deletion.
+    fn supersede(&mut self, previous: &PersonRow, by: &PersonRow) -> Result<(), StorageError> {
+        let (uid, revision) = version_of(previous)?;
+        self.rows.put_current(&history_key(uid, revision), &previous.to_value());
+        let superseded = SupersededRow { superseded_at_ms: by.written_at_ms };
+        self.rows.put(&superseded_key(version_of(by)?.1, uid), &superseded);
+        Ok(())
+    }
+}
+
+/// The versions written by the effects so far, by uid, each with the previous one. A person's new version comes before the
+/// aliases that it adds and removes.
+type Versions<'a> = BTreeMap<u64, (&'a PersonRow, Option<&'a PersonRow>)>;
+
+/// The alias row of a new holder. When an annulled merge returns a key to its former holder, the row still records that the
+/// merge handed it on, for reads as of that time.
+fn added(alias: &Alias, uid: u64, versions: &Versions<'_>) -> Result<HolderRow, StorageError> {
+    let Some((_, Some(before))) = versions.get(&uid) else { return Ok(HolderRow::default()) };
+    let handed_on = match versions.get(&record(before)?.merged_into) {
+        Some((survivor, Some(before))) => adds_key(alias, Some(survivor), before)?,
+        _ => false,
+    };
+    Ok(HolderRow { removed_revision: 0, handed_on })
+}
+
+/// The alias row of a former holder.
+fn removed(alias: &Alias, uid: u64, versions: &Versions<'_>) -> Result<HolderRow, StorageError> {
+    let missing = || StorageError::corrupt(Table::Alias.row(), "it is removed, but no version removes it");
+    let person = record(versions.get(&uid).ok_or_else(missing)?.0)?;
+    let handed_on = match versions.get(&person.merged_into) {
+        Some((survivor, before)) => adds_key(alias, *before, survivor)?,
+        _ => false,
+    };
+    Ok(HolderRow { removed_revision: person.record_revision, handed_on })
+}
+
+/// True if a key belongs to one version of a record and not to the other.
+fn adds_key(alias: &Alias, without: Option<&PersonRow>, with: &PersonRow) -> Result<bool, StorageError> {
+    let is_key = matches!(alias, Alias::OldId(_) | Alias::Credential { .. });
+    let has = |row: &PersonRow| record(row).map(|person| leads_to(alias, person));
+    Ok(is_key && has(with)? && !without.map_or(Ok(false), has)?)
+}

@@ -1,0 +1,58 @@
+//! A wrong state on purpose, for tests of how nodes find it: it stands for a bit that flipped in memory, or for a bug.
+
+use dancu_proto::store::{Applied, PersonRow};
+use rocksdb::IteratorMode;
+
+use super::StateStore;
+use super::tables::{APPLIED_KEY, Row, Table};
+use crate::storage::error::StorageError;
+
+/// What is wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wrong {
+    /// A bit of the chain hash.
+    Hash,
+    /// The next uid is too high.
+    Uid,
+    /// The next uid is too low, so that this node would give the last ones to others.
+    ReusedUid,
+    /// The name of the last person.
+    Person,
+}
+
+/// Falsifies the state of a stopped node on disk. The store must not be used afterwards.
+///
+/// # Errors
+/// Disk failures.
+pub fn falsify(store: &StateStore, wrong: Wrong) -> Result<(), StorageError> {
+    let generation = store.live().generation;
+    let failed = || StorageError::rocks("falsify", generation.path());
+    let (table, key, value) = if wrong == Wrong::Person {
+        let table = generation.table(Table::Person);
+        let last = generation.db().iterator_cf(table, IteratorMode::End).next();
+        let missing = || StorageError::corrupt(Table::Person.row(), "there is none to falsify");
+        let (key, value) = last.ok_or_else(missing)?.map_err(failed())?;
+        let mut row = PersonRow::from_value(&generation.opened(Table::Person, &key, &value)?)?;
+        let person = row.person.get_or_insert_default();
+        person.birth_name.get_or_insert_default().given.push('x');
+        let mut value = Vec::new();
+        generation.keyring().seal_onto(&Table::Person.place(&key), &row.to_value(), &mut value);
+        (table, key.into_vec(), value)
+    } else {
+        let mut applied = Applied { membership: None, ..store.applied() };
+        match wrong {
+            Wrong::Hash => {
+                let mut hash = applied.chain_hash.to_vec();
+                hash.iter_mut().take(1).for_each(|byte| *byte ^= 1);
+                applied.chain_hash = hash.into();
+            }
+            Wrong::Uid => applied.next_person_uid += 1000,
+            Wrong::ReusedUid | Wrong::Person => {
+                applied.next_person_uid = applied.next_person_uid.saturating_sub(10).max(1);
+            }
+        }
+        (generation.table(Table::Meta), APPLIED_KEY.to_vec(), applied.to_value())
+    };
+    generation.db().put_cf(table, key, value).map_err(failed())?;
+    generation.flush()
+}

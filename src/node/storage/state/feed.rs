@@ -1,0 +1,364 @@
+//! Scans for change feeds: all people as of a revision, and the changes after a revision, in order.
+//!
+//! Changes need no table of their own, because two tables already list them by revision:
+//!
+//! ```text
+//! revision     1         2          3                   4          5
+//!              adds 1    adds 2     changes 1           adds 3     adds 4 and changes 2
+//! superseded                        3, uid 1                       5, uid 2        each version that replaced another
+//! person       uid 1     uid 2                          uid 3      uid 4           uids are assigned in this order
+//!
+//! after 2:     (3, uid 1)  (4, uid 3)  (5, uid 2)  (5, uid 4)
+//! ```
+//!
+//! A scan returns complete revisions, so a batch never contains a part of an event. No state is kept for a reader between two
+//! scans. The changes after a revision are available as long as reads as of that revision.
+
+use std::collections::VecDeque;
+use std::iter::from_fn;
+use std::sync::Arc;
+
+use dancu_domain::feed::PersonChange;
+use dancu_domain::fields::Fields;
+use dancu_proto::registry::ConsentRecord;
+use dancu_proto::store::{PersonRow, PolicyRow, SupersededRow};
+use parking_lot::Mutex;
+use prost::Message;
+use rocksdb::{DBRawIterator, ReadOptions};
+
+use super::generation::Generation;
+use super::instant::search;
+use super::tables::{CONSENTS_OF, Row, Table, consents_of, history_key, id_key, id_of, split_superseded_key};
+use super::view::{AsOfError, ReadError, StateView, consent_in, version_of};
+use crate::storage::error::StorageError;
+
+/// Number of cached scans. Feeds that are up to date continue from the same revision, so one scan serves many of them.
+const RECENT: usize = 8;
+
+/// The most changes in a cached scan. Longer ones belong to a feed that catches up by itself.
+const SHORT: usize = 200;
+
+/// The size of a scan. It ends once either limit is reached, but never within a revision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ScanLimit {
+    /// Versions of people.
+    pub people: usize,
+    /// Bytes of them, encoded.
+    pub bytes: usize,
+}
+
+/// Changes ordered by revision and uid.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ChangeScan {
+    pub changes: Vec<PersonChange>,
+    /// The changes are complete up to and including this revision.
+    pub through: u64,
+}
+
+/// Cache of the last short scans.
+#[derive(Default)]
+pub(super) struct RecentScans(Mutex<VecDeque<(ScanKey, Arc<ChangeScan>)>>);
+
+/// What determines the changes of a scan, besides its end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct ScanKey {
+    after: u64,
+    limit: ScanLimit,
+    fields: Fields,
+    level: u32,
+}
+
+impl RecentScans {
+    /// The longest scan that a view at this revision may show.
+    fn find(&self, key: ScanKey, revision: u64) -> Option<Arc<ChangeScan>> {
+        let recent = self.0.lock();
+        let shown = recent.iter().filter(|(of, scan)| *of == key && scan.through <= revision);
+        shown.max_by_key(|(_, scan)| scan.through).map(|(_, scan)| scan.clone())
+    }
+
+    fn keep(&self, key: ScanKey, scan: &Arc<ChangeScan>) {
+        if scan.through == key.after || scan.changes.len() > SHORT {
+            return;
+        }
+        let mut recent = self.0.lock();
+        recent.truncate(RECENT - 1);
+        recent.push_front((key, scan.clone()));
+    }
+}
+
+/// A change whose versions may still have to be read.
+struct Draft {
+    /// Revision and uid, which determine the order.
+    place: (u64, u64),
+    before: Option<PersonRow>,
+    after: Option<PersonRow>,
+}
+
+/// Uid and revision of a version, in the order in which changes are sent.
+fn place_of(row: &PersonRow) -> Result<(u64, u64), StorageError> {
+    version_of(row).map(|(uid, revision)| (revision, uid))
+}
+
+impl StateView {
+    /// The changes after a revision, up to the revision of this view or a little less.
+    ///
+    /// # Errors
+    /// `RevisionFuture` for a revision above this view's, `RevisionCompacted` when some of the changes have been deleted; disk
+    /// failures.
+    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Arc<ChangeScan>, ReadError> {
+        if revision > self.revision() {
+            return Err(AsOfError::RevisionFuture { current: self.revision() }.into());
+        }
+        self.has_changes_after(revision)?;
+        let key = ScanKey { after: revision, limit, fields: self.fields, level: self.level() };
+        if let Some(scan) = self.generation.recent_scans.find(key, self.revision()) {
+            return Ok(scan);
+        }
+        let first_added = self.generation.first_added_after(revision)?;
+        let (drafts, through) = self.drafts_after(revision, first_added, limit.people)?;
+        let (changes, through) = cut(self.read_versions(drafts, revision)?, through, limit.bytes);
+        // Compaction may have deleted rows during the scan.
+        self.has_changes_after(revision)?;
+        // The next scan starts there.
+        let added = changes.iter().filter(|change| change.before.is_none()).count() as u64;
+        self.generation.first_added.insert(through, first_added + added);
+        let scan = Arc::new(ChangeScan { changes, through });
+        self.generation.recent_scans.keep(key, &scan);
+        Ok(scan)
+    }
+
+    /// The changes after a revision in order, with the first versions of added people; and the revision up to which they are
+    /// complete. The scan ends with the revision in which it reaches this number of people.
+    fn drafts_after(
+        &self,
+        revision: u64,
+        first_added: u64,
+        people: usize,
+    ) -> Result<(Vec<Draft>, u64), StorageError> {
+        let mut replaced = self.generation.replaced_after(revision);
+        let mut added = self.generation.added_from(first_added).map(|value| self.decoded(&value?));
+        let (mut next_replaced, mut next_added) = (replaced.next().transpose()?, added.next().transpose()?);
+        let (mut drafts, mut through) = (Vec::new(), revision);
+        loop {
+            let place_added = next_added.as_ref().map(place_of).transpose()?;
+            let next = [next_replaced, place_added].into_iter().flatten().min();
+            let Some(place) = next.filter(|(at, _)| *at <= self.revision()) else {
+                return Ok((drafts, self.revision()));
+            };
+            if place.0 > through && drafts.len() >= people {
+                return Ok((drafts, through));
+            }
+            let after = next_added.take_if(|_| place_added == next);
+            if after.is_some() {
+                next_added = added.next().transpose()?;
+            } else {
+                next_replaced = replaced.next().transpose()?;
+            }
+            through = place.0;
+            drafts.push(Draft { place, before: None, after });
+        }
+    }
+
+    /// Checks that no change after a revision has been deleted.
+    fn has_changes_after(&self, revision: u64) -> Result<(), AsOfError> {
+        let first = self.generation.first();
+        if revision < first.revision { Err(AsOfError::RevisionCompacted { first }) } else { Ok(()) }
+    }
+
+    /// Reads the missing versions, in the order of the tables, which is faster than the order of the changes. `since` is the
+    /// start of the scan.
+    fn read_versions(&self, mut drafts: Vec<Draft>, since: u64) -> Result<Vec<PersonChange>, ReadError> {
+        let mut replaced: Vec<_> = drafts.iter_mut().filter(|draft| draft.after.is_none()).collect();
+        replaced.sort_unstable_by_key(|draft| draft.place.1);
+        for draft in &mut replaced {
+            let current = self.generation.value(Table::Person, &id_key(draft.place.1))?;
+            let current = current.map(|value| self.decoded(&value)).transpose()?;
+            if let Some(row) = current
+                && place_of(&row)? == draft.place
+            {
+                draft.after = Some(row);
+            }
+        }
+        // Opened after the current versions were read: one that was replaced before is found here, and the others are not
+        // searched for.
+        let mut history = Versions::new(&self.generation);
+        for draft in replaced {
+            let (revision, uid) = draft.place;
+            history.seek(uid, if draft.after.is_some() { revision.saturating_sub(1) } else { revision });
+            let mut next = || history.next()?.map(|value| self.decoded(&value)).transpose();
+            if draft.after.is_none() {
+                draft.after = next()?;
+            }
+            draft.before = next()?;
+            if draft.before.is_none() {
+                self.has_changes_after(since)?;
+                let why = "a replaced version is missing";
+                return Err(StorageError::corrupt(Table::History.row(), why).into());
+            }
+        }
+        let change = |Draft { before, after, .. }| Some(PersonChange { before, after: after? });
+        Ok(drafts.into_iter().filter_map(change).collect())
+    }
+
+    /// The people of this view from a uid on, in the order of uids, and the uid of the next page; `None` after the last one.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn people_from(
+        &self,
+        uid: u64,
+        limit: ScanLimit,
+    ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
+        let (mut people, mut bytes, mut next) = (Vec::new(), 0, None);
+        for row in self.generation.rows_from(Table::Person, &id_key(uid), once()) {
+            let (key, value) = row?;
+            let uid = id_of(Table::Person, &key)?;
+            if people.len() >= limit.people || bytes >= limit.bytes {
+                next = Some(uid);
+                break;
+            }
+            let current = self.decoded(&value)?;
+            let version = if version_of(&current)?.1 <= self.revision() {
+                Some(current)
+            } else {
+                let mut earlier = self.generation.versions(uid, self.revision());
+                earlier.next().map(|row| self.decoded(&row?.1)).transpose()?
+            };
+            // This person was added after the revision of the view, and so were all that follow.
+            let Some(version) = version else { break };
+            bytes += version.encoded_len();
+            people.push(version);
+        }
+        self.kept((people, next))
+    }
+
+    /// The people from a uid on with a wanted consent in its current state: at most `limit.people` people and about
+    /// `limit.bytes` of consents, and the uid to continue from; `None` at the end.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn consenting_from(
+        &self,
+        uid: u64,
+        limit: ScanLimit,
+        is_wanted: impl Fn(&ConsentRecord) -> bool,
+    ) -> Result<(Vec<u64>, Option<u64>), StorageError> {
+        let (mut people, mut bytes) = (Vec::new(), 0);
+        for row in self.generation.rows_from(Table::Policy, &consents_of(uid), once()) {
+            let (key, value) = row?;
+            let Some(id) = key.strip_prefix(CONSENTS_OF).and_then(<[u8]>::first_chunk) else { break };
+            let uid = u64::from_be_bytes(*id);
+            if people.last() == Some(&uid) {
+                continue;
+            }
+            if people.len() >= limit.people || bytes >= limit.bytes {
+                return Ok((people, Some(uid)));
+            }
+            bytes += value.len();
+            if consent_in(PolicyRow::from_value(&value)?).is_some_and(|consent| is_wanted(&consent)) {
+                people.push(uid);
+            }
+        }
+        Ok((people, None))
+    }
+}
+
+/// Ends a scan after the revision in which it reaches a size.
+fn cut(mut changes: Vec<PersonChange>, through: u64, bytes: usize) -> (Vec<PersonChange>, u64) {
+    let revision =
+        |change: &PersonChange| change.after.person.as_ref().map_or(0, |person| person.record_revision);
+    let (mut size, mut last) = (0, 0);
+    for (count, change) in changes.iter().enumerate() {
+        let next = revision(change);
+        if size >= bytes && next > last {
+            changes.truncate(count);
+            return (changes, last);
+        }
+        size += change.after.encoded_len();
+        last = next;
+    }
+    (changes, through)
+}
+
+/// Finds versions of several people in the history. Creating an iterator for each would take as long as the search.
+struct Versions<'a> {
+    generation: &'a Generation,
+    rows: DBRawIterator<'a>,
+    uid: [u8; 8],
+}
+
+impl<'a> Versions<'a> {
+    fn new(generation: &'a Generation) -> Self {
+        let rows =
+            generation.db().raw_iterator_cf_opt(generation.table(Table::History), ReadOptions::default());
+        Self { generation, rows, uid: id_key(0) }
+    }
+
+    /// Moves to the newest version of a person up to a revision.
+    fn seek(&mut self, uid: u64, newest: u64) {
+        self.uid = id_key(uid);
+        self.rows.seek(history_key(uid, newest));
+    }
+
+    /// The next version of the person, from new to old.
+    fn next(&mut self) -> Result<Option<Vec<u8>>, StorageError> {
+        let Some((key, stored)) = self.rows.item().filter(|(key, _)| key.starts_with(&self.uid)) else {
+            self.rows.status().map_err(StorageError::rocks("read", self.generation.path()))?;
+            return Ok(None);
+        };
+        let value = self.generation.opened(Table::History, key, stored)?.into_owned();
+        self.rows.next();
+        Ok(Some(value))
+    }
+}
+
+impl Generation {
+    /// Revision and uid of each version after a revision that replaced another one.
+    fn replaced_after(&self, revision: u64) -> impl Iterator<Item = Result<(u64, u64), StorageError>> {
+        let from = revision.saturating_add(1).to_be_bytes();
+        let rows = self.rows_from(SupersededRow::TABLE, &from, ReadOptions::default());
+        rows.map(|row| split_superseded_key(&row?.0))
+    }
+
+    /// The first versions of the people from a uid on.
+    fn added_from(&self, uid: u64) -> impl Iterator<Item = Result<Box<[u8]>, StorageError>> {
+        let mut people = self.rows_from(Table::Person, &id_key(uid), once());
+        // Opened after the current versions: a version replaced in between is found in the history.
+        let mut history = self.rows_from(Table::History, &id_key(uid), once()).peekable();
+        from_fn(move || {
+            let (key, mut value) = match people.next()? {
+                Ok(row) => row,
+                Err(error) => return Some(Err(error)),
+            };
+            // The oldest version is the last one.
+            while let Some(row) =
+                history.next_if(|row| row.as_ref().map_or(true, |(version, _)| version.starts_with(&key)))
+            {
+                match row {
+                    Ok((_, earlier)) => value = earlier,
+                    Err(error) => return Some(Err(error)),
+                }
+            }
+            Some(Ok(value))
+        })
+    }
+
+    /// The uid of the first person added after a revision, even if there is none yet.
+    fn first_added_after(&self, revision: u64) -> Result<u64, StorageError> {
+        if let Some(known) = self.first_added.get(&revision) {
+            return Ok(known);
+        }
+        let end = self.end(Table::Person)?;
+        let (last, _) = search(end, |row| row.revision <= revision, |from| self.person_from(from))?;
+        let first = last.map_or(1, |row| row.number + 1);
+        self.first_added.insert(revision, first);
+        Ok(first)
+    }
+}
+
+/// For rows that are read only once, which should not displace others in the cache.
+fn once() -> ReadOptions {
+    let mut options = ReadOptions::default();
+    options.fill_cache(false);
+    options
+}

@@ -1,0 +1,473 @@
+//! A generation of the state: a RocksDB database in its own folder.
+//!
+//! `state/CURRENT` names the live generation. Installing a snapshot creates the next one and changes that name. Readers of the
+//! old one can finish, and its folder is deleted with the last of them.
+
+use std::borrow::Cow;
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+use dancu_domain::command::Alias;
+use dancu_domain::policy::Policies;
+use dancu_proto::store::{Applied, PolicyRow, policy_row};
+use parking_lot::RwLock;
+use quick_cache::sync::Cache;
+use rocksdb::{
+    DB, DBPinnableSlice, DBRawIterator, Direction, ErrorKind, IteratorMode, Options, ReadOptions,
+    WriteOptions,
+};
+
+use super::Patience;
+use super::feed::RecentScans;
+use super::guess_filter::GuessFilter;
+use super::options::{self, StateOptions};
+use super::position::{FirstRevision, Position};
+use super::row_cache::RowCache;
+use super::rows::Written;
+use super::tables::{GUESSES, KEPT_POLICIES, Row, Table, history_key, holder_key, holder_prefix, id_key};
+use crate::storage::error::StorageError;
+use crate::storage::sealing::Keyring;
+use crate::storage::{codec, files};
+
+/// The size of the row cache, as a fraction of the block cache's: one part in this many.
+const ROW_CACHE_PART: usize = 8;
+
+/// Number of rows with wrong claims read before a generation is used. The rest is read in the background.
+pub(super) const GUESSES_AT_ONCE: usize = 4096;
+
+/// Number of instants and revisions for which an answer is cached: many people are read as of the same one, and many feeds
+/// continue from the same one.
+const REMEMBERED: usize = 1024;
+
+/// The file that names the live generation.
+const CURRENT: &str = "CURRENT";
+
+/// The name of generation `number`.
+pub(super) fn name(number: u64) -> String {
+    format!("g{number:06}")
+}
+
+/// The number of the generation with this name.
+fn number(name: &str) -> Option<u64> {
+    name.strip_prefix('g')?.parse().ok()
+}
+
+/// Reads the number of the live generation.
+pub(super) fn read_current(state_folder: &Path) -> Result<Option<u64>, StorageError> {
+    let path = state_folder.join(CURRENT);
+    let Some(sealed) = files::read_if_there(&path)? else { return Ok(None) };
+    parse(&path.display().to_string(), &sealed).map(Some)
+}
+
+/// The number in CURRENT.
+pub(super) fn parse(what: &str, sealed: &[u8]) -> Result<u64, StorageError> {
+    let named = std::str::from_utf8(codec::unseal(what, sealed)?).ok().and_then(number);
+    named.ok_or_else(|| StorageError::corrupt(what, "it names no generation"))
+}
+
+/// The position on disk of a stopped node's state. Changes nothing.
+///
+/// # Errors
+/// As [`StateStore::open`](super::StateStore::open).
+pub fn look(data_folder: &Path) -> Result<Applied, StorageError> {
+    let state_folder = data_folder.join("state");
+    let Some(number) = read_current(&state_folder)? else { return Ok(Applied::default()) };
+    let path = state_folder.join(name(number));
+    let options = options::rocks(&StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() });
+    let meta = [(Table::Meta.name(), options.clone())];
+    let db = DB::open_cf_with_opts_for_read_only(&options, &path, meta, false)
+        .map_err(StorageError::rocks("read", &path))?;
+    let table = db.cf_handle(Table::Meta.name()).expect("every database has it");
+    let row = |key: &[u8]| db.get_cf(table, key).map_err(StorageError::rocks("read", &path));
+    Ok(Position::look(row)?.unwrap_or_default())
+}
+
+/// Makes a generation the live one, durably.
+pub(super) fn write_current(state_folder: &Path, number: u64) -> Result<(), StorageError> {
+    files::write_atomically(&state_folder.join(CURRENT), &codec::seal(name(number).as_bytes()))
+}
+
+/// Deletes every generation except the live one.
+pub(super) fn remove_stale(state_folder: &Path, live: Option<u64>) -> Result<(), StorageError> {
+    for found in files::names(state_folder)? {
+        if number(&found).is_some_and(|number| Some(number) != live) {
+            files::remove_folder(&state_folder.join(found))?;
+        }
+    }
+    Ok(())
+}
+
+/// Key and value of a row, or the error of reading it.
+pub(super) type RawRow = Result<(Box<[u8]>, Box<[u8]>), StorageError>;
+
+/// A value: in RocksDB's memory, decrypted, or from the cache.
+pub(super) enum Value<'a> {
+    /// Unencrypted.
+    Stored(DBPinnableSlice<'a>),
+    /// Decrypted.
+    Opened(Vec<u8>),
+    /// From the row cache.
+    Known(Arc<[u8]>),
+}
+
+impl Deref for Value<'_> {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        match self {
+            Self::Stored(value) => value,
+            Self::Opened(value) => value,
+            Self::Known(value) => value,
+        }
+    }
+}
+
+/// An open generation.
+pub(super) struct Generation {
+    // Before `folder`, so that RocksDB is closed before its files are deleted.
+    db: DB,
+    folder: Folder,
+    number: u64,
+    keyring: Arc<Keyring>,
+    /// Options for all lookups: creating them takes a tenth of a lookup.
+    lookups: ReadOptions,
+    row_cache: RowCache,
+    guess_filter: GuessFilter,
+    /// The last revision at an instant. Only past instants are added, so the answers never change.
+    pub(super) instants: Cache<u64, u64>,
+    /// The first person added after a revision. The answer for a revision never changes.
+    pub(super) first_added: Cache<u64, u64>,
+    pub(super) recent_scans: RecentScans,
+    /// The start of the history. Moved before the versions before it are deleted.
+    first: RwLock<FirstRevision>,
+}
+
+/// The folder of a generation. Deleted with its last user after [`Generation::delete_when_unused`].
+struct Folder {
+    path: PathBuf,
+    is_unused: AtomicBool,
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if self.is_unused.load(Ordering::Acquire)
+            && let Err(error) = files::remove_folder(&self.path)
+        {
+            tracing::warn!(%error, "deleting an old generation of the state failed: it stays until the next start");
+        }
+    }
+}
+
+/// Adds the remaining rows with wrong claims to the filter, unless the generation is closed first. Until then, each check reads
+/// the row itself.
+fn load_remaining_guesses(generation: &Weak<Generation>, mut from: Vec<u8>) {
+    while let Some(generation) = generation.upgrade() {
+        match generation.load_guesses(&from) {
+            Ok(Some(next)) => from = next,
+            Ok(None) => return,
+            Err(error) => {
+                return tracing::warn!(%error, "reading the wrong claims of agencies failed: verifications stay slower");
+            }
+        }
+    }
+}
+
+impl Generation {
+    /// Opens generation `number`, or creates an empty one if `create`.
+    pub fn open(
+        state_folder: &Path,
+        number: u64,
+        rocks: &Options,
+        options: &StateOptions,
+        create: bool,
+    ) -> Result<Arc<Self>, StorageError> {
+        let path = state_folder.join(name(number));
+        if !create && !path.join("CURRENT").exists() {
+            // Otherwise RocksDB would leave a folder behind that looks like an unfinished database.
+            return Err(StorageError::corrupt(path.display().to_string(), "there is no database in it"));
+        }
+        let mut rocks = rocks.clone();
+        rocks.create_if_missing(create);
+        // Also for a database created by an earlier version with fewer tables.
+        rocks.create_missing_column_families(true);
+        let tables = Table::ALL.map(|table| (table.name(), options::of_table(table, &rocks)));
+        let db = DB::open_cf_with_opts(&rocks, &path, tables).map_err(StorageError::rocks("open", &path))?;
+        let folder = Folder { path, is_unused: AtomicBool::new(false) };
+        let generation = Arc::new(Self {
+            db,
+            folder,
+            number,
+            keyring: options.keyring.clone(),
+            lookups: ReadOptions::default(),
+            row_cache: RowCache::new(options.block_cache_bytes / ROW_CACHE_PART),
+            guess_filter: GuessFilter::new(),
+            instants: Cache::new(REMEMBERED),
+            first_added: Cache::new(REMEMBERED),
+            recent_scans: RecentScans::default(),
+            first: RwLock::default(),
+        });
+        generation.begin_at(generation.position()?.first);
+        if let Some(next) = generation.load_guesses(GUESSES)? {
+            let (weak, thread) = (Arc::downgrade(&generation), std::thread::Builder::new());
+            let started =
+                thread.name("guesses".to_owned()).spawn(move || load_remaining_guesses(&weak, next));
+            started.map_err(StorageError::io("start a thread for", generation.path()))?;
+        }
+        Ok(generation)
+    }
+
+    /// Adds agencies that used up their allowance to the filter, from a number of rows starting at a key. Returns the next key;
+    /// `None` at the end.
+    fn load_guesses(&self, from: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        let mut options = ReadOptions::default();
+        options.fill_cache(false);
+        for (number, row) in self.rows_from(Table::Policy, from, options).enumerate() {
+            let (key, value) = row?;
+            if !key.starts_with(GUESSES) {
+                break;
+            }
+            if number == GUESSES_AT_ONCE {
+                return Ok(Some(key.into()));
+            }
+            self.note_guesses(&key, &value)?;
+        }
+        self.guess_filter.is_complete();
+        Ok(None)
+    }
+
+    fn note_guesses(&self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
+        if let Some(policy_row::Row::Guesses(row)) = PolicyRow::from_value(value)?.row
+            && row.spent
+        {
+            self.guess_filter.add(key);
+        }
+        Ok(())
+    }
+
+    /// False if an agency has certainly not used up its allowance of wrong claims about a person.
+    pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
+        self.guess_filter.may_have(agency.as_bytes(), uid)
+    }
+
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// Its folder.
+    pub fn path(&self) -> &Path {
+        &self.folder.path
+    }
+
+    /// The RocksDB database, for operations without a wrapper here.
+    pub fn db(&self) -> &DB {
+        &self.db
+    }
+
+    /// The keys to encrypt its values.
+    pub fn keyring(&self) -> &Keyring {
+        &self.keyring
+    }
+
+    /// Marks the folder for deletion with the last user.
+    pub fn delete_when_unused(&self) {
+        self.folder.is_unused.store(true, Ordering::Release);
+    }
+
+    /// The start of the history, possibly as of a write in progress.
+    pub fn first(&self) -> FirstRevision {
+        *self.first.read()
+    }
+
+    /// Moves the start of the history. Call it before the write that deletes earlier versions: a reader that then misses a
+    /// version can see here that it may have been deleted.
+    pub fn begin_at(&self, first: FirstRevision) {
+        *self.first.write() = first;
+    }
+
+    /// RocksDB's handle of a table.
+    pub fn table(&self, table: Table) -> &rocksdb::ColumnFamily {
+        self.db.cf_handle(table.name()).expect("open() opened every table")
+    }
+
+    /// [`Defect::SnapshotWithoutRequests`](crate::testing::defect::Defect): empties the request table.
+    pub fn forget_requests(&self) -> Result<(), StorageError> {
+        for table in [Table::Request, Table::RequestExpiry] {
+            let all = self.db.delete_range_cf(self.table(table), &[][..], &[0xff; 64][..]);
+            all.map_err(StorageError::rocks("empty", self.db.path()))?;
+        }
+        Ok(())
+    }
+
+    pub fn value(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
+        let missing = match self.row_cache.get(table, key) {
+            Ok(known) => return Ok(Some(Value::Known(known))),
+            Err(missing) => missing,
+        };
+        let value = self.look_up(table, key)?;
+        if let Some(value) = &value {
+            missing.keep(value);
+        }
+        Ok(value)
+    }
+
+    fn look_up(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
+        let stored = self.db.get_pinned_cf_opt(self.table(table), key, &self.lookups);
+        let Some(stored) = stored.map_err(StorageError::rocks("read", self.path()))? else { return Ok(None) };
+        let opened = match self.opened(table, key, &stored)? {
+            Cow::Owned(opened) => Some(opened),
+            Cow::Borrowed(_) => None,
+        };
+        Ok(Some(opened.map_or(Value::Stored(stored), Value::Opened)))
+    }
+
+    /// Decrypts a value, if the values of its table are encrypted.
+    pub fn opened<'v>(
+        &self,
+        table: Table,
+        key: &[u8],
+        stored: &'v [u8],
+    ) -> Result<Cow<'v, [u8]>, StorageError> {
+        if !table.is_sealed() {
+            return Ok(Cow::Borrowed(stored));
+        }
+        self.keyring.open_value(table.name(), &table.place(key), stored)
+    }
+
+    pub fn row<R: Row>(&self, key: &[u8]) -> Result<Option<R>, StorageError> {
+        self.value(R::TABLE, key)?.map(|value| R::from_value(&value)).transpose()
+    }
+
+    /// The rows of a table from a key on, in order.
+    pub fn rows_from<'a>(
+        &'a self,
+        table: Table,
+        from: &[u8],
+        mut options: ReadOptions,
+    ) -> impl Iterator<Item = RawRow> + use<'a> {
+        // Includes rows with other prefixes than the first one: see `tables::shared_part`.
+        options.set_total_order_seek(true);
+        self.rows(table, from, Direction::Forward, options)
+    }
+
+    /// The rows of a table whose keys begin with a prefix, in order.
+    pub fn rows_with<'a>(&'a self, table: Table, prefix: &[u8]) -> impl Iterator<Item = RawRow> + use<'a> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_range(rocksdb::PrefixRange(prefix));
+        self.rows_from(table, prefix, options)
+    }
+
+    /// The rows of a table from a key back, in reverse order.
+    pub fn rows_back_from<'a>(
+        &'a self,
+        table: Table,
+        from: &[u8],
+        mut options: ReadOptions,
+    ) -> impl Iterator<Item = RawRow> + use<'a> {
+        options.set_total_order_seek(true);
+        self.rows(table, from, Direction::Reverse, options)
+    }
+
+    fn rows<'a>(
+        &'a self,
+        table: Table,
+        from: &[u8],
+        direction: Direction,
+        options: ReadOptions,
+    ) -> impl Iterator<Item = RawRow> + use<'a> {
+        let start = IteratorMode::From(from, direction);
+        let rows = self.db.iterator_cf_opt(self.table(table), options, start);
+        rows.map(move |row| {
+            let (key, stored) = row.map_err(StorageError::rocks("read", self.path()))?;
+            let opened = match self.opened(table, &key, &stored)? {
+                Cow::Owned(opened) => Some(opened.into_boxed_slice()),
+                Cow::Borrowed(_) => None,
+            };
+            Ok((key, opened.unwrap_or(stored)))
+        })
+    }
+
+    /// The versions of a person in the history, newest first, from a revision back.
+    pub fn versions<'a>(&'a self, uid: u64, newest: u64) -> impl Iterator<Item = RawRow> + use<'a> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_range(rocksdb::PrefixRange(id_key(uid)));
+        self.rows_from(Table::History, &history_key(uid, newest), options)
+    }
+
+    /// The rows of an alias's holders, in order. Usually a new number has none, which the bloom filters show without a search
+    /// in each file.
+    pub fn holders<'a>(&'a self, alias: &Alias) -> impl Iterator<Item = RawRow> + use<'a> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_range(rocksdb::PrefixRange(holder_prefix(alias)));
+        options.set_prefix_same_as_start(true);
+        self.rows(Table::Alias, &holder_key(alias, 0), Direction::Forward, options)
+    }
+
+    /// An iterator for the holders of several aliases in turn: each search must start at a [`holder_key`], and ends with its
+    /// prefix.
+    pub fn all_holders(&self) -> DBRawIterator<'_> {
+        let mut options = ReadOptions::default();
+        options.set_prefix_same_as_start(true);
+        self.db.raw_iterator_cf_opt(self.table(Table::Alias), options)
+    }
+
+    /// Writes a batch atomically. It is visible at once and on disk with the next flush. Returns false if it gave up waiting.
+    ///
+    /// # Errors
+    /// Also after an earlier flush or compaction failed in the background. RocksDB would otherwise keep accepting writes in
+    /// memory, which would never reach the disk.
+    pub fn write(&self, mut written: Written, patience: Patience) -> Result<bool, StorageError> {
+        let errors = self.db.property_int_value(rocksdb::properties::BACKGROUND_ERRORS);
+        match errors.map_err(StorageError::rocks("ask for the health of", self.path()))? {
+            None | Some(0) => {}
+            Some(_) => self.background_error()?,
+        }
+        let mut options = WriteOptions::default();
+        options.disable_wal(true);
+        options.set_no_slowdown(patience == Patience::GivesUp);
+        match self.db.write_opt(std::mem::take(&mut written.batch), &options) {
+            Ok(()) => {}
+            Err(error) if patience == Patience::GivesUp && error.kind() == ErrorKind::Incomplete => {
+                return Ok(false);
+            }
+            Err(error) => return Err(StorageError::rocks("write to", self.path())(error)),
+        }
+        for (table, key, value) in written.rows() {
+            self.row_cache.update(table, key, value);
+            if let Some(value) = value.filter(|_| table == Table::Policy) {
+                self.note_guesses(key, value)?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Finds a background error by a flush; RocksDB offers no other way.
+    fn background_error(&self) -> Result<(), StorageError> {
+        self.flush()?;
+        Err(StorageError::stopped(format!("a flush or compaction of {} failed", self.path().display())))
+    }
+
+    /// Flushes everything in memory to disk, durably.
+    pub fn flush(&self) -> Result<(), StorageError> {
+        let tables = Table::ALL.map(|table| self.table(table));
+        let flushed = self.db.flush_cfs_opt(&tables.each_ref(), &rocksdb::FlushOptions::default());
+        flushed.map_err(StorageError::rocks("flush", self.path()))
+    }
+
+    /// The position up to which this generation has applied the log.
+    pub fn position(&self) -> Result<Position, StorageError> {
+        Position::new(Position::look(|key| self.value(Table::Meta, key))?, self.policies()?)
+    }
+
+    /// All agencies, procedures and policies.
+    fn policies(&self) -> Result<Policies, StorageError> {
+        let mut policies = Policies::default();
+        for prefix in KEPT_POLICIES {
+            for row in self.rows_with(Table::Policy, prefix) {
+                policies = policies.with(&PolicyRow::from_value(&row?.1)?);
+            }
+        }
+        Ok(policies)
+    }
+}

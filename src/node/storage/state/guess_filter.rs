@@ -1,0 +1,75 @@
+//! A one-hash Bloom filter of agencies that have used up their allowance of wrong claims about a person. Every verification
+//! needs this check, but hardly any pair of agency and person is in the set. Looking for a missing row in RocksDB would take an
+//! eighth of the time per person of a batch.
+//!
+//! A bit that is not set is certain, once all rows that existed when the state was opened have been added. If a bit is set, the
+//! row must be read.
+
+use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use super::tables::split_guesses_key;
+
+/// Number of bits. With 100,000 pairs in the set, one in ten other pairs needs an unnecessary read.
+const BITS: usize = 1 << 20;
+
+/// See the module documentation.
+pub(super) struct GuessFilter {
+    bits: Box<[AtomicU64]>,
+    hasher: RandomState,
+    complete: AtomicBool,
+}
+
+impl GuessFilter {
+    /// An empty filter, which requires a read for every pair.
+    pub fn new() -> Self {
+        let bits = (0..BITS / 64).map(|_| AtomicU64::new(0)).collect();
+        Self { bits, hasher: RandomState::new(), complete: AtomicBool::new(false) }
+    }
+
+    /// False if the agency with this id has certainly not used up its allowance for a person.
+    pub fn may_have(&self, agency: &[u8], uid: u64) -> bool {
+        let (word, bit) = self.place(agency, uid);
+        self.bits[word].load(Ordering::Relaxed) & bit != 0 || !self.complete.load(Ordering::Acquire)
+    }
+
+    /// Adds the pair in a row's key. Call it after RocksDB has the row and before readers may see it.
+    pub fn add(&self, key: &[u8]) {
+        if let Some((agency, uid)) = split_guesses_key(key) {
+            let (word, bit) = self.place(agency, uid);
+            self.bits[word].fetch_or(bit, Ordering::Relaxed);
+        }
+    }
+
+    /// Notes that all earlier rows have been added.
+    pub fn is_complete(&self) {
+        self.complete.store(true, Ordering::Release);
+    }
+
+    fn place(&self, agency: &[u8], uid: u64) -> (usize, u64) {
+        let hash = self.hasher.hash_one((agency, uid));
+        let at = usize::try_from(hash % BITS as u64).expect("there are fewer bits than a usize can count");
+        (at / 64, 1 << (at % 64))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_domain::policy::PolicyKey;
+
+    use super::super::tables::policy_key;
+    use super::*;
+
+    #[test]
+    fn incomplete_filter_gives_no_certain_answer() {
+        let guess_filter = GuessFilter::new();
+        assert!(guess_filter.may_have(b"G12", 7));
+        guess_filter.add(&policy_key(&PolicyKey::Guesses("G12".to_owned(), 8)));
+        guess_filter.add(&policy_key(&PolicyKey::Calls("G12".to_owned())));
+        guess_filter.is_complete();
+        assert!(guess_filter.may_have(b"G12", 8));
+        let others = [(&b"G12"[..], 7), (b"G1", 8), (b"G13", 8)];
+        // Two pairs share a bit once in a million times.
+        assert!(others.iter().filter(|(agency, uid)| guess_filter.may_have(agency, *uid)).count() < 2);
+    }
+}

@@ -1,0 +1,97 @@
+//! Installing a snapshot: the next generation is created next to the live one, and a single rename makes it live.
+//!
+//! ```text
+//! failpoint    state/ on disk                          state after a crash there
+//! Linked       .tmp-g000002 (links and copies)         the old one
+//! Named        g000002, synced                         the old one
+//! Opened       g000002 was opened and compared         the old one
+//! Swapped      CURRENT -> g000002                      the new one
+//! Published    (in memory)                             the new one
+//! ```
+//!
+//! The snapshot's own folder stays complete, so a crash before `Swapped` loses no work: at the next start the store finds a
+//! snapshot that is ahead of its state, and installs it.
+
+use std::fs;
+use std::path::Path;
+
+use super::chain::ChainPoints;
+use super::generation::{self, Generation};
+use super::snapshot::{Snapshot, is_table};
+use super::{Live, StateStore};
+use crate::storage::error::StorageError;
+use crate::storage::{data_dir, files};
+use crate::testing::defect::{self, Defect};
+use crate::testing::failpoint::{Failpoint, reached};
+
+impl StateStore {
+    /// Replaces the state by a snapshot made or received by this node, and makes it the newest snapshot. Existing views keep
+    /// their state. A snapshot that is not ahead of the state has no effect.
+    ///
+    /// # Errors
+    /// `Corrupt` when the files contradict the manifest, or a disk failure. The state on disk is then completely old or
+    /// completely new, and this store accepts no more entries.
+    pub fn install(&self, snapshot: &Snapshot) -> Result<(), StorageError> {
+        let mut writer = self.0.writer.lock();
+        writer.check()?;
+        let live = self.live();
+        if snapshot.index() > live.position.index() {
+            let swapped = self.swap(snapshot, &live);
+            writer.note(swapped)?;
+            writer.earliest_expiry = 0;
+        }
+        self.publish(snapshot);
+        reached(Failpoint::InstallPublished);
+        Ok(())
+    }
+
+    fn swap(&self, snapshot: &Snapshot, old: &Live) -> Result<(), StorageError> {
+        let state = self.state_folder();
+        let number = old.generation.number() + 1;
+        let folder = state.join(generation::name(number));
+        let tmp = files::tmp_of(&folder);
+        link(snapshot, &tmp)?;
+        reached(Failpoint::InstallLinked);
+        files::rename(&tmp, &folder)?;
+        reached(Failpoint::InstallNamed);
+        let new = Generation::open(&state, number, &self.0.rocks, &self.0.options, false)?;
+        let position = new.position()?;
+        if Some(position.to_applied()) != snapshot.manifest().applied {
+            new.delete_when_unused();
+            let what = format!("snapshot {}", snapshot.folder().display());
+            return Err(StorageError::corrupt(what, "its tables are not at the position in its manifest"));
+        }
+        if defect::has(Defect::SnapshotWithoutRequests) {
+            new.forget_requests()?;
+        }
+        data_dir::reach_level(&self.0.folder, position.counters.level)?;
+        reached(Failpoint::InstallOpened);
+        generation::write_current(&state, number)?;
+        reached(Failpoint::InstallSwapped);
+        old.generation.delete_when_unused();
+        // Hashes of the former state say nothing about this one.
+        *self.0.points.lock() = ChainPoints::default();
+        let unproven = position.index();
+        self.go_live(Live { generation: new, position: position.into() }, Vec::new(), unproven);
+        Ok(())
+    }
+}
+
+/// Creates a folder with the snapshot's files. Table files are linked, because they never change; the others are copied,
+/// because RocksDB keeps writing to them.
+fn link(snapshot: &Snapshot, to: &Path) -> Result<(), StorageError> {
+    if to.exists() {
+        fs::remove_dir_all(to).map_err(StorageError::io("remove", to))?;
+    }
+    files::create_dir(to)?;
+    for file in &snapshot.manifest().files {
+        let (source, target) = (snapshot.folder().join(&file.name), to.join(&file.name));
+        if is_table(&file.name) {
+            fs::hard_link(&source, &target).map_err(StorageError::io("link", &target))?;
+        } else {
+            fs::copy(&source, &target).map_err(StorageError::io("copy to", &target))?;
+            files::sync_file(&target)?;
+        }
+    }
+    files::fsync_dir(to)
+}

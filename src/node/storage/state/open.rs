@@ -1,0 +1,96 @@
+//! Opening the state: finds the live generation and the newest snapshot, and deletes unfinished files.
+
+use parking_lot::{Mutex, RwLock};
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio::sync::watch;
+
+use super::generation::{self, Generation};
+use super::snapshot::{self, Snapshot};
+use super::{AppliedMark, Inner, Live, StateObserver, StateOptions, StateStore, options};
+use crate::storage::error::StorageError;
+use crate::storage::sealing::Keyring;
+use crate::storage::{data_dir, files};
+
+impl StateStore {
+    /// Opens the state in a data folder, or creates an empty one. Deletes the remains of an interrupted snapshot, transfer or
+    /// installation, and installs the newest snapshot if it is ahead of the state. A folder must have only one store; between
+    /// processes the data folder's lock ensures that.
+    ///
+    /// # Errors
+    /// `Corrupt` or `Format` for unusable files, and disk failures.
+    pub fn open(
+        data_folder: &Path,
+        options: &StateOptions,
+        observer: Arc<dyn StateObserver>,
+    ) -> Result<Self, StorageError> {
+        let [state, snapshots, incoming] = ["state", "snapshots", "incoming"].map(|it| data_folder.join(it));
+        for folder in [&state, &snapshots, &incoming] {
+            files::create_dir(folder)?;
+            files::clean(folder)?;
+        }
+        files::fsync_dir(data_folder)?;
+        let rocks = options::rocks(options);
+        let generation = open_generation(&state, &rocks, options)?;
+        let live = Live { position: generation.position()?.into(), generation };
+        data_dir::reach_level(data_folder, live.position.counters.level)?;
+        let newest = newest_snapshot(&snapshots, &options.keyring)?;
+        let store = Self(Arc::new(Inner {
+            folder: data_folder.to_owned(),
+            options: options.clone(),
+            rocks,
+            observer,
+            live: RwLock::new(live.clone()),
+            writer: Mutex::default(),
+            mark: watch::Sender::new(AppliedMark::default()),
+            points: Mutex::default(),
+            newest: Mutex::new(newest.clone()),
+            incoming_turn: Mutex::new(0),
+        }));
+        let unproven = live.position.index();
+        store.go_live(live, Vec::new(), unproven);
+        if let Some(snapshot) = newest {
+            store.install(&snapshot)?;
+        }
+        Ok(store)
+    }
+}
+
+/// Opens the live generation, or creates the first one; deletes all others.
+fn open_generation(
+    state: &Path,
+    rocks: &rocksdb::Options,
+    options: &StateOptions,
+) -> Result<Arc<Generation>, StorageError> {
+    let current = generation::read_current(state)?;
+    generation::remove_stale(state, current)?;
+    if let Some(number) = current {
+        return Generation::open(state, number, rocks, options, false);
+    }
+    let first = Generation::open(state, 1, rocks, options, true)?;
+    generation::write_current(state, 1)?;
+    Ok(first)
+}
+
+/// The newest complete snapshot; deletes all others.
+fn newest_snapshot(snapshots: &Path, keyring: &Arc<Keyring>) -> Result<Option<Snapshot>, StorageError> {
+    let mut newest: Option<Snapshot> = None;
+    for name in files::names(snapshots)? {
+        let folder = snapshots.join(name);
+        if snapshot::read_manifest(&folder)?.is_none() {
+            files::remove_folder(&folder)?;
+            continue;
+        }
+        let found = Snapshot::load(folder, keyring.clone())?;
+        let (keep, go) = match newest.take() {
+            Some(other) if other.index() > found.index() => (other, Some(found)),
+            other => (found, other),
+        };
+        if let Some(go) = go {
+            go.keep(false);
+        }
+        newest = Some(keep);
+    }
+    Ok(newest)
+}

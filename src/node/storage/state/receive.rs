@@ -1,0 +1,287 @@
+//! Receiving a snapshot from another node, in chunks of files and over any number of connections.
+//!
+//! Received data is in `incoming/<id>/`, next to the manifest; the length of each file shows how much is there. After a broken
+//! connection or a restart the transfer resumes. A transfer of another snapshot starts with the files that both have in common
+//! (`reuse`). At the end every file is read back and compared with the manifest, and a file that differs is deleted and
+//! requested again.
+
+use std::fs::{File, OpenOptions};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::{fmt, fs, io, mem};
+
+use dancu_proto::store::SnapshotManifest;
+use dancu_runtime::background::SYNC_EVERY;
+
+use super::snapshot::{MANIFEST, Snapshot};
+use super::{StateStore, reuse};
+use crate::storage::error::StorageError;
+use crate::storage::files;
+use crate::testing::failpoint::{Failpoint, reached};
+
+/// Maximum number of keys with a snapshot.
+const KEYS_MAX: usize = 1 << 16;
+
+/// Maximum number of files of a snapshot.
+const FILES_MAX: usize = 1 << 20;
+
+/// The reason why a transfer cannot continue. Except for `Storage`, these are harmless for both nodes.
+#[derive(Debug, thiserror::Error)]
+pub enum ReceiveError {
+    /// The manifest breaks a rule.
+    #[error("the offered snapshot is refused: {0}. Nothing was written")]
+    Refused(String),
+    /// Another transfer to this node started after this one.
+    #[error("a later transfer replaced this one; the received data is kept for it")]
+    Superseded,
+    /// A chunk does not continue its file, or exceeds it.
+    #[error(
+        "file {file} has {have} of {size} bytes here, but received a chunk of {length} bytes for offset {offset}"
+    )]
+    Misplaced {
+        /// Position of the file in the manifest.
+        file: usize,
+        /// Bytes present.
+        have: u64,
+        /// The expected size of the file.
+        size: u64,
+        /// The offset of the chunk.
+        offset: u64,
+        /// The length of the chunk.
+        length: usize,
+    },
+    /// Files differ from the manifest. They were deleted and must be sent again.
+    #[error("files of the snapshot arrived incomplete or damaged and must be sent again: {}", .0.join(", "))]
+    Damaged(Vec<String>),
+    /// A fault of this node's disk.
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+}
+
+/// A snapshot being received. When dropped, the received data is kept for the next attempt.
+pub struct Incoming {
+    store: StateStore,
+    /// The number of this transfer; only the last one may write.
+    turn: u64,
+    folder: PathBuf,
+    manifest: SnapshotManifest,
+    /// Bytes of each file present.
+    have: Vec<u64>,
+    /// The last file written, with its position in the manifest.
+    open: Option<(usize, File)>,
+}
+
+impl StateStore {
+    /// Starts to receive a snapshot from another node, or resumes an earlier transfer of it. Any other transfer to this node
+    /// ends with `Superseded`.
+    ///
+    /// # Errors
+    /// `Refused` for an invalid manifest, or a disk failure.
+    pub fn receive(&self, mut manifest: SnapshotManifest) -> Result<Incoming, ReceiveError> {
+        check(&manifest, self.0.options.max_snapshot_bytes).map_err(ReceiveError::Refused)?;
+        if self.snapshots_folder().join(&manifest.id).exists() {
+            return Err(ReceiveError::Refused("this node already has it".to_owned()));
+        }
+        // The keys are stored first and permanently, so that no value is ever here without its key. They are removed from the
+        // manifest, which is stored unencrypted.
+        self.0.options.keyring.import(&mem::take(&mut manifest.keys))?;
+        let turn = {
+            let mut turn = self.0.incoming_turn.lock();
+            *turn += 1;
+            reuse::prepare(self, &manifest)?;
+            *turn
+        };
+        let folder = self.incoming_folder().join(&manifest.id);
+        let have = manifest.files.iter().map(|file| present(&folder.join(&file.name), file.size));
+        let have = have.collect::<Result<_, StorageError>>()?;
+        Ok(Incoming { store: self.clone(), turn, folder, manifest, have, open: None })
+    }
+}
+
+impl Incoming {
+    pub fn manifest(&self) -> &SnapshotManifest {
+        &self.manifest
+    }
+
+    /// Bytes of each file already present, in the manifest's order. The sender continues from there.
+    pub fn have(&self) -> &[u64] {
+        &self.have
+    }
+
+    /// True if every file has its full length.
+    pub fn is_whole(&self) -> bool {
+        self.manifest.files.iter().zip(&self.have).all(|(file, have)| file.size == *have)
+    }
+
+    /// Appends a chunk to a file, given by its position in the manifest. Some of the calls sync it.
+    ///
+    /// # Errors
+    /// `Misplaced`, `Superseded`, or a disk failure. The received data stays intact.
+    pub fn write(&mut self, file: usize, offset: u64, bytes: &[u8]) -> Result<(), ReceiveError> {
+        let size = self.manifest.files.get(file).map_or(0, |file| file.size);
+        let have = self.have.get(file).copied().unwrap_or(0);
+        let length = bytes.len();
+        if offset != have || length as u64 > size - have {
+            return Err(ReceiveError::Misplaced { file, have, size, offset, length });
+        }
+        let store = self.store.clone();
+        let turn = store.0.incoming_turn.lock();
+        if *turn != self.turn {
+            return Err(ReceiveError::Superseded);
+        }
+        if self.open.as_ref().is_none_or(|(open, _)| *open != file) {
+            self.open = Some((file, open(&self.path(file))?));
+        }
+        if let Some((_, opened)) = &self.open {
+            let written = opened.write_all_at(bytes, offset);
+            let end = offset + length as u64;
+            let is_due = offset / SYNC_EVERY as u64 != end / SYNC_EVERY as u64;
+            let written = written.and_then(|()| if is_due { opened.sync_data() } else { Ok(()) });
+            written.map_err(StorageError::io("write", &self.path(file)))?;
+            reached(Failpoint::ReceiveWritten);
+        }
+        self.have[file] += length as u64;
+        Ok(())
+    }
+
+    /// Compares every file with the manifest, makes everything durable and returns the snapshot for installation. If it is not
+    /// installed, its files are deleted with the handle.
+    ///
+    /// # Errors
+    /// `Damaged` for files that differ or are incomplete. They are deleted, [`Incoming::have`] shows that, and the transfer may
+    /// continue. `Superseded`, or a disk failure.
+    pub fn finish(&mut self) -> Result<Snapshot, ReceiveError> {
+        let store = self.store.clone();
+        let turn = store.0.incoming_turn.lock();
+        if *turn != self.turn {
+            return Err(ReceiveError::Superseded);
+        }
+        self.open = None;
+        let mut damaged = Vec::new();
+        for file in 0..self.manifest.files.len() {
+            if !self.check_file(file)? {
+                damaged.push(self.manifest.files[file].name.clone());
+            }
+        }
+        if !damaged.is_empty() {
+            return Err(ReceiveError::Damaged(damaged));
+        }
+        files::fsync_dir(&self.folder)?;
+        reached(Failpoint::ReceiveChecked);
+        let folder = store.snapshots_folder().join(&self.manifest.id);
+        files::rename(&self.folder, &folder)?;
+        files::fsync_dir(&store.incoming_folder())?;
+        reached(Failpoint::ReceiveNamed);
+        Ok(Snapshot::new(self.manifest.clone(), folder, store.0.options.keyring.clone()))
+    }
+
+    /// Syncs a file and reads it back; deletes it if it differs from the manifest.
+    fn check_file(&mut self, file: usize) -> Result<bool, StorageError> {
+        let path = self.path(file);
+        let listed = &self.manifest.files[file];
+        let opened = open(&path)?;
+        opened.sync_all().map_err(StorageError::io("sync", &path))?;
+        if files::checksum(&path)? == (listed.size, listed.crc32) {
+            return Ok(true);
+        }
+        fs::remove_file(&path).map_err(StorageError::io("remove", &path))?;
+        self.have[file] = 0;
+        Ok(false)
+    }
+
+    fn path(&self, file: usize) -> PathBuf {
+        self.folder.join(&self.manifest.files[file].name)
+    }
+}
+
+impl fmt::Debug for Incoming {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Incoming").field("id", &self.manifest.id).field("turn", &self.turn).finish()
+    }
+}
+
+/// The length of a file. Deletes a file that is too long.
+fn present(path: &Path, size: u64) -> Result<u64, StorageError> {
+    match fs::metadata(path) {
+        Ok(file) if file.len() <= size => Ok(file.len()),
+        Ok(_) => fs::remove_file(path).map(|()| 0).map_err(StorageError::io("remove", path)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+        Err(error) => Err(StorageError::io("look at", path)(error)),
+    }
+}
+
+fn open(path: &Path) -> Result<File, StorageError> {
+    let opened = OpenOptions::new().create(true).truncate(false).write(true).open(path);
+    opened.map_err(StorageError::io("open", path))
+}
+
+/// Checks a manifest from another node, which determines file names on this one.
+pub(super) fn check(manifest: &SnapshotManifest, bytes_max: u64) -> Result<(), String> {
+    if !plain(&manifest.id) {
+        return Err("its id is not a plain name".to_owned());
+    }
+    if super::snapshot::index(manifest).is_none() {
+        return Err("it has no log entry".to_owned());
+    }
+    if manifest.files.is_empty() || manifest.files.len() > FILES_MAX {
+        return Err(format!("it has {} files; allowed are 1 to {FILES_MAX}", manifest.files.len()));
+    }
+    if manifest.keys.len() > KEYS_MAX {
+        return Err(format!("it comes with {} keys; at most {KEYS_MAX} are allowed", manifest.keys.len()));
+    }
+    let mut names: Vec<_> = manifest.files.iter().map(|file| file.name.as_str()).collect();
+    if let Some(name) = names.iter().find(|name| !plain(name) || **name == MANIFEST) {
+        return Err(format!("{name:?} is not allowed as the name of a file"));
+    }
+    names.sort_unstable();
+    if names.windows(2).any(|pair| pair[0] == pair[1]) {
+        return Err("two of its files have the same name".to_owned());
+    }
+    let total = manifest.files.iter().fold(0_u64, |total, file| total.saturating_add(file.size));
+    if total > bytes_max {
+        return Err(format!("it has {total} bytes; this node accepts at most {bytes_max}"));
+    }
+    Ok(())
+}
+
+/// True for a name of letters, digits, `.`, `_` and `-`, at most 200, that does not begin with a dot: it can only name a file
+/// in the folder.
+fn plain(name: &str) -> bool {
+    let character = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'.' | b'_' | b'-');
+    (1..=200).contains(&name.len()) && !name.starts_with('.') && name.bytes().all(character)
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::store::{Applied, LogId, SnapshotFile};
+
+    use super::*;
+
+    fn manifest(id: &str, names: &[&str], size: u64) -> SnapshotManifest {
+        let file = |name: &&str| SnapshotFile { name: (*name).to_owned(), size, crc32: 0 };
+        let applied =
+            Applied { log_id: Some(LogId { term: 1, leader_id: 1, index: 1 }), ..Applied::default() };
+        SnapshotManifest {
+            id: id.to_owned(),
+            applied: Some(applied),
+            files: names.iter().map(file).collect(),
+            keys: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn manifest_cannot_reach_outside_its_folder() {
+        assert_eq!(check(&manifest("1-2-ab", &["000012.sst", "CURRENT"], 5), 10), Ok(()));
+        for id in ["", "..", ".tmp-1", "a/b", "a\\b", "a\0", "é", &"x".repeat(201)] {
+            assert!(check(&manifest(id, &["f"], 1), 10).is_err(), "{id:?}");
+        }
+        for name in ["", "..", "../raft.mark", "/etc/passwd", ".tmp-a", MANIFEST, "a b"] {
+            assert!(check(&manifest("id", &[name], 1), 10).is_err(), "{name:?}");
+        }
+        assert!(check(&manifest("id", &["a", "b", "a"], 1), 10).is_err());
+        assert!(check(&manifest("id", &["a", "b"], 6), 10).is_err());
+        assert!(check(&manifest("id", &["a", "b"], u64::MAX), 10).is_err());
+        assert!(check(&manifest("id", &[], 1), 10).is_err());
+        assert!(check(&SnapshotManifest { applied: None, ..manifest("id", &["a"], 1) }, 10).is_err());
+    }
+}

@@ -1,0 +1,173 @@
+//! Resolves a key to a person at a view.
+//!
+//! ```text
+//! personal id   alias row: C, before it B, before it A      the one of them that had it at the view
+//! CMND number   alias rows of all past and present holders  the holders at the view; several are ambiguous
+//! credential    the same                                    the holder at the view
+//! uid           the record                                  the record into which it was merged by then
+//! ```
+//!
+//! Numbers move between records only by merges, and back when a merge is annulled. A merged record stays unchanged until then.
+//! Two things record permanently which record a key named before: the row left behind when a merged record gave up its number
+//! (`HolderRow.handed_on`), and the list of earlier uids of a personal id. Compaction keeps both, so the answer does not
+//! change.
+
+use std::collections::BTreeSet;
+use std::iter;
+
+use dancu_domain::command::Alias;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{KeyResolution, Person, PersonKey};
+use dancu_proto::store::{PersonRow, PersonalIdRow};
+
+use super::tables::{Table, personal_id_key};
+use super::view::{ReadError, StateView, Tables, record};
+use crate::storage::error::StorageError;
+
+/// The result of resolving a key.
+#[derive(Debug)]
+pub enum Resolved {
+    /// One person.
+    Found {
+        /// The record at the view's revision.
+        row: Box<PersonRow>,
+        /// Whether the key was a cancelled number, or named a merged record.
+        resolution: KeyResolution,
+    },
+    /// No person.
+    NotFound,
+    /// Several people hold this CMND number.
+    Ambiguous,
+}
+
+impl Resolved {
+    fn found(row: PersonRow, resolution: KeyResolution) -> Self {
+        Self::Found { row: Box::new(row), resolution }
+    }
+}
+
+impl StateView {
+    /// Finds the person with a key. An absent key has no person.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn resolve(&self, key: &PersonKey) -> Result<Resolved, ReadError> {
+        match &key.key {
+            // The uid takes the place of a token before: see `domain::policy`.
+            None | Some(Key::Token(_)) => Ok(Resolved::NotFound),
+            Some(Key::PersonUid(uid)) => self.resolve_uid(*uid),
+            Some(Key::PersonalId(number)) => self.resolve_personal_id(number),
+            Some(Key::OldIdNumber(number)) => self.resolve_alias(&Alias::OldId(number.clone())),
+            Some(Key::Credential(key)) => {
+                self.resolve_alias(&Alias::Credential { kind: key.r#type, number: key.number.clone() })
+            }
+        }
+    }
+
+    fn resolve_uid(&self, uid: u64) -> Result<Resolved, ReadError> {
+        let Some(row) = self.person(uid)? else { return Ok(Resolved::NotFound) };
+        let row = self.survivor(row)?;
+        let merged_from = if record(&row)?.uid == uid { 0 } else { uid };
+        Ok(Resolved::found(row, KeyResolution { merged_from, ..KeyResolution::default() }))
+    }
+
+    /// The record that represents another one at this view: itself, or the one that it was merged into.
+    fn survivor(&self, mut row: PersonRow) -> Result<PersonRow, ReadError> {
+        let lost = || {
+            StorageError::corrupt(Table::Person.row(), "it is missing although a record was merged into it")
+        };
+        // A record is merged only once and into a record in use, so the loop ends.
+        while let uid @ 1.. = record(&row)?.merged_into {
+            row = self.person(uid)?.ok_or_else(lost)?;
+        }
+        Ok(row)
+    }
+
+    fn resolve_personal_id(&self, number: &str) -> Result<Resolved, ReadError> {
+        let alias: Option<PersonalIdRow> = self.generation.row(&personal_id_key(number))?;
+        let Some(alias) = alias else { return Ok(Resolved::NotFound) };
+        // From the last one back, because some merges may be later than this view.
+        let earlier = alias.earlier_uids.iter().rev().copied();
+        for uid in iter::once(alias.person_uid).chain(earlier) {
+            let Some(row) = self.person(uid)? else { continue };
+            let Some(mut resolution) = held(record(&row)?, number) else { continue };
+            let first = alias.earlier_uids.first().copied().unwrap_or(uid);
+            resolution.merged_from = if first == uid { 0 } else { first };
+            return Ok(Resolved::found(row, resolution));
+        }
+        Ok(Resolved::NotFound)
+    }
+
+    fn resolve_alias(&self, alias: &Alias) -> Result<Resolved, ReadError> {
+        // Two are enough to detect ambiguity.
+        let mut holders = self.holders(alias, 2)?;
+        Ok(match (holders.len(), holders.pop()) {
+            (1, Some(row)) => {
+                let merged_from = self.handed_on(alias, record(&row)?.uid)?;
+                Resolved::found(row, KeyResolution { merged_from, ..KeyResolution::default() })
+            }
+            (_, Some(_)) => Resolved::Ambiguous,
+            (_, None) => Resolved::NotFound,
+        })
+    }
+
+    /// The records merged into a person's record, as far as a number connects them.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn merged_into(&self, person: &Person) -> Result<Vec<u64>, ReadError> {
+        let mut earlier = BTreeSet::new();
+        let numbers = iter::once(&person.personal_id).chain(&person.cancelled_personal_ids);
+        for number in numbers.filter(|number| !number.is_empty()) {
+            let alias: Option<PersonalIdRow> = self.generation.row(&personal_id_key(number))?;
+            earlier.extend(alias.into_iter().flat_map(|alias| alias.earlier_uids));
+        }
+        let old_ids = person.old_id_numbers.iter().cloned().map(Alias::OldId);
+        let papers = person.credentials.iter();
+        let papers =
+            papers.map(|paper| Alias::Credential { kind: paper.r#type, number: paper.number.clone() });
+        for alias in old_ids.chain(papers) {
+            for held in Tables::new(&self.generation).all_holders(&alias) {
+                let (uid, row) = held?;
+                earlier.extend(Some(uid).filter(|_| row.handed_on));
+            }
+        }
+        let mut merged = Vec::new();
+        for uid in earlier.into_iter().filter(|uid| *uid != person.uid) {
+            // It may have been merged into another record.
+            let Some(row) = self.person(uid)? else { continue };
+            if record(&self.survivor(row)?)?.uid == person.uid {
+                merged.push(uid);
+            }
+        }
+        Ok(merged)
+    }
+
+    /// The record that handed an alias on to `holder` by a merge before this view, the first if there were several; 0 when
+    /// there was none.
+    fn handed_on(&self, alias: &Alias, holder: u64) -> Result<u64, ReadError> {
+        let mut merged_into_it = Vec::new();
+        for held in Tables::new(&self.generation).all_holders(alias) {
+            let (uid, row) = held?;
+            if !row.handed_on {
+                continue;
+            }
+            let Some(merged) = self.person(uid)? else { continue };
+            let merged_at = record(&merged)?.record_revision;
+            if uid != holder && record(&self.survivor(merged)?)?.uid == holder {
+                merged_into_it.push((merged_at, uid));
+            }
+        }
+        Ok(merged_into_it.into_iter().min().map_or(0, |(_, uid)| uid))
+    }
+}
+
+/// How a personal id resolves to a record that has it or had it.
+fn held(person: &Person, number: &str) -> Option<KeyResolution> {
+    if person.personal_id == number {
+        return Some(KeyResolution::default());
+    }
+    let superseded_by = person.personal_id.clone();
+    let cancelled = person.cancelled_personal_ids.iter().any(|cancelled| cancelled == number);
+    cancelled.then_some(KeyResolution { cancelled, superseded_by, ..KeyResolution::default() })
+}

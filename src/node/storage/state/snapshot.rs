@@ -1,0 +1,249 @@
+//! Snapshots of this node's own state: a checkpoint of RocksDB with a manifest of its files, made durable.
+//!
+//! ```text
+//! freeze   excludes apply       hard links, no copy      snapshots/.tmp-<id>/
+//! finish   runs beside apply    checksums, manifest,     snapshots/<id>/  MANIFEST.dancu, CURRENT, *.sst, ..
+//!                               sync, rename
+//! ```
+//!
+//! A folder with its final name is complete. A [`Snapshot`] keeps its files while a clone exists: if it is replaced while
+//! another node copies it, the files are deleted after the copy.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fmt, fs};
+
+use dancu_proto::store::{SnapshotFile, SnapshotManifest};
+use rocksdb::checkpoint::Checkpoint;
+
+use super::position::Position;
+use super::{Live, StateStore};
+use crate::storage::error::StorageError;
+use crate::storage::files;
+use crate::storage::sealing::Keyring;
+use crate::testing::failpoint::{Failpoint, reached};
+
+/// The file that lists the others.
+pub(super) const MANIFEST: &str = "MANIFEST.dancu";
+
+/// A complete snapshot on this node's disk. Cheap to clone; its files are kept while a clone exists.
+#[derive(Clone)]
+pub struct Snapshot(Arc<Held>);
+
+struct Held {
+    manifest: SnapshotManifest,
+    folder: PathBuf,
+    /// Has the keys to decrypt values in its files.
+    keyring: Arc<Keyring>,
+    /// False if the files are deleted with the last handle.
+    keep: AtomicBool,
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        if !self.keep.load(Ordering::Acquire)
+            && let Err(error) = files::remove_folder(&self.folder)
+        {
+            tracing::warn!(%error, "deleting an old snapshot failed: it stays until the next start");
+        }
+    }
+}
+
+impl Snapshot {
+    /// A snapshot whose files are deleted with the last handle, unless the store keeps it as the newest one.
+    pub(super) fn new(manifest: SnapshotManifest, folder: PathBuf, keyring: Arc<Keyring>) -> Self {
+        Self(Arc::new(Held { manifest, folder, keyring, keep: AtomicBool::new(false) }))
+    }
+
+    /// The snapshot in a folder with a final name.
+    ///
+    /// # Errors
+    /// `Corrupt` when files are missing, truncated or damaged, as far as that is visible without reading them completely.
+    pub(super) fn load(folder: PathBuf, keyring: Arc<Keyring>) -> Result<Self, StorageError> {
+        let damaged =
+            |detail: String| StorageError::corrupt(format!("snapshot {}", folder.display()), detail);
+        let manifest = read_manifest(&folder)?.ok_or_else(|| damaged(format!("it has no {MANIFEST}")))?;
+        for file in &manifest.files {
+            let size = fs::metadata(folder.join(&file.name)).map_or(None, |file| Some(file.len()));
+            if size != Some(file.size) {
+                return Err(damaged(format!(
+                    "{} is {size:?} bytes long instead of {}",
+                    file.name, file.size
+                )));
+            }
+        }
+        let snapshot = Self::new(manifest, folder, keyring);
+        snapshot.keep(true);
+        Ok(snapshot)
+    }
+
+    /// The manifest for a receiving node, with the keys to decrypt the files. It includes keys that this node received with
+    /// another node's snapshot, because values from that snapshot are still in the files.
+    pub fn offer(&self) -> SnapshotManifest {
+        SnapshotManifest { keys: self.0.keyring.to_send(), ..self.0.manifest.clone() }
+    }
+
+    /// The manifest without keys.
+    pub fn manifest(&self) -> &SnapshotManifest {
+        &self.0.manifest
+    }
+
+    /// The folder of its files.
+    pub fn folder(&self) -> &Path {
+        &self.0.folder
+    }
+
+    /// Index of the last log entry in it.
+    pub fn index(&self) -> Option<u64> {
+        index(&self.0.manifest)
+    }
+
+    /// Disk space used only by this snapshot; the state or another snapshot shares the other files.
+    pub fn unshared_bytes(&self) -> u64 {
+        let alone = |file: &&SnapshotFile| {
+            fs::metadata(self.0.folder.join(&file.name)).is_ok_and(|there| there.nlink() == 1)
+        };
+        self.0.manifest.files.iter().filter(alone).map(|file| file.size).sum()
+    }
+
+    pub(super) fn keep(&self, keep: bool) {
+        self.0.keep.store(keep, Ordering::Release);
+    }
+
+    /// Checksums of the table files by inode. RocksDB never changes such a file, so the next snapshot need not read the files
+    /// that both share.
+    fn known(&self) -> BTreeMap<(u64, u64), SnapshotFile> {
+        let tables = self.0.manifest.files.iter().filter(|file| is_table(&file.name));
+        tables.filter_map(|file| Some((inode(&self.0.folder.join(&file.name)).ok()?, file.clone()))).collect()
+    }
+}
+
+impl fmt::Debug for Snapshot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Snapshot").field("id", &self.0.manifest.id).field("index", &self.index()).finish()
+    }
+}
+
+/// A checkpoint without a manifest that is not durable yet. Deleted if it is dropped unfinished.
+pub struct Frozen {
+    store: StateStore,
+    id: String,
+    position: Arc<Position>,
+    folder: PathBuf,
+}
+
+impl StateStore {
+    /// Starts a snapshot of the present state. Waits for `apply` and blocks it while RocksDB flushes; [`Frozen::finish`] does
+    /// the rest of the work.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn freeze(&self) -> Result<Frozen, StorageError> {
+        let writer = self.0.writer.lock();
+        writer.check()?;
+        let Live { generation, position } = self.live();
+        let id = new_id(&position);
+        let folder = files::tmp_of(&self.snapshots_folder().join(&id));
+        let failed = || StorageError::rocks("make a checkpoint of", generation.path());
+        // Without data in a write-ahead log, RocksDB flushes its memtables first.
+        let checkpoint = Checkpoint::new(generation.db()).map_err(failed())?;
+        checkpoint.create_checkpoint(&folder).map_err(failed())?;
+        reached(Failpoint::SnapshotFrozen);
+        Ok(Frozen { store: self.clone(), id, position, folder })
+    }
+}
+
+impl Frozen {
+    /// Index of the last log entry in it.
+    pub fn index(&self) -> Option<u64> {
+        self.position.index()
+    }
+
+    /// Writes the manifest, makes everything durable, and makes this the store's newest snapshot. The previous one is deleted
+    /// with its last reader. May run concurrently with `apply`. On return the log up to [`Frozen::index`] may be purged.
+    ///
+    /// # Errors
+    /// Disk failures; nothing is left behind.
+    pub fn finish(self) -> Result<Snapshot, StorageError> {
+        let known = self.store.snapshot().map(|snapshot| snapshot.known()).unwrap_or_default();
+        let names = files::names(&self.folder)?;
+        let size =
+            names.iter().filter_map(|name| Some(fs::metadata(self.folder.join(name)).ok()?.len())).sum();
+        let (mut listed, mut done) = (Vec::new(), 0);
+        for name in names {
+            self.store.0.observer.snapshot_progress(Some((done, size)));
+            let path = self.folder.join(&name);
+            let of_table = || known.get(&inode(&path).ok()?).cloned();
+            let file = match is_table(&name).then(of_table).flatten() {
+                Some(file) => SnapshotFile { name, ..file },
+                None => {
+                    let (size, crc32) = files::checksum(&path)?;
+                    SnapshotFile { name, size, crc32 }
+                }
+            };
+            files::sync_file(&path)?;
+            done += file.size;
+            listed.push(file);
+        }
+        reached(Failpoint::SnapshotListed);
+        let applied = Some(self.position.to_applied());
+        let manifest = SnapshotManifest { id: self.id.clone(), applied, files: listed, keys: Vec::new() };
+        write_manifest(&self.folder, &manifest)?;
+        let folder = self.store.snapshots_folder().join(&self.id);
+        files::rename(&self.folder, &folder)?;
+        reached(Failpoint::SnapshotNamed);
+        let snapshot = Snapshot::new(manifest, folder, self.store.0.options.keyring.clone());
+        self.store.publish(&snapshot);
+        Ok(snapshot)
+    }
+}
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        self.store.0.observer.snapshot_progress(None);
+        // The folder no longer exists if the snapshot was finished. RocksDB may have left its own temporary folder.
+        for folder in [self.folder.clone(), self.folder.with_extension("tmp")] {
+            if folder.exists()
+                && let Err(error) = fs::remove_dir_all(&folder).map_err(StorageError::io("remove", &folder))
+            {
+                tracing::warn!(%error, "deleting an unfinished snapshot failed: it stays until the next start");
+            }
+        }
+    }
+}
+
+/// A unique name for a snapshot.
+fn new_id(position: &Position) -> String {
+    #[expect(clippy::disallowed_methods, reason = "names a folder of this node")]
+    let unique = uuid::Uuid::new_v4().simple();
+    let (term, index) = position.log_id.map_or((0, 0), |id| (id.term, id.index));
+    format!("{term}-{index}-{unique}")
+}
+
+/// Index of the last log entry in a snapshot.
+pub(super) fn index(manifest: &SnapshotManifest) -> Option<u64> {
+    Some(manifest.applied.as_ref()?.log_id?.index)
+}
+
+/// Reads the manifest in a folder, if there is one.
+pub(super) fn read_manifest(folder: &Path) -> Result<Option<SnapshotManifest>, StorageError> {
+    files::read_message(&folder.join(MANIFEST))
+}
+
+/// Writes the manifest into a folder, durably.
+pub(super) fn write_manifest(folder: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
+    files::write_message(&folder.join(MANIFEST), manifest)
+}
+
+/// True for table files, which RocksDB never changes.
+pub(super) fn is_table(name: &str) -> bool {
+    name.ends_with(".sst")
+}
+
+/// The identity of a file on disk, independent of its name.
+fn inode(path: &Path) -> std::io::Result<(u64, u64)> {
+    fs::metadata(path).map(|file| (file.dev(), file.ino()))
+}

@@ -1,0 +1,338 @@
+//! The tables of the state machine: their names, keys and values.
+//!
+//! A value is a format byte and protobuf (`storage::codec`); the values of some tables are encrypted on disk
+//! (`storage::sealing`). Some tables have empty values and only use the keys. Numbers in keys are big endian, so that RocksDB
+//! orders them correctly.
+
+use dancu_domain::command::Alias;
+use dancu_domain::policy::PolicyKey;
+use dancu_proto::store::{
+    self, AuditLogRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, RequestRow,
+    StoredMembership, SupersededRow,
+};
+use prost::Message;
+
+use crate::storage::codec;
+use crate::storage::error::StorageError;
+use crate::storage::sealing::AssociatedData;
+
+/// A table: one column family of RocksDB.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub(super) enum Table {
+    /// uid -> the current version of a record.
+    Person = 1,
+    /// uid, revision descending -> an earlier version of a record.
+    History = 2,
+    /// Number, household or name -> its holder; see [`personal_id_key`] and [`holder_key`].
+    Alias = 3,
+    /// Agency and request id -> the first reply.
+    Request = 4,
+    /// Expiry and request key -> nothing: the order in which request rows expire.
+    RequestExpiry = 5,
+    /// Node id -> the node's name at assignment.
+    Node = 6,
+    /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also the checkpoints
+    /// of the nodes' audit logs and their receipt keys, which the digest leaves out because they change without a new revision.
+    Meta = 7,
+    /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
+    Superseded = 8,
+    /// Agencies, procedures, policies, consents, wrong claims, calls and keys of tokens; see [`policy_key`]. Part of the chain hash, but not of
+    /// the digest, because they change without a new revision.
+    Policy = 9,
+}
+
+impl Table {
+    /// All tables.
+    pub const ALL: [Self; 9] = [
+        Self::Person,
+        Self::History,
+        Self::Superseded,
+        Self::Alias,
+        Self::Request,
+        Self::RequestExpiry,
+        Self::Node,
+        Self::Policy,
+        Self::Meta,
+    ];
+
+    /// The tables that are identical on every node that applied the same log, and that the digest covers. The policy table is
+    /// identical too but not covered.
+    pub const REPLICATED: [Self; 7] = [
+        Self::Person,
+        Self::History,
+        Self::Superseded,
+        Self::Alias,
+        Self::Request,
+        Self::RequestExpiry,
+        Self::Node,
+    ];
+
+    /// The name of its column family.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Person => "person",
+            Self::History => "history",
+            Self::Superseded => "superseded",
+            Self::Alias => "alias",
+            Self::Request => "request",
+            Self::RequestExpiry => "request_expiry",
+            Self::Node => "node",
+            Self::Policy => "policy",
+            Self::Meta => "meta",
+        }
+    }
+
+    /// True if its values are encrypted when there is a key. The values of the other tables reveal no more than their keys,
+    /// which cannot be encrypted.
+    pub fn is_sealed(self) -> bool {
+        matches!(self, Self::Person | Self::History | Self::Request | Self::Policy)
+    }
+
+    /// The position to which a row's encryption is bound.
+    pub fn place(self, key: &[u8]) -> AssociatedData {
+        AssociatedData::row(self as u8, key)
+    }
+
+    /// The description of a row in errors: without its key, which may be a citizen's number.
+    pub fn row(self) -> String {
+        format!("a row of table {}", self.name())
+    }
+}
+
+/// A message that is a row of a table.
+pub(super) trait Row: Message + Default {
+    const TABLE: Table;
+
+    /// The stored encoding.
+    fn to_value(&self) -> Vec<u8> {
+        codec::encode(self)
+    }
+
+    /// Decodes the output of [`Row::to_value`].
+    fn from_value(value: &[u8]) -> Result<Self, StorageError> {
+        // The name of the row is built only for errors, because every read passes here.
+        codec::decode(Self::TABLE.name(), value)
+    }
+}
+
+macro_rules! rows {
+    ($($table:ident: $($row:ty),+;)+) => {
+        $($(impl Row for $row {
+            const TABLE: Table = Table::$table;
+        })+)+
+    };
+}
+
+rows! {
+    Person: PersonRow;
+    Superseded: SupersededRow;
+    Alias: PersonalIdRow, HolderRow;
+    Request: RequestRow;
+    Node: NodeRow;
+    Policy: PolicyRow;
+    Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow;
+}
+
+/// Row of the meta table: the last entry applied and the counters, without the membership.
+pub(super) const APPLIED_KEY: &[u8] = b"applied";
+
+/// Row of the meta table: the last membership. A separate row, because it is large and rarely changes, while the other one is
+/// written with every batch.
+pub(super) const MEMBERSHIP_KEY: &[u8] = b"membership";
+
+/// Key of the row of the meta table for a node's audit log.
+pub(super) fn audit_log_key(node_id: u64) -> Vec<u8> {
+    [b"audit/", &node_id.to_be_bytes()[..]].concat()
+}
+
+/// Key of a row of the policy table. A person's uid comes last, after a text without zero bytes: all texts are printable.
+pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
+    match key {
+        PolicyKey::Agency(id) => [b"a", id.as_bytes()].concat(),
+        PolicyKey::Policy(name) => [b"p", name.as_bytes()].concat(),
+        PolicyKey::Procedure(code) => [b"r", code.as_bytes()].concat(),
+        PolicyKey::Consent(id) => [CONSENTS, id.as_bytes()].concat(),
+        PolicyKey::ConsentOf(uid, id) => [&consents_of(*uid), id.as_bytes()].concat(),
+        PolicyKey::Guesses(agency, uid) => [GUESSES, agency.as_bytes(), b"\0", &uid.to_be_bytes()].concat(),
+        PolicyKey::Calls(agency) => [b"n", agency.as_bytes()].concat(),
+        PolicyKey::Feed(name) => [b"f", name.as_bytes()].concat(),
+        PolicyKey::TokenKey(agency) => [b"t", agency.as_bytes()].concat(),
+        PolicyKey::Recovery => b"l".to_vec(),
+    }
+}
+
+/// Key prefix of the rows with wrong claims.
+pub(super) const GUESSES: &[u8] = b"g";
+
+/// Agency and person in the key of such a row; `None` for other keys.
+pub(super) fn split_guesses_key(key: &[u8]) -> Option<(&[u8], u64)> {
+    let (agency, uid) = key.strip_prefix(GUESSES)?.split_last_chunk()?;
+    Some((agency.strip_suffix(b"\0")?, u64::from_be_bytes(*uid)))
+}
+
+/// Key prefix of consents by person.
+pub(super) const CONSENTS_OF: &[u8] = b"u";
+
+/// Key prefix of consents by id.
+pub(super) const CONSENTS: &[u8] = b"c";
+
+/// Key prefix of a person's consents; the id follows.
+pub(super) fn consents_of(uid: u64) -> Vec<u8> {
+    [CONSENTS_OF, &uid.to_be_bytes()].concat()
+}
+
+/// Key prefixes of the rows kept in memory: agencies, policies, procedures, change feeds, keys of tokens and the recovery.
+pub(super) const KEPT_POLICIES: [&[u8]; 6] = [b"a", b"p", b"r", b"f", b"t", b"l"];
+
+/// Key prefix of the rows for receipt keys.
+pub(super) const RECEIPT_KEYS: &[u8] = b"receipt/";
+
+/// Key of the row of the meta table for a node's receipt keys.
+pub(super) fn receipt_keys_key(node_id: u64) -> Vec<u8> {
+    [RECEIPT_KEYS, &node_id.to_be_bytes()[..]].concat()
+}
+
+/// Key of a person, and of a node.
+pub(super) fn id_key(id: u64) -> [u8; 8] {
+    id.to_be_bytes()
+}
+
+/// The id in such a key.
+pub(super) fn id_of(table: Table, key: &[u8]) -> Result<u64, StorageError> {
+    let bytes = key.try_into().map_err(|_| StorageError::corrupt(table.row(), "its key is not 8 bytes"))?;
+    Ok(u64::from_be_bytes(bytes))
+}
+
+/// Key of a version of a record. Newer versions come first.
+pub(super) fn history_key(uid: u64, revision: u64) -> [u8; 16] {
+    let mut key = [0; 16];
+    key[..8].copy_from_slice(&uid.to_be_bytes());
+    key[8..].copy_from_slice(&(!revision).to_be_bytes());
+    key
+}
+
+/// Key of the row for a version that replaced an earlier one of the same person.
+pub(super) fn superseded_key(revision: u64, uid: u64) -> [u8; 16] {
+    let mut key = [0; 16];
+    key[..8].copy_from_slice(&revision.to_be_bytes());
+    key[8..].copy_from_slice(&uid.to_be_bytes());
+    key
+}
+
+/// Revision and uid in such a key.
+pub(super) fn split_superseded_key(key: &[u8]) -> Result<(u64, u64), StorageError> {
+    let short = || StorageError::corrupt(Table::Superseded.row(), "its key is not 16 bytes");
+    let (revision, uid) = key.split_first_chunk::<8>().ok_or_else(short)?;
+    Ok((u64::from_be_bytes(*revision), u64::from_be_bytes(uid.try_into().map_err(|_| short())?)))
+}
+
+/// Key of a personal id, which always belongs to the same person.
+pub(super) fn personal_id_key(number: &str) -> Vec<u8> {
+    [b"p", number.as_bytes()].concat()
+}
+
+/// Key prefix of all past and present holders of an alias; the uid follows. Numbers and names have no zero bytes.
+pub(super) fn holder_prefix(alias: &Alias) -> Vec<u8> {
+    match alias {
+        Alias::OldId(number) => [b"c", number.as_bytes(), b"\0"].concat(),
+        Alias::Credential { kind, number } => {
+            [b"d", &kind.to_be_bytes()[..], number.as_bytes(), b"\0"].concat()
+        }
+        Alias::Household(file) => [b"h", file.as_bytes(), b"\0"].concat(),
+        Alias::Name { folded, born } => [&name_prefix(folded)[..], &born_bytes(*born)].concat(),
+    }
+}
+
+/// Key prefix of all past and present holders of a name, with any birth date. The birth date follows, so that it determines the
+/// order: four bytes for the year, one for the month and one for the day.
+pub(super) fn name_prefix(folded: &str) -> Vec<u8> {
+    [b"n", folded.as_bytes(), b"\0"].concat()
+}
+
+fn born_bytes((year, month, day): (u32, u32, u32)) -> [u8; 6] {
+    let [y0, y1, y2, y3] = year.to_be_bytes();
+    // Month and day of a record are validated: at most 31.
+    [y0, y1, y2, y3, month.to_be_bytes()[3], day.to_be_bytes()[3]]
+}
+
+pub(super) fn holder_key(alias: &Alias, uid: u64) -> Vec<u8> {
+    let mut key = holder_prefix(alias);
+    key.extend_from_slice(&uid.to_be_bytes());
+    key
+}
+
+/// The part of a key that all holders of an alias share, which the bloom filters use: [`holder_prefix`]. For a personal id the
+/// whole key.
+pub(super) fn shared_part(key: &[u8]) -> &[u8] {
+    match key.first() {
+        Some(b'p') => key,
+        _ => &key[..key.len().saturating_sub(8)],
+    }
+}
+
+/// Key of a request. It begins with the length of the agency's id, so that different pairs have different keys.
+pub(super) fn request_key(agency_id: &str, request_id: &str) -> Vec<u8> {
+    let length = u32::try_from(agency_id.len()).expect("a command is smaller than 4 GiB");
+    [&length.to_be_bytes(), agency_id.as_bytes(), request_id.as_bytes()].concat()
+}
+
+/// Key of the row with the expiry of a request row.
+pub(super) fn expiry_key(expires_at_ms: u64, request_key: &[u8]) -> Vec<u8> {
+    [&expires_at_ms.to_be_bytes(), request_key].concat()
+}
+
+/// The two parts of such a key.
+pub(super) fn split_expiry_key(key: &[u8]) -> Result<(u64, &[u8]), StorageError> {
+    let (expires, request) = key
+        .split_first_chunk::<8>()
+        .ok_or_else(|| StorageError::corrupt(Table::RequestExpiry.row(), "its key is too short"))?;
+    Ok((u64::from_be_bytes(*expires), request))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_sort_in_reading_order() {
+        assert!(history_key(7, 9) < history_key(7, 8));
+        assert!(history_key(7, 0) < history_key(8, u64::MAX));
+        assert!(id_key(255) < id_key(256));
+        assert!(superseded_key(255, 9) < superseded_key(256, 1));
+        assert_eq!(split_superseded_key(&superseded_key(7, 9)).unwrap(), (7, 9));
+        assert!(expiry_key(255, b"z") < expiry_key(256, b"a"));
+        let old_id = |number: &str| Alias::OldId(number.to_owned());
+        assert!(holder_key(&old_id("271450001"), 1).starts_with(&holder_prefix(&old_id("271450001"))));
+        assert!(!holder_key(&old_id("2714500012"), 1).starts_with(&holder_prefix(&old_id("271450001"))));
+        let named = |day| Alias::Name { folded: "lan".to_owned(), born: (1990, 5, day) };
+        assert!(holder_key(&named(2), 9) < holder_key(&named(3), 1));
+        assert!(holder_key(&named(2), 9).starts_with(&name_prefix("lan")));
+    }
+
+    #[test]
+    fn holders_of_an_alias_share_exactly_its_prefix() {
+        let aliases = [
+            Alias::OldId("271450001".to_owned()),
+            Alias::Credential { kind: 7, number: "AB-1".to_owned() },
+            Alias::Household("H1".to_owned()),
+            Alias::Name { folded: "lan".to_owned(), born: (1990, 5, 2) },
+        ];
+        for alias in aliases {
+            for uid in [0, 1, u64::MAX] {
+                assert_eq!(shared_part(&holder_key(&alias, uid)), holder_prefix(&alias));
+            }
+        }
+        let number = personal_id_key("001190000001");
+        assert_eq!(shared_part(&number), number);
+        assert_eq!(shared_part(b""), b"");
+    }
+
+    #[test]
+    fn requests_have_unique_keys() {
+        assert_ne!(request_key("a", "bc"), request_key("ab", "c"));
+        assert_ne!(request_key("a\0", "b"), request_key("a", "\0b"));
+        let key = expiry_key(9, &request_key("a", "b"));
+        assert_eq!(split_expiry_key(&key).unwrap(), (9, request_key("a", "b").as_slice()));
+    }
+}

@@ -1,0 +1,148 @@
+//! Failpoints: named points between two writes at which tests end the process like `kill -9`, without destructors or
+//! further writes. They are not part of a node: only unit tests and the feature `test-util` have them. `DANCU_FAILPOINT=NAME:N`
+//! selects the N-th pass of a point; `storage::tests` kills a process at each and checks its files.
+
+/// Declares the failpoints in one list, so that the tests visit all of them.
+macro_rules! failpoints {
+    ($($(#[doc = $doc:literal])+ $name:ident = $text:literal,)+) => {
+        /// Points at which a process may be killed, each named after the last completed step.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Failpoint {
+            $($(#[doc = $doc])+ $name,)+
+        }
+
+        #[cfg(any(test, feature = "test-util"))]
+        impl Failpoint {
+            /// All of them, in the order of their numbers.
+            pub const ALL: &[Self] = &[$(Self::$name),+];
+
+            /// Its name in `DANCU_FAILPOINT`.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$name => $text,)+
+                }
+            }
+        }
+    };
+}
+
+failpoints! {
+    /// The new content of a small file is on disk, under a temporary name.
+    FileWritten = "file.written",
+    /// The file has its final name, but the folder is not synced.
+    FileNamed = "file.named",
+    /// A file or folder of the state has its final name, but the parent folder is not synced.
+    StateNamed = "state.named",
+    /// A folder of the state was renamed for deletion, but not yet deleted.
+    FolderDoomed = "state.doomed",
+    /// The log's database is open, and the mark unchanged.
+    LogOpened = "log.opened",
+    /// The next write is known, and the mark was lowered if the log becomes shorter.
+    LogWriting = "log.writing",
+    /// A batch is written, but no caller knows whether it was synced.
+    LogWritten = "log.written",
+    /// A slot of the mark is written but not synced.
+    MarkWritten = "log.mark-written",
+    /// The log and its mark are on disk, but waiting callers were not notified.
+    LogDurable = "log.durable",
+    /// Entries are decided, but nothing of them is written.
+    ApplyDecided = "apply.decided",
+    /// Their rows are written, but not visible in any view.
+    ApplyWritten = "apply.written",
+    /// The checkpoint of a snapshot exists under a temporary name.
+    SnapshotFrozen = "snapshot.frozen",
+    /// Its files are listed and synced, but it has no manifest.
+    SnapshotListed = "snapshot.listed",
+    /// It is complete, but not yet the newest of the store.
+    SnapshotNamed = "snapshot.named",
+    /// The folder of a snapshot from another node has its manifest.
+    ReceiveBegun = "receive.begun",
+    /// A chunk is written and not synced.
+    ReceiveWritten = "receive.written",
+    /// All files are synced and verified.
+    ReceiveChecked = "receive.checked",
+    /// The received snapshot is among those of this node.
+    ReceiveNamed = "receive.named",
+    /// The files of the next generation exist under a temporary name.
+    InstallLinked = "install.linked",
+    /// Its folder has its final name.
+    InstallNamed = "install.named",
+    /// RocksDB opened it, and its content matches the manifest.
+    InstallOpened = "install.opened",
+    /// It is the live generation on disk.
+    InstallSwapped = "install.swapped",
+    /// It is the live generation in memory, and the snapshot the newest.
+    InstallPublished = "install.published",
+    /// A segment of the log is in the backup, but not yet referenced.
+    SegmentArchived = "backup.segment",
+    /// The files of a base are listed in the backup.
+    BaseListed = "backup.listed",
+    /// One of these files is in the backup.
+    BaseFileArchived = "backup.file",
+    /// The base is complete.
+    BaseArchived = "backup.base",
+    /// A base was deleted, but not yet its files.
+    BaseForgotten = "backup.forgotten",
+}
+
+/// Does nothing: this build has no failpoints.
+#[cfg(not(any(test, feature = "test-util")))]
+#[inline]
+pub fn reached(_: Failpoint) {}
+
+#[cfg(any(test, feature = "test-util"))]
+pub use self::armed::{die, ends_before, passes, reached};
+
+#[cfg(any(test, feature = "test-util"))]
+mod armed {
+    use std::path::Path;
+    use std::process::Command;
+    use std::sync::OnceLock;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use rustix::process::{Signal, getpid, kill_process};
+
+    use super::Failpoint;
+
+    static PASSES: [AtomicU64; Failpoint::ALL.len()] = [const { AtomicU64::new(0) }; Failpoint::ALL.len()];
+
+    /// Ends the process here if `DANCU_FAILPOINT` selects this point.
+    pub fn reached(point: Failpoint) {
+        static ARMED: OnceLock<Option<(String, u64)>> = OnceLock::new();
+        let pass = PASSES[point as usize].fetch_add(1, Ordering::SeqCst) + 1;
+        let armed = ARMED.get_or_init(|| {
+            let text = std::env::var("DANCU_FAILPOINT").ok()?;
+            let (name, pass) = text.split_once(':').expect("DANCU_FAILPOINT is NAME:N");
+            assert!(Failpoint::ALL.iter().any(|point| point.name() == name), "no failpoint is called {name}");
+            Some((name.to_owned(), pass.parse().expect("DANCU_FAILPOINT is NAME:N")))
+        });
+        if armed.as_ref().is_some_and(|(name, nth)| name == point.name() && *nth == pass) {
+            die();
+        }
+    }
+
+    /// The number of passes of each point, in the order of [`Failpoint::ALL`].
+    pub fn passes() -> Vec<u64> {
+        PASSES.iter().map(|passes| passes.load(Ordering::SeqCst)).collect()
+    }
+
+    /// Runs a test in a process that is killed at the `pass`-th pass of a point. A variable names its folder. Returns
+    /// whether the test completed before that.
+    pub fn ends_before(test: &str, (variable, folder): (&str, &Path), point: Failpoint, pass: u32) -> bool {
+        let mut process = Command::new(std::env::current_exe().expect("a process has a program"));
+        process.args([test, "--exact"]).env(variable, folder);
+        let process = process.env("DANCU_FAILPOINT", format!("{}:{pass}", point.name())).output();
+        let ended = process.expect("the program of this test runs");
+        let text = String::from_utf8_lossy(&ended.stdout);
+        assert!(ended.status.success() || ended.status.code().is_none(), "{point:?}:{pass}: {text}");
+        ended.status.success()
+    }
+
+    /// Ends the process like `kill -9`.
+    pub fn die() -> ! {
+        kill_process(getpid(), Signal::KILL).expect("a process may kill itself");
+        loop {
+            std::thread::park();
+        }
+    }
+}

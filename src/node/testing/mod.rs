@@ -1,0 +1,31 @@
+//! Test hooks inside the product: failpoints, seeded defects, a simulated machine, falsified states, and fuzz targets for the
+//! decoders. A node uses only the failpoints, which do nothing there.
+
+pub(crate) mod defect;
+#[doc(hidden)]
+pub mod failpoint;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzz;
+#[cfg(test)]
+pub(crate) mod simulated;
+
+use std::sync::Arc;
+
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::metrics::Metrics;
+
+use crate::raft::stores;
+use crate::storage::state;
+pub use crate::storage::state::Wrong;
+
+/// Falsifies the state of a stopped node.
+///
+/// # Errors
+/// A description of the problem, when its folder is unusable.
+pub async fn falsify(config: &NodeConfig, wrong: Wrong) -> Result<(), String> {
+    let (log, state) =
+        stores::open(config, &Arc::new(Metrics::new())).await.map_err(|error| error.to_string())?;
+    let falsified = state::falsify(&state, wrong);
+    log.close();
+    falsified.map_err(|error| error.to_string())
+}

@@ -1,0 +1,67 @@
+//! The deprecated methods `Lineage::read` and `Lineage::write`. Only this crate can define them, and it cannot depend on storage,
+//! so they repeat its file format: `[format 1][CRC-32 of format and message, big endian][message]`. Nodes do not use them.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+use prost::Message as _;
+
+use crate::store::Lineage;
+
+/// A lineage file cannot be read or written. Converts into `StorageError`.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot {action} {}: {source}", path.display())]
+pub struct LineageFileError {
+    /// "read" or "write".
+    pub action: &'static str,
+    /// The file.
+    pub path: PathBuf,
+    /// The cause; `InvalidData` if the file is damaged or has another format.
+    pub source: io::Error,
+}
+
+fn framed(message: &[u8]) -> Vec<u8> {
+    let checksum = crc32fast::hash(&[&[1], message].concat());
+    [&[1][..], &checksum.to_be_bytes(), message].concat()
+}
+
+impl Lineage {
+    /// The lineage in a data directory.
+    ///
+    /// # Errors
+    /// If the file is unreadable or damaged.
+    #[deprecated(note = "use dancu::storage::lineage::read")]
+    pub fn read(data: &Path) -> Result<Self, LineageFileError> {
+        let path = data.join("lineage");
+        let read = fs::read(&path).and_then(|bytes| {
+            let message = bytes.get(5..).filter(|message| framed(message) == bytes);
+            let lineage = message.and_then(|message| Self::decode(message).ok());
+            lineage
+                .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "its format or checksum differs"))
+        });
+        match read {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            read => read.map_err(|source| LineageFileError { action: "read", path, source }),
+        }
+    }
+
+    /// Replaces the lineage in a data directory atomically. Durable on return.
+    ///
+    /// # Errors
+    /// Those of the file system.
+    #[deprecated(note = "use dancu::storage::lineage::write")]
+    pub fn write(&self, data: &Path) -> Result<(), LineageFileError> {
+        let (path, temporary) = (data.join("lineage"), data.join("lineage.tmp"));
+        let write = || {
+            let mut file =
+                File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
+            file.write_all(&framed(&self.encode_to_vec()))?;
+            file.sync_all()?;
+            fs::rename(&temporary, &path)?;
+            File::open(data)?.sync_all()
+        };
+        write().map_err(|source| LineageFileError { action: "write", path, source })
+    }
+}

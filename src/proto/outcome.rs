@@ -1,0 +1,80 @@
+//! The writes of a command and their outcomes, the same way for a single write and for a set.
+
+use std::slice;
+
+use super::error::rejection;
+use crate::registry::write_outcome::Outcome;
+use crate::registry::{ErrorReason, Rejection, Write, WriteOutcome, Written};
+use crate::store::command::Op;
+use crate::store::{Command, Reply, reply};
+
+impl Command {
+    /// The writes; none in a command of another kind.
+    pub fn writes(&self) -> &[Write] {
+        match &self.op {
+            Some(Op::Write(write)) => slice::from_ref(write),
+            Some(Op::WriteSet(set)) => &set.writes,
+            _ => &[],
+        }
+    }
+
+    /// The same, to change them.
+    pub fn writes_mut(&mut self) -> &mut [Write] {
+        match &mut self.op {
+            Some(Op::Write(write)) => slice::from_mut(write),
+            Some(Op::WriteSet(set)) => &mut set.writes,
+            _ => &mut [],
+        }
+    }
+}
+
+impl Reply {
+    /// The outcomes of the writes; none in a reply of another kind.
+    pub fn outcomes(&self) -> &[WriteOutcome] {
+        match &self.reply {
+            Some(reply::Reply::Write(outcome)) => slice::from_ref(outcome),
+            Some(reply::Reply::WriteSet(set)) => &set.outcomes,
+            _ => &[],
+        }
+    }
+
+    /// The same, to change them.
+    pub fn outcomes_mut(&mut self) -> &mut [WriteOutcome] {
+        match &mut self.reply {
+            Some(reply::Reply::Write(outcome)) => slice::from_mut(outcome),
+            Some(reply::Reply::WriteSet(set)) => &mut set.outcomes,
+            _ => &mut [],
+        }
+    }
+}
+
+impl WriteOutcome {
+    /// Why the write was refused, if it was.
+    pub fn rejection(&self) -> Option<&Rejection> {
+        match &self.outcome {
+            Some(Outcome::Rejected(why)) => Some(why),
+            _ => None,
+        }
+    }
+
+    /// The outcomes of an all-or-nothing batch of `count` writes, of which one was rejected.
+    pub fn aborted(count: usize, position: usize, culprit: Rejection) -> Vec<Self> {
+        let detail =
+            format!("write {position} (from 0) of this batch was rejected, so nothing of it was applied");
+        let mut outcomes = vec![Self::from(rejection(ErrorReason::BatchAborted, "", detail)); count];
+        outcomes[position] = culprit.into();
+        outcomes
+    }
+}
+
+impl From<Rejection> for WriteOutcome {
+    fn from(why: Rejection) -> Self {
+        Self { outcome: Some(Outcome::Rejected(why)) }
+    }
+}
+
+impl From<Written> for WriteOutcome {
+    fn from(written: Written) -> Self {
+        Self { outcome: Some(Outcome::Written(written)) }
+    }
+}

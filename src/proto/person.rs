@@ -1,0 +1,62 @@
+//! What many rules ask of a record.
+
+use crate::registry::{Credential, Gender, Person, PersonName, PhysicalStatusKind, RelationKind};
+
+impl Person {
+    /// The whole birth name; empty if there is none.
+    pub fn full_name(&self) -> String {
+        self.birth_name.as_ref().map(full_name).unwrap_or_default()
+    }
+
+    /// Whether the record says DECEASED.
+    pub fn is_dead(&self) -> bool {
+        self.physical_status.is_some_and(|status| status.kind() == PhysicalStatusKind::Deceased)
+    }
+
+    /// Whether one record says MALE and the other FEMALE.
+    pub fn differs_in_gender(&self, other: &Self) -> bool {
+        let genders = (self.gender(), other.gender());
+        matches!(genders, (Gender::Male, Gender::Female) | (Gender::Female, Gender::Male))
+    }
+
+    /// Whether this personal id is, or was, the person's.
+    pub fn has_personal_id(&self, number: &String) -> bool {
+        self.personal_id == *number || self.cancelled_personal_ids.contains(number)
+    }
+
+    /// The person's credential of a type with a number.
+    pub fn credential(&self, kind: i32, number: &str) -> Option<&Credential> {
+        self.credentials.iter().find(|held| held.is(kind, number))
+    }
+}
+
+impl RelationKind {
+    /// The possible kinds of the relation in the other record.
+    pub fn backward(self) -> &'static [Self] {
+        match self {
+            Self::Father | Self::Mother => &[Self::Child],
+            Self::Child => &[Self::Father, Self::Mother],
+            Self::Spouse => &[Self::Spouse],
+            Self::LegalRepresentative => &[Self::Represented],
+            Self::Represented => &[Self::LegalRepresentative],
+            Self::Unspecified => &[],
+        }
+    }
+}
+
+impl Credential {
+    /// Whether this is the credential of a type with a number.
+    pub fn is(&self, kind: i32, number: &str) -> bool {
+        self.r#type == kind && self.number == number
+    }
+}
+
+/// The whole birth name in the form of ATTRIBUTE_FULL_NAME: family, middle and given name, separated by one space.
+pub fn full_name(name: &PersonName) -> String {
+    joined([&name.family, &name.middle, &name.given])
+}
+
+pub fn joined<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
+    let parts = parts.into_iter().map(|part| part.trim()).filter(|part| !part.is_empty());
+    parts.collect::<Vec<_>>().join(" ")
+}

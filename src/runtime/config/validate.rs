@@ -1,0 +1,273 @@
+//! Validates values, and rules between values. Called by `NodeConfig::load`.
+
+use std::net::SocketAddr;
+use std::ops::RangeInclusive;
+
+use tracing_subscriber::filter::{LevelFilter, Targets};
+
+use super::error::Problem;
+use super::{BackupConfig, EncryptionConfig, HistoryConfig, LimitsConfig, LogConfig, NodeConfig, RaftConfig};
+
+impl NodeConfig {
+    /// Checks the rules that types do not express.
+    ///
+    /// # Errors
+    /// The first [`Problem`], with the key and the remedy.
+    pub fn validate(&self) -> Result<(), Problem> {
+        check_name(&self.name)?;
+        if self.data_dir.as_os_str().is_empty() {
+            return Err(Problem::new("data_dir", "is empty: name the folder for the node's data"));
+        }
+        check_advertise(
+            "client_advertise",
+            self.client_advertise.as_deref(),
+            "client_listen",
+            self.client_listen,
+        )?;
+        check_advertise("peer_advertise", self.peer_advertise.as_deref(), "peer_listen", self.peer_listen)?;
+        self.known_peers.as_deref().map_or(Ok(()), check_known_peers)?;
+        check_ports(self)?;
+        check_tls(self)?;
+        self.check_ranges()?;
+        self.raft.validate()?;
+        self.encryption.validate()?;
+        self.history.validate(&self.limits)?;
+        self.backup.validate()?;
+        self.limits.validate(&self.raft)?;
+        self.log.filter().map(drop)
+    }
+}
+
+/// Modules of the consensus library that log nothing unless `log.level` names them. They log a line for every heartbeat
+/// and vote that a dead node does not answer, and repeat errors of the stores. dancu logs each of these once itself: in
+/// `raft::presence` and `raft::fault`.
+const REPETITIVE: [&str; 7] = [
+    "openraft::core::heartbeat",
+    "openraft::core::raft_core",
+    "openraft::core::sm",
+    "openraft::engine::handler::replication_handler",
+    "openraft::raft",
+    "openraft::replication",
+    "openraft::storage",
+];
+
+impl LogConfig {
+    /// The level as a filter.
+    ///
+    /// # Errors
+    /// A [`Problem`] if it is invalid.
+    pub fn filter(&self) -> Result<Targets, Problem> {
+        let wrong = "is not understood: use \"info\" or, with modules, \"info,dancu::raft=debug\"";
+        if let Ok(level) = self.level.parse::<LevelFilter>() {
+            // The consensus library logs its whole state at each election; its important messages are warnings.
+            let libraries = level.min(LevelFilter::WARN);
+            let silent = REPETITIVE.map(|target| (target, LevelFilter::OFF));
+            return Ok(Targets::new()
+                .with_default(libraries)
+                .with_target("dancu", level)
+                .with_targets(silent));
+        }
+        let filter: Targets = self.level.parse().map_err(|_| Problem::new("log.level", wrong))?;
+        // A misspelt level is parsed as the name of a module, so that there is no default level.
+        match filter.default_level() {
+            Some(_) => {
+                let aliases = filter
+                    .iter()
+                    .flat_map(|(target, level)| in_crates(target).into_iter().map(move |it| (it, level)));
+                Ok(filter.clone().with_targets(aliases))
+            }
+            None => Err(Problem::new("log.level", wrong)),
+        }
+    }
+}
+
+/// The log targets that a public path can mean. The `dancu` crate re-exports whole crates (`dancu::cli` is `dancu_cli`) and the
+/// modules of two more (`dancu::raft` is `dancu_node::raft`), while a log line carries the path of its definition.
+fn in_crates(target: &str) -> Vec<String> {
+    let Some(path) = target.strip_prefix("dancu::") else { return Vec::new() };
+    ["dancu_", "dancu_node::", "dancu_runtime::"].map(|prefix| format!("{prefix}{path}")).into()
+}
+
+impl RaftConfig {
+    fn validate(&self) -> Result<(), Problem> {
+        if self.election_timeout_min_ms < 3 * self.heartbeat_interval_ms {
+            return Err(Problem::new(
+                "raft.election_timeout_min_ms",
+                format!(
+                    "is {}, less than three heartbeats: one lost heartbeat would depose the leader; set {} or more",
+                    self.election_timeout_min_ms,
+                    3 * self.heartbeat_interval_ms
+                ),
+            ));
+        }
+        if self.election_timeout_max_ms <= self.election_timeout_min_ms {
+            return Err(Problem::new(
+                "raft.election_timeout_max_ms",
+                format!(
+                    "is {}, not more than raft.election_timeout_min_ms: all would ask at once; set {}",
+                    self.election_timeout_max_ms,
+                    2 * self.election_timeout_min_ms
+                ),
+            ));
+        }
+        let least = self.max_entry_bytes as u64;
+        at_range("raft.write_queue_bytes", self.write_queue_bytes, least..=1 << 40)
+    }
+}
+
+impl EncryptionConfig {
+    fn validate(&self) -> Result<(), Problem> {
+        if self.key_file.is_some() && self.key_env.is_some() {
+            return Err(Problem::new(
+                "encryption.key_env",
+                "is given beside encryption.key_file: name one of them",
+            ));
+        }
+        if self.previous_key_file.is_some() && self.key_file.is_none() && self.key_env.is_none() {
+            let what = "is given without a key of today: name that as encryption.key_file";
+            return Err(Problem::new("encryption.previous_key_file", what));
+        }
+        Ok(())
+    }
+}
+
+impl BackupConfig {
+    fn validate(&self) -> Result<(), Problem> {
+        match (&self.to, &self.key) {
+            (Some(_), None) => {
+                let what =
+                    "is missing: make a key with `dancu backup key FILE`, and name the public half here";
+                Err(Problem::new("backup.key", what))
+            }
+            (None, Some(_)) => {
+                Err(Problem::new("backup.to", "is missing: name a folder or s3://BUCKET/FOLDER"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl HistoryConfig {
+    fn validate(&self, limits: &LimitsConfig) -> Result<(), Problem> {
+        if self.retention_ms == 0 || self.retention_ms >= limits.max_deadline_ms {
+            return Ok(());
+        }
+        Err(Problem::new(
+            "history.retention_ms",
+            format!(
+                "is {}, less than limits.max_deadline_ms: a read could lose the versions it looks for; set {} or \
+                 more, or 0 to keep everything",
+                self.retention_ms, limits.max_deadline_ms
+            ),
+        ))
+    }
+}
+
+impl LimitsConfig {
+    fn validate(&self, raft: &RaftConfig) -> Result<(), Problem> {
+        if self.max_message_bytes > raft.write_queue_bytes {
+            return Err(Problem::new(
+                "limits.max_message_bytes",
+                "is more than raft.write_queue_bytes: a write of that size could never be taken; lower it",
+            ));
+        }
+        at_range("limits.default_deadline_ms", self.default_deadline_ms, 1..=self.max_deadline_ms)
+    }
+}
+
+pub(super) fn at_range<T: TryInto<u64>>(
+    key: &str,
+    value: T,
+    range: RangeInclusive<u64>,
+) -> Result<(), Problem> {
+    let value = value.try_into().unwrap_or(u64::MAX);
+    if range.contains(&value) {
+        return Ok(());
+    }
+    Err(Problem::new(key, format!("is {value}: set it to {} to {}", range.start(), range.end())))
+}
+
+/// Whether a name is valid for a node.
+pub fn is_node_name(name: &str) -> bool {
+    let plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    let bytes = name.as_bytes();
+    (1..=63).contains(&bytes.len())
+        && bytes.iter().all(|byte| plain(*byte) || matches!(byte, b'-' | b'.'))
+        && plain(bytes[0])
+        && plain(bytes[bytes.len() - 1])
+}
+
+fn check_name(name: &str) -> Result<(), Problem> {
+    if is_node_name(name) {
+        return Ok(());
+    }
+    Err(Problem::new("name", "must be 1 to 63 of a-z, 0-9, '-' and '.', first and last a letter or digit"))
+}
+
+/// An advertised address must name this machine, not a wildcard.
+fn check_advertise(
+    key: &str,
+    advertise: Option<&str>,
+    listen_key: &str,
+    listen: SocketAddr,
+) -> Result<(), Problem> {
+    let Some(address) = advertise else {
+        if listen.ip().is_unspecified() {
+            let what = format!(
+                "is missing: {listen_key} is {listen}, which others cannot connect to; set the host:port they reach"
+            );
+            return Err(Problem::new(key, what));
+        }
+        return Ok(());
+    };
+    if is_reachable(address) {
+        return Ok(());
+    }
+    Err(Problem::new(key, format!("is {address:?}: give the host:port that others reach, without a scheme")))
+}
+
+/// Whether the address has the form host:port and may name a machine.
+fn is_reachable(address: &str) -> bool {
+    let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
+    let bare = host.trim_start_matches('[').trim_end_matches(']');
+    let wildcard = bare.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+    let good_host = !host.is_empty() && !host.contains(['/', ' ', '@']) && !wildcard;
+    good_host && port.parse::<u16>().is_ok_and(|port| port != 0)
+}
+
+fn check_known_peers(addresses: &str) -> Result<(), Problem> {
+    match addresses.split(',').map(str::trim).find(|address| !is_reachable(address)) {
+        Some(bad) => Err(Problem::new(
+            "known_peers",
+            format!("has {bad:?}: give the host:port of other nodes for their peers, separated by commas"),
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Plaintext must be enabled explicitly: a missing key must not disable TLS.
+fn check_tls(config: &NodeConfig) -> Result<(), Problem> {
+    let folders = [("client_tls", &config.client_tls), ("peer_tls", &config.peer_tls)];
+    match folders.into_iter().find(|(_, folder)| folder.is_none()) {
+        Some((key, _)) if !config.plaintext => Err(Problem::new(
+            key,
+            "is missing: name the folder that `dancu certs issue node` made; or, for tests on one machine, set plaintext = true",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Two listeners with the same port would fail at the start, with a less clear message.
+fn check_ports(config: &NodeConfig) -> Result<(), Problem> {
+    let mut seen: Vec<(&str, SocketAddr)> = Vec::new();
+    let http = config.http_listen.map(|address| ("http_listen", address));
+    let listeners = [("client_listen", config.client_listen), ("peer_listen", config.peer_listen)];
+    for (key, address) in listeners.into_iter().chain(http) {
+        let taken = seen.iter().find(|(_, other)| address.port() != 0 && *other == address);
+        if let Some((other, _)) = taken {
+            return Err(Problem::new(key, format!("is {address}, as {other} is: give each its own port")));
+        }
+        seen.push((key, address));
+    }
+    Ok(())
+}

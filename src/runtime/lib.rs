@@ -1,0 +1,14 @@
+//! What every dancu process needs from its environment: TLS, configuration, metrics, logging, clocks and background threads.
+//!
+//! This crate must not know the messages, the rules of the register, Raft or RocksDB. The client depends on it, so it must not
+//! install an allocator or need a C++ compiler.
+
+pub mod background;
+pub mod config;
+pub mod cork;
+pub mod http;
+pub mod load_shed;
+pub mod machine;
+pub mod metrics;
+pub mod telemetry;
+pub mod tls;

@@ -1,0 +1,145 @@
+//! Shared output of answers: their metadata (freshness, answering node, how the key was resolved), and the results of
+//! writes.
+
+use std::fmt::Display;
+use std::process::ExitCode;
+
+use dancu_domain::date;
+use dancu_proto::registry::{
+    Consistency, GuessBudget, KeyResolution, PartialDate, ResponseMeta, WriteResponse,
+};
+use serde_json::{Value, json};
+
+use super::json::word;
+use super::language::{fill, tr};
+use super::output::{Output, yes_or_no};
+use super::{Failure, json, words};
+
+/// The metadata of an answer, in one line.
+pub fn meta_text(meta: &ResponseMeta) -> String {
+    let mode = Consistency::try_from(meta.consistency_served).unwrap_or_default();
+    let age = match meta.staleness_bound_ms {
+        u32::MAX => tr("age unknown").to_owned(),
+        0 => tr("up to date").to_owned(),
+        ms => fill("at most {} ms old", &[&ms]),
+    };
+    let mode = match mode {
+        Consistency::Unspecified => "written".to_owned(),
+        mode => word(mode).replace('_', " "),
+    };
+    let values: [&dyn Display; 5] = [&meta.revision, &tr(&mode), &age, &meta.served_by, &meta.raft_term];
+    fill("revision {} · {} · {} · by {} · term {}", &values)
+}
+
+/// The metadata of an answer, as JSON.
+pub fn meta_json(meta: &ResponseMeta) -> Value {
+    let mut whole = json::whole(meta);
+    if meta.consistency_served() == Consistency::Unspecified {
+        whole["consistency_served"] = "unspecified".into();
+    }
+    whole
+}
+
+/// How the key was resolved to the person, one fact a line; empty if it named the person directly.
+pub fn resolution_text(how: &KeyResolution) -> String {
+    let merged = match how.merged_from {
+        0 => String::new(),
+        uid => fill("this record, {}, was merged into the one shown", &[&uid]) + "\n",
+    };
+    let cancelled = match (how.cancelled, how.superseded_by.as_str()) {
+        (false, _) => String::new(),
+        (true, "") => tr("this number was cancelled").to_owned() + "\n",
+        (true, number) => fill("this number was cancelled; {} took its place", &[&number]) + "\n",
+    };
+    merged + &cancelled
+}
+
+/// The remaining budget of wrong claims, as an additional line; empty if no claim was wrong.
+fn guesses_text(guesses: Option<GuessBudget>) -> String {
+    let told = |budget: GuessBudget| {
+        let last = if budget.left == 0 {
+            tr("; after one more, verifications of this person are refused until then")
+        } else {
+            ""
+        };
+        let left = fill("wrong claims left about this person until {}: {}", &[&until(&budget), &budget.left]);
+        format!("\n{left}{last}")
+    };
+    guesses.map(told).unwrap_or_default()
+}
+
+/// The same as JSON; null if no claim was wrong.
+fn guesses_json(guesses: Option<GuessBudget>) -> Value {
+    guesses.map_or(Value::Null, |budget| json!({ "left": budget.left, "until": until(&budget).to_string() }))
+}
+
+/// The day on which the wrong claims expire.
+fn until(budget: &GuessBudget) -> PartialDate {
+    date::day_in_viet_nam(budget.until_ms)
+}
+
+/// Prints an answer and its metadata, with these lines before them.
+///
+/// # Errors
+/// As [`Output::answer`].
+pub fn print(
+    output: &Output,
+    meta: Option<ResponseMeta>,
+    remark: &str,
+    json: impl FnOnce() -> Value,
+    text: impl FnOnce() -> String,
+) -> Result<ExitCode, Failure> {
+    let meta = meta.unwrap_or_default();
+    let whole = || json::joined(json(), json!({ "meta": meta_json(&meta) }));
+    output.answer(whole, text, || format!("{remark}{}", meta_text(&meta)))
+}
+
+/// Prints the verdicts on claims about a person as [`print()`] does, with the budget of wrong ones. Exit code 0 if all match, 1 if not.
+///
+/// # Errors
+/// As [`Output::answer`].
+pub fn verified(
+    output: &Output,
+    (meta, guesses): (Option<ResponseMeta>, Option<GuessBudget>),
+    remark: &str,
+    all_match: bool,
+    json: impl FnOnce() -> Value,
+    text: impl FnOnce() -> String,
+) -> Result<ExitCode, Failure> {
+    let meta = meta.unwrap_or_default();
+    let verdict =
+        || json!({ "all_match": all_match, "guesses": guesses_json(guesses), "meta": meta_json(&meta) });
+    let about = || format!("{remark}{}{}", meta_text(&meta), guesses_text(guesses));
+    output.answer(|| json::joined(json(), verdict()), text, about)?;
+    Ok(yes_or_no(all_match))
+}
+
+/// Prints the result of a write.
+///
+/// # Errors
+/// As [`Output::answer`].
+pub fn written(output: &Output, answer: WriteResponse) -> Result<ExitCode, Failure> {
+    let written = answer.written.unwrap_or_default();
+    print(
+        output,
+        answer.meta,
+        "",
+        || json::whole(&written),
+        || {
+            let did = tr(if written.changed { "written" } else { "nothing to change" });
+            let (uid, revision) = (written.person_uid, written.record_revision);
+            let mut text = fill("{}: person {}, record revision {}", &[&did, &uid, &revision]);
+            if !written.new_personal_id.is_empty() {
+                text += &format!("\n{}", fill("new personal id: {}", &[&written.new_personal_id]));
+            }
+            if !written.others.is_empty() {
+                let others: Vec<_> = written.others.iter().map(u64::to_string).collect();
+                text += &format!("\n{}", fill("changed with it: {}", &[&others.join(", ")]));
+            }
+            for doubt in written.unusual() {
+                text += &format!("\n{}", fill("please check: {}", &[&words::doubt(doubt)]));
+            }
+            text
+        },
+    )
+}

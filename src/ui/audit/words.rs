@@ -1,0 +1,225 @@
+//! Accesses in words, for tables of the command line and for the console: who, what for, and what was seen.
+
+use std::collections::BTreeMap;
+
+use dancu_client::Client;
+use dancu_domain::access;
+use dancu_proto::registry::{
+    AccessRecord, AccessedPerson, DisclosedAccess, Procedure, ReadPoliciesResponse, RequestContext,
+};
+
+use super::reason;
+use crate::language::{fill, tr};
+use crate::time;
+use crate::words::in_words;
+
+/// The names of agencies and the purposes of procedures, by their ids.
+#[derive(Debug, Clone, Default)]
+pub struct Names {
+    agencies: BTreeMap<String, String>,
+    procedures: BTreeMap<String, String>,
+}
+
+impl Names {
+    /// All names that the register has.
+    pub fn of(known: &ReadPoliciesResponse) -> Self {
+        let agencies = known.agencies.iter().map(|agency| (agency.agency_id.clone(), agency.name.clone()));
+        Self { agencies: agencies.collect(), procedures: purposes(known.procedures.iter().cloned()) }
+    }
+
+    /// Only the procedures that every register has, for a caller who may not read the others. Agencies are then shown by their ids.
+    pub fn built_in() -> Self {
+        Self { procedures: purposes(access::procedures()), ..Self::default() }
+    }
+
+    /// The names that this client may read.
+    pub async fn known_to(client: &Client) -> Self {
+        client.read_policies().await.map_or_else(|_| Self::built_in(), |known| Self::of(&known))
+    }
+
+    /// The names in disclosed accesses.
+    pub fn disclosed(accesses: &[DisclosedAccess]) -> Self {
+        let mut names = Self::default();
+        for of in accesses {
+            let context = of.access.as_ref().and_then(|access| access.context.clone()).unwrap_or_default();
+            names.agencies.insert(context.agency_id, of.agency_name.clone());
+            names.procedures.insert(context.procedure_code, of.procedure_purpose.clone());
+        }
+        names
+    }
+
+    /// The caller of an access: an agency by name and id, any other caller by its certificate.
+    pub fn caller(&self, access: &AccessRecord, context: &RequestContext) -> String {
+        let agency = agency_of(access, context);
+        match self.agencies.get(agency) {
+            Some(name) if !name.is_empty() => format!("{name} ({agency})"),
+            _ => match access.caller.split_once(' ') {
+                Some((kind, name)) => format!("{} {name}", tr(kind)),
+                None if access.caller.is_empty() => agency.to_owned(),
+                None => access.caller.clone(),
+            },
+        }
+    }
+
+    /// A procedure by its code and purpose.
+    pub fn procedure(&self, code: &str) -> String {
+        match self.procedures.get(code) {
+            Some(purpose) if !code.is_empty() && !purpose.is_empty() => format!("{code} {}", tr(purpose)),
+            _ => code.to_owned(),
+        }
+    }
+
+    /// The agencies with a name, by id.
+    pub fn agencies(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.agencies.iter().map(|(id, name)| (id.as_str(), name.as_str()))
+    }
+}
+
+fn purposes(procedures: impl Iterator<Item = Procedure>) -> BTreeMap<String, String> {
+    procedures.map(|procedure| (procedure.procedure_code, procedure.purpose)).collect()
+}
+
+/// The id of the agency that made an access; empty for operators and auditors.
+pub fn agency_of<'a>(access: &'a AccessRecord, context: &'a RequestContext) -> &'a str {
+    match access.caller.as_str() {
+        "" => context.agency_id.as_str(),
+        caller => caller.strip_prefix("agency ").unwrap_or_default(),
+    }
+}
+
+/// An access as the person concerned reads it.
+pub struct AccessInWords {
+    /// In Viet Nam.
+    pub time: String,
+    /// The agency, or another caller.
+    pub who: String,
+    /// As the caller named it.
+    pub purpose: String,
+    /// With the consent, if it is one.
+    pub basis: String,
+    /// With its purpose.
+    pub procedure: String,
+    /// What the caller learned, or why it was refused.
+    pub what: String,
+    /// Until when the person must not learn of it.
+    pub withheld: Option<String>,
+}
+
+impl AccessInWords {
+    /// Describes an access, which concerns one person.
+    pub fn of(access: &AccessRecord, names: &Names) -> Self {
+        let context = access.context.clone().unwrap_or_default();
+        let until = time::local_date;
+        Self {
+            time: time::local(access.time_ms),
+            who: names.caller(access, &context),
+            basis: [in_words(context.legal_basis()), context.consent_id].join(" ").trim().to_owned(),
+            procedure: names.procedure(&context.procedure_code),
+            purpose: context.purpose,
+            what: what(access, access.persons.first()),
+            withheld: (access.withheld_until_ms > 0)
+                .then(|| fill("withheld from the person until {}", &[&until(access.withheld_until_ms)])),
+        }
+    }
+}
+
+/// What a method shows of a person if its record names neither fields nor a result.
+pub fn shown_by(method: &str) -> &str {
+    match method {
+        "PopulationRegistry/ReadPerson"
+        | "PopulationRegistry/BatchReadPersons"
+        | "PopulationRegistry/FindPersons" => tr("the whole record"),
+        "PopulationRegistry/ReadPersonHistory" => tr("the whole record with its history"),
+        "Credentials/ReadCredentials" => tr("papers"),
+        "EidAccount/ReadEid" | "EidAccount/UseEid" => tr("electronic identity account"),
+        "Consent/Check" | "Consent/List" => tr("consents"),
+        "Audit/AccessHistory" | "Audit/DiscloseAccesses" | "Audit/Query" | "Audit/ProveInclusion" => {
+            tr("who has seen the record")
+        }
+        _ => "",
+    }
+}
+
+/// The result of a method in one word, or the description of a change.
+fn result(text: &str) -> String {
+    let is_name = text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    if is_name { text.to_lowercase().replace('_', " ") } else { text.to_owned() }
+}
+
+/// A short description of the data that an access revealed about a person.
+pub fn what(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
+    if record.code != 0 {
+        return fill("refused: {}", &[&tr(reason(record))]);
+    }
+    let told = person.map(|person| {
+        let told = person.attributes().zip(person.verdicts());
+        let words = |(attribute, verdict)| [in_words(attribute), in_words(verdict)].join(" ");
+        told.map(words).collect::<Vec<_>>()
+    });
+    match told {
+        Some(told) if !told.is_empty() => told.join(", "),
+        _ if !record.result.is_empty() => result(&record.result),
+        _ if record.fields.is_empty() => shown_by(&record.method).to_owned(),
+        _ => record.fields().map(in_words).collect::<Vec<_>>().join(", "),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{LegalBasis, PersonField};
+
+    use super::*;
+    use crate::language::{Language, within};
+
+    fn read(fields: &[PersonField]) -> AccessRecord {
+        let context = RequestContext {
+            agency_id: "BANK01".into(),
+            purpose: "credit".into(),
+            legal_basis: LegalBasis::StateFunction.into(),
+            procedure_code: "2.1".into(),
+            ..RequestContext::default()
+        };
+        AccessRecord {
+            caller: "agency BANK01".into(),
+            time_ms: 1_769_792_407_000,
+            method: "PopulationRegistry/ReadPerson".into(),
+            fields: fields.iter().map(|field| (*field).into()).collect(),
+            context: Some(context),
+            ..AccessRecord::default()
+        }
+    }
+
+    #[test]
+    fn person_reads_names_instead_of_codes() {
+        let of = |access| DisclosedAccess {
+            access: Some(access),
+            agency_name: "Ngân hàng Một".into(),
+            procedure_purpose: "opening an account".into(),
+        };
+        let names = Names::disclosed(&[of(read(&[]))]);
+        let access = AccessInWords::of(&read(&[]), &names);
+        assert_eq!(
+            [&access.time, &access.who, &access.basis, &access.procedure, &access.what],
+            [
+                "2026-01-31 00:00:07",
+                "Ngân hàng Một (BANK01)",
+                "state function",
+                "2.1 opening an account",
+                "the whole record"
+            ]
+        );
+        let vietnamese = within(Language::Vi, || {
+            let access = AccessInWords::of(&read(&[PersonField::BirthDate, PersonField::Gender]), &names);
+            [access.basis, access.what]
+        });
+        assert_eq!(vietnamese, ["chức năng nhà nước", "ngày sinh, giới tính"]);
+    }
+
+    #[test]
+    fn withheld_access_says_until_when() {
+        let access = AccessRecord { withheld_until_ms: 1_769_792_407_000, ..read(&[]) };
+        let words = AccessInWords::of(&access, &Names::built_in());
+        assert_eq!(words.withheld.as_deref(), Some("withheld from the person until 2026-01-31"));
+        assert_eq!((words.who.as_str(), words.procedure.as_str()), ("agency BANK01", "2.1"));
+    }
+}

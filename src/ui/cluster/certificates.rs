@@ -1,0 +1,40 @@
+//! The expiry of a node's certificates, read from its status.
+
+use dancu_proto::cluster::{CertificateStatus, NodeStatus};
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::tls::{Circle, Ends, Expiring, Notice, date};
+use serde_json::{Value, json};
+
+/// The certificates of a node, as JSON.
+pub fn status_json(node: &NodeStatus) -> Value {
+    let one = |one: &CertificateStatus| {
+        json!({
+            "listener": one.listener,
+            "ends": date(one.ends_ms / 1000),
+            "authority_ends": date(one.authority_ends_ms / 1000),
+        })
+    };
+    node.certificates.iter().map(one).collect()
+}
+
+/// Notices about certificates that expire soon or have expired.
+pub fn notices(node: &NodeStatus) -> Vec<Notice> {
+    let now = now_ms() / 1000;
+    ends(node).flat_map(|(circle, ends)| ends.notices(circle, now)).collect()
+}
+
+/// The same without words: what expires at which listener, and when, in milliseconds since 1970.
+pub fn due(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = (Circle, Expiring, u64)> {
+    let due = move |(circle, ends): (Circle, Ends)| {
+        ends.due(now_ms / 1000).map(move |(what, ends)| (circle, what, ends * 1000))
+    };
+    ends(node).flat_map(due)
+}
+
+pub fn ends(node: &NodeStatus) -> impl Iterator<Item = (Circle, Ends)> {
+    node.certificates.iter().map(|one| {
+        let ends = Ends { certificate: one.ends_ms / 1000, authority: one.authority_ends_ms / 1000 };
+        let circle = if one.listener == Circle::Peers.name() { Circle::Peers } else { Circle::Clients };
+        (circle, ends)
+    })
+}

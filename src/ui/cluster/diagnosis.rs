@@ -1,0 +1,241 @@
+//! Diagnoses a cluster from the states of its nodes: the most important problem in one line, with the remedy.
+//!
+//! | finding | writes | exit code of `dancu cluster status` |
+//! |---|---|---|
+//! | `Well` | possible | 0 |
+//! | `Waiting`: no cluster was formed yet | none yet | 0 |
+//! | `Trouble`: needs attention | possible | 0, with `--check` 1 |
+//! | `NoWrites` | impossible | 3 |
+
+#[cfg(test)]
+mod tests;
+
+use dancu_proto::cluster::{NodeState, NodeStatus};
+
+use crate::language::{fill, tr};
+
+/// Severity of a diagnosis.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Finding {
+    /// No problem.
+    Well,
+    /// The contacted node waits for a cluster.
+    Waiting,
+    /// There is a problem, but writes are possible.
+    Trouble,
+    /// No write can be acknowledged.
+    NoWrites,
+}
+
+impl Finding {
+    /// The name in JSON output.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Well => "well",
+            Self::Waiting => "waiting",
+            Self::Trouble => "trouble",
+            Self::NoWrites => "no_writes",
+        }
+    }
+}
+
+/// A severity and its description.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Diagnosis {
+    /// The severity.
+    pub finding: Finding,
+    /// The problem and its remedy, in one line.
+    pub text: String,
+}
+
+impl Diagnosis {
+    fn new(finding: Finding, text: impl Into<String>) -> Self {
+        Self { finding, text: text.into() }
+    }
+
+    /// Diagnoses a single node.
+    pub fn of_node(node: &NodeStatus) -> Self {
+        match trouble(node) {
+            _ if node.state() == NodeState::Waiting => waiting(node),
+            Some(trouble) => Self::new(Finding::Trouble, format!("{} {}", name(node), trouble.text())),
+            None => Self::new(Finding::Well, tr("all well")),
+        }
+    }
+
+    /// Diagnoses a cluster. The first node is the contacted one; the states of the others are as it sees them.
+    pub fn of(nodes: &[NodeStatus]) -> Self {
+        let Some(asked) = nodes.first() else {
+            return Self::new(Finding::NoWrites, tr("no node answers"));
+        };
+        if asked.state() == NodeState::Waiting {
+            return waiting(asked);
+        }
+        if asked.removed {
+            let what = fill("{} was removed from the cluster: ask another node (-e)", &[&name(asked)]);
+            return Self::new(Finding::NoWrites, what);
+        }
+        let voters: Vec<_> = nodes.iter().filter(|node| node.voter).collect();
+        let (needed, taking_part) =
+            (voters.len() / 2 + 1, voters.iter().filter(|node| takes_part(node)).count());
+        let missing: Vec<_> = voters.iter().filter(|node| !takes_part(node)).map(|node| name(node)).collect();
+        if taking_part < needed {
+            let what = fill(
+                "NO WRITES: {} of {} voters can be reached, {} are needed. Start {} again, or repair the network. If \
+                 they are lost for good: `dancu recover look`",
+                &[&taking_part, &voters.len(), &needed, &missing.join(tr(" and "))],
+            );
+            return Self::new(Finding::NoWrites, what);
+        }
+        if leader_id(nodes).is_none() {
+            let what =
+                "NO WRITES: no node leads. An election takes seconds; if it lasts, the nodes' logs say why";
+            return Self::new(Finding::NoWrites, tr(what));
+        }
+        if nodes.iter().any(|node| node.awaits_confirmation) {
+            let what = "AGENCIES ARE REFUSED: the register continues from an earlier state. `dancu recover confirm` shows the lost changes, and \
+                        lets them in";
+            return Self::new(Finding::Trouble, tr(what));
+        }
+        degraded(nodes, taking_part - needed, &missing)
+    }
+}
+
+fn waiting(node: &NodeStatus) -> Diagnosis {
+    let peer = node.member.as_ref().map(|member| member.peer_address.clone()).unwrap_or_default();
+    let what = fill(
+        "no cluster yet: {} waits for one. Form it with `dancu cluster init`, or ask a cluster to take it in with `dancu cluster add \
+         {}`",
+        &[&name(node), &peer],
+    );
+    Diagnosis::new(Finding::Waiting, what)
+}
+
+/// A majority takes part: describes other problems.
+fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis {
+    let troubled: Vec<_> = nodes.iter().filter_map(|node| Some((node, trouble(node)?))).collect();
+    // Voters first, because writes depend on them.
+    let first = troubled.iter().find(|(node, _)| node.voter).or(troubled.first());
+    let Some((node, trouble)) = first else {
+        return Diagnosis::new(Finding::Well, fill("all well: {} nodes", &[&nodes.len()]));
+    };
+    let mut text = format!("{} {}", name(node), trouble.text());
+    if troubled.len() > 1 {
+        text += &fill(" (and {} more, see below)", &[&(troubled.len() - 1)]);
+    }
+    // A leader may write nothing while two voters differ.
+    let leads_well =
+        !nodes.iter().any(|node| node.state() == NodeState::Leader && !node.not_ready.is_empty());
+    if !missing.is_empty() && leads_well {
+        text += &match spare {
+            0 => tr(". Writes continue; one more voter lost stops all writes").to_owned(),
+            spare => fill(". Writes continue; they survive the loss of {} more", &[&spare]),
+        };
+    }
+    Diagnosis::new(Finding::Trouble, text)
+}
+
+/// The problem of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Trouble {
+    /// It does not answer.
+    Silent,
+    /// It runs with an empty data folder.
+    Emptied,
+    /// It has left service.
+    OutOfService,
+    /// It answers no linearizable calls.
+    NotReady,
+    /// This percentage of its disk is free.
+    DiskFills(u64),
+    /// Its backup fails, is old or incomplete.
+    Backup,
+}
+
+impl Trouble {
+    /// The rest of a sentence after the node's name.
+    fn text(self) -> String {
+        let text = match self {
+            Self::Silent => "does not answer: start it again, or repair the network",
+            Self::Emptied => "lost its data folder: see below",
+            Self::OutOfService => "is out of service: see below",
+            Self::NotReady => "is not ready: see below",
+            Self::Backup => "cannot keep the backup up to date: see below",
+            Self::DiskFills(free) => return fill("has {} % of its disk left: make room", &[&free]),
+        };
+        tr(text).to_owned()
+    }
+}
+
+/// The problem of a node, if it has one.
+pub fn trouble(node: &NodeStatus) -> Option<Trouble> {
+    let free = (node.disk_free_bytes * 100).checked_div(node.disk_size_bytes);
+    match node.state() {
+        NodeState::Unspecified => Some(Trouble::Silent),
+        NodeState::Waiting => Some(Trouble::Emptied),
+        NodeState::OutOfService => Some(Trouble::OutOfService),
+        _ if !node.not_ready.is_empty() => Some(Trouble::NotReady),
+        _ if free.is_some_and(|free| free < 10) => free.map(Trouble::DiskFills),
+        _ => node.backup.as_ref().filter(|backup| !backup.problem.is_empty()).map(|_| Trouble::Backup),
+    }
+}
+
+fn takes_part(node: &NodeStatus) -> bool {
+    matches!(node.state(), NodeState::Follower | NodeState::Candidate | NodeState::Leader)
+}
+
+/// The id of the leader: it says so itself or, if the contacted node does not reach it, a majority follows it.
+pub fn leader_id(nodes: &[NodeStatus]) -> Option<u64> {
+    let leaders = nodes.iter().filter(|node| node.state() == NodeState::Leader);
+    if let Some(leader) = leaders.max_by_key(|node| node.term) {
+        return Some(id(leader));
+    }
+    let voters = || nodes.iter().filter(|node| node.voter);
+    let follows = |leader: u64| voters().filter(|node| takes_part(node) && node.leader_id == leader).count();
+    let mut named = voters().map(|node| node.leader_id);
+    named.find(|leader| *leader != 0 && follows(*leader) > voters().count() / 2)
+}
+
+/// Whether the cluster is probably in an election: most voters are reachable, but none leads. The state may soon
+/// change.
+pub fn is_electing(nodes: &[NodeStatus]) -> bool {
+    let voters = || nodes.iter().filter(|node| node.voter);
+    voters().filter(|node| takes_part(node)).count() > voters().count() / 2
+        && !nodes.iter().any(|node| node.state() == NodeState::Leader)
+}
+
+/// The objection to removing a node from the cluster; `None` for most nodes.
+pub fn against_removal(nodes: &[NodeStatus], node_id: u64) -> Option<String> {
+    let is_it = |node: &&NodeStatus| id(node) == node_id;
+    let it = nodes.iter().filter(is_it).find(|node| node.voter)?;
+    let others: Vec<_> = nodes.iter().filter(|node| node.voter && !is_it(node)).collect();
+    let missing: Vec<_> = others.iter().filter(|node| !takes_part(node)).map(|node| name(node)).collect();
+    let (left, needed) = (others.len() - missing.len(), others.len() / 2 + 1);
+    let who = missing.join(" and ");
+    if left < needed {
+        return Some(format!(
+            "without {} there are {} voters, {left} of them can be reached, and {needed} are needed for any write. Start {who} again first",
+            name(it),
+            others.len()
+        ));
+    }
+    (takes_part(it) && !missing.is_empty()).then(|| {
+        format!(
+            "{} votes and works, and {who} cannot be reached: is it the node that you want to remove?",
+            name(it)
+        )
+    })
+}
+
+/// The id of a node; 0 for one that is no member.
+pub fn id(node: &NodeStatus) -> u64 {
+    node.member.as_ref().map_or(0, |member| member.node_id)
+}
+
+/// The name of a node in a text.
+pub fn name(node: &NodeStatus) -> String {
+    match &node.member {
+        Some(member) if !member.name.is_empty() => member.name.clone(),
+        Some(member) => format!("node {}", member.node_id),
+        None => "a node".to_owned(),
+    }
+}

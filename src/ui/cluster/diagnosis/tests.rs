@@ -1,0 +1,143 @@
+//! Diagnoses of clusters in all states, in both languages.
+
+use std::collections::BTreeSet;
+
+use dancu_proto::cluster::Member;
+
+use super::*;
+use crate::language::{Language, within};
+
+/// Nodes n1, n2, ..: voters in these states, then learners.
+fn nodes(voters: &[NodeState], learners: &[NodeState]) -> Vec<NodeStatus> {
+    let all = voters.iter().map(|state| (state, true)).chain(learners.iter().map(|state| (state, false)));
+    let node = |(node_id, (state, voter)): (u64, (&NodeState, bool))| NodeStatus {
+        member: Some(Member { node_id, name: format!("n{node_id}"), ..Member::default() }),
+        state: (*state).into(),
+        voter,
+        ..NodeStatus::default()
+    };
+    (1..).zip(all).map(node).collect()
+}
+
+use NodeState::{Candidate, Follower, Leader, Learner, OutOfService, Unspecified as Gone, Waiting};
+
+#[test]
+fn line_names_the_problem_and_the_remedy() {
+    let cases: [(&[NodeState], &[NodeState], Finding, &str); 10] = [
+        (&[Leader, Follower, Follower], &[Learner], Finding::Well, "all well: 4 nodes"),
+        (&[Waiting], &[], Finding::Waiting, "no cluster yet: n1 waits"),
+        (&[Leader, Follower, Gone], &[Learner], Finding::Trouble, "n3 does not answer"),
+        (&[Leader, Follower, Gone], &[], Finding::Trouble, "one more voter lost stops all writes"),
+        (
+            &[Leader, Follower, Follower, Follower, Waiting],
+            &[],
+            Finding::Trouble,
+            "they survive the loss of 1 more",
+        ),
+        (
+            &[Leader, Follower, Follower],
+            &[Gone, Gone],
+            Finding::Trouble,
+            "n4 does not answer: start it again, or repair the network (and 1 more",
+        ),
+        (&[Leader, Follower, OutOfService], &[Gone], Finding::Trouble, "n3 is out of service"),
+        (
+            &[Follower, Gone, Gone],
+            &[Learner],
+            Finding::NoWrites,
+            "NO WRITES: 1 of 3 voters can be reached, 2 are needed. Start n2 and n3",
+        ),
+        (&[Leader, Gone, OutOfService], &[], Finding::NoWrites, "NO WRITES: 1 of 3"),
+        (&[Candidate, Follower, Gone], &[], Finding::NoWrites, "NO WRITES: no node leads"),
+    ];
+    for (voters, learners, finding, part) in cases {
+        let nodes = nodes(voters, learners);
+        let diagnosis = Diagnosis::of(&nodes);
+        assert_eq!(diagnosis.finding, finding, "{diagnosis:?}");
+        assert!(diagnosis.text.contains(part), "{part:?} is not in {:?}", diagnosis.text);
+        assert!(!diagnosis.text.contains('\n'));
+        let is_electing = finding == Finding::NoWrites && part.ends_with("leads");
+        assert_eq!(super::is_electing(&nodes), is_electing, "{voters:?}");
+    }
+}
+
+#[test]
+fn each_line_has_a_translation() {
+    let mut refused = nodes(&[Leader, Follower, Follower], &[]);
+    refused[0].awaits_confirmation = true;
+    let mut removed = nodes(&[Leader], &[]);
+    removed[0].removed = true;
+    let mut full = nodes(&[Leader, Follower, Follower], &[]);
+    (full[1].disk_size_bytes, full[1].disk_free_bytes) = (100, 9);
+    let clusters = [
+        Vec::new(),
+        refused,
+        removed,
+        full,
+        nodes(&[Waiting], &[]),
+        nodes(&[Leader], &[]),
+        nodes(&[Leader, Follower, Gone], &[Gone]),
+        nodes(&[Leader, Follower, Follower, Follower, Waiting], &[]),
+        nodes(&[Leader, Follower, OutOfService], &[]),
+        nodes(&[Follower, Gone, Gone], &[]),
+        nodes(&[Candidate, Follower], &[]),
+    ];
+    for cluster in clusters {
+        let [english, vietnamese] =
+            [Language::En, Language::Vi].map(|language| within(language, || Diagnosis::of(&cluster)));
+        assert_eq!(english.finding, vietnamese.finding);
+        let words = |text: &str| text.split(' ').map(str::to_owned).collect::<BTreeSet<_>>();
+        let common = &words(&english.text) & &words(&vietnamese.text);
+        for word in ["the", "answer:", "answers", "again", "all", "is", "more,", "continue;", "and"] {
+            assert!(!common.contains(word), "{word:?} in {}", vietnamese.text);
+        }
+    }
+}
+
+#[test]
+fn leader_unreachable_from_the_contacted_node_counts() {
+    let mut cluster = nodes(&[Follower, Gone, Follower], &[]);
+    assert_eq!(Diagnosis::of(&cluster).finding, Finding::NoWrites);
+    cluster.iter_mut().for_each(|node| node.leader_id = 2);
+    let diagnosis = Diagnosis::of(&cluster);
+    assert_eq!(diagnosis.finding, Finding::Trouble);
+    assert!(diagnosis.text.starts_with("n2 does not answer"), "{}", diagnosis.text);
+}
+
+#[test]
+fn answering_node_may_have_a_problem() {
+    let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+    (cluster[1].disk_size_bytes, cluster[1].disk_free_bytes) = (1000, 100);
+    assert_eq!(Diagnosis::of(&cluster).finding, Finding::Well);
+    cluster[1].disk_free_bytes = 99;
+    assert!(Diagnosis::of(&cluster).text.starts_with("n2 has 9 % of its disk left"));
+    "its audit log is closed".clone_into(&mut cluster[2].not_ready);
+    let diagnosis = Diagnosis::of(&cluster);
+    assert!(diagnosis.text.contains("and 1 more, see below"), "{}", diagnosis.text);
+    assert_eq!(Diagnosis::of_node(&cluster[0]).finding, Finding::Well);
+    assert_eq!(Diagnosis::of_node(&cluster[2]).finding, Finding::Trouble);
+    cluster[0].removed = true;
+    assert!(Diagnosis::of(&cluster).text.contains("n1 was removed from the cluster"));
+}
+
+#[test]
+fn leader_in_doubt_promises_no_writes() {
+    let mut cluster = nodes(&[Leader, Follower, Gone], &[]);
+    assert!(Diagnosis::of(&cluster).text.contains("Writes continue"));
+    "its state differs from that of n2".clone_into(&mut cluster[0].not_ready);
+    let text = Diagnosis::of(&cluster).text;
+    assert!(text.contains("n1 is not ready") && !text.contains("Writes"), "{text}");
+}
+
+#[test]
+fn suspicious_removal_is_questioned() {
+    let against = |voters: &[NodeState], id| against_removal(&nodes(voters, &[Learner]), id);
+    assert_eq!(against(&[Leader, Follower, Follower], 2), None);
+    assert_eq!(against(&[Leader, Follower, Gone], 3), None, "the dead one");
+    assert_eq!(against(&[Leader, Follower, Gone], 4), None, "a learner");
+    assert_eq!(against(&[Leader, Follower, Gone], 9), None, "no member");
+    let stops = against(&[Leader, Follower, Gone], 2).unwrap();
+    assert!(stops.contains("1 of them can be reached, and 2 are needed"), "{stops}");
+    let healthy = against(&[Leader, Follower, Follower, Follower, Gone], 2).unwrap();
+    assert!(healthy.contains("n2 votes and works, and n5 cannot be reached"), "{healthy}");
+}

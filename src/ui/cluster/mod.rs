@@ -1,0 +1,19 @@
+//! The state of a cluster in words, for `dancu cluster` and the console.
+
+pub mod advice;
+pub mod certificates;
+pub mod diagnosis;
+pub mod status;
+pub mod upgrade;
+
+pub use advice::{Advice, Place, Urgency, advice};
+pub use diagnosis::{Diagnosis, Finding, id, is_electing, leader_id, name, trouble};
+pub use status::{lag, node_json, state_word, status_text, under_way};
+pub use upgrade::Upgrade;
+
+use dancu_proto::registry::FeedFollower;
+
+/// The revisions that a consumer lacks when the register is at `revision`; `None` while it receives its first copy.
+pub fn behind(follower: &FeedFollower, revision: u64) -> Option<u64> {
+    (follower.complete_revision != 0).then(|| revision.saturating_sub(follower.complete_revision))
+}

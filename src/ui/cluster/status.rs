@@ -1,0 +1,182 @@
+//! The state of the nodes of a cluster, as JSON and as a table.
+
+use std::fmt::Write as _;
+
+use dancu_proto::cluster::{NodeState, NodeStatus};
+use serde_json::{Value, json};
+
+use super::diagnosis::{Diagnosis, id};
+use super::upgrade::Upgrade;
+use crate::cluster::certificates;
+use crate::json::{joined, whole, word};
+use crate::language::{Language, fill, within};
+use crate::output::{binary, folded, grouped, table_that_fits};
+use crate::time::utc;
+
+/// The name of a node's state.
+pub fn state_word(state: NodeState) -> String {
+    match state {
+        NodeState::Unspecified => "unreachable".to_owned(),
+        state => word(state).replace('_', " "),
+    }
+}
+
+/// Entries that the leader has and the node has not applied; `None` if the leader is unknown.
+pub fn lag(node: &NodeStatus, nodes: &[NodeStatus]) -> Option<u64> {
+    let leader = nodes.iter().filter(|n| n.state() == NodeState::Leader).max_by_key(|n| n.term)?;
+    (node.state() != NodeState::Unspecified).then(|| leader.last_log_index.saturating_sub(node.applied_index))
+}
+
+pub fn nodes_json(nodes: &[NodeStatus]) -> Vec<Value> {
+    nodes.iter().map(|node| node_json(node, nodes)).collect()
+}
+
+/// A node as JSON. Its leader is searched among `nodes`.
+pub fn node_json(n: &NodeStatus, nodes: &[NodeStatus]) -> Value {
+    let in_words = json!({
+        "member": whole(&n.member.clone().unwrap_or_default()),
+        "state": state_word(n.state()),
+        "lag": lag(n, nodes),
+        "certificates": certificates::status_json(n),
+        "calls": n.calls.map(|it| joined(whole(&it), json!({ "since": utc(it.since_ms) }))),
+        "backup": n.backup.as_ref().map(|it| joined(whole(it), json!({ "newest": utc(it.newest_ms) }))),
+        "level": n.levels.as_ref().map(whole),
+    });
+    let mut status = joined(whole(n), in_words);
+    // They are there as "level".
+    status.as_object_mut().and_then(|fields| fields.remove("levels"));
+    status
+}
+
+/// The columns of the table, and the order in which they are dropped on a narrow terminal.
+const COLUMNS: [(&str, u8); 13] = [
+    ("node", 0),
+    ("name", 0),
+    ("role", 4),
+    ("state", 0),
+    ("term", 10),
+    ("applied", 9),
+    ("lag", 1),
+    ("revision", 7),
+    ("staleness", 6),
+    ("data", 5),
+    ("free", 2),
+    ("version", 3),
+    ("address", 8),
+];
+
+/// The diagnosis, the table of nodes, and the problems of each node.
+pub fn status_text(cluster_id: &str, nodes: &[NodeStatus]) -> String {
+    described(&Diagnosis::of(nodes), cluster_id, nodes)
+}
+
+/// The same with a given diagnosis.
+pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) -> String {
+    let mut nodes = nodes.to_vec();
+    nodes.sort_by_key(id);
+    let rows = nodes.iter().map(|n| status_row(n, &nodes)).collect();
+    // The Vietnamese headings are about people: "role" is there the role in a household.
+    let shown = within(Language::En, || table_that_fits(&COLUMNS, rows));
+    let title = if cluster_id.is_empty() { String::new() } else { format!("cluster {cluster_id}\n") };
+    let mut text = format!("{}\n{title}{shown}", folded(&diagnosis.text));
+    for node in &nodes {
+        let member = node.member.clone().unwrap_or_default();
+        let trouble = match node.state() {
+            _ if !node.problem.is_empty() => node.problem.clone(),
+            // The first line already names the missing cluster.
+            NodeState::Waiting => continue,
+            _ => node.not_ready.clone(),
+        };
+        let backup = node.backup.iter().filter(|backup| !backup.problem.is_empty());
+        let backup = backup.map(|backup| fill("its backup: {}", &[&backup.problem]));
+        let trouble = Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(backup);
+        let notices = certificates::notices(node).into_iter().map(|notice| notice.to_string());
+        for what in trouble.chain(under_way(node)).chain(notices) {
+            let line = folded(&format!("node {} {}: {what}", member.node_id, member.name));
+            write!(text, "\n{line}").expect("a string takes it");
+        }
+    }
+    if let Some(remark) = Upgrade::of(&nodes).and_then(|upgrade| upgrade.remark()) {
+        write!(text, "\n{}", folded(&remark)).expect("a string takes it");
+    }
+    text
+}
+
+/// Unfinished operations of a node: a snapshot that it receives, a change of voters, which the leader finishes, and long work in the
+/// background.
+pub fn under_way(n: &NodeStatus) -> Vec<String> {
+    let ids = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
+    let receiving = n.receiving.map(|it| {
+        let percent = it.present_bytes.saturating_mul(100) / it.size_bytes.max(1);
+        fill("it receives a snapshot and has {} % of {}", &[&percent, &binary(it.size_bytes)])
+    });
+    let change = n.voter_change.as_ref().filter(|_| n.state() == NodeState::Leader).map(|it| {
+        fill(
+            "the voters change from {} to {}: until that is finished, writes need a majority of both",
+            &[&ids(&it.before), &ids(&it.after)],
+        )
+    });
+    let background = n.background.iter().filter_map(|it| {
+        let what = match it.task.as_str() {
+            "backup" => "it writes the whole state to the backup: {} % of {}",
+            "snapshot" => "it makes a snapshot: {} % of {}",
+            "statistics" => "it counts people for statistics: {} % of {}",
+            _ => return None,
+        };
+        let size = if it.task == "statistics" { grouped(it.size) } else { binary(it.size) };
+        Some(fill(what, &[&(it.done.saturating_mul(100) / it.size.max(1)), &size]))
+    });
+    receiving.into_iter().chain(change).chain(background).collect()
+}
+
+fn status_row(n: &NodeStatus, nodes: &[NodeStatus]) -> Vec<String> {
+    let member = n.member.clone().unwrap_or_default();
+    let reached = n.state() != NodeState::Unspecified;
+    let shown = |is_known: bool, text: String| if is_known { text } else { "-".to_owned() };
+    let number = |value: u64| shown(reached, value.to_string());
+    let is_measured = n.disk_size_bytes != 0;
+    vec![
+        member.node_id.to_string(),
+        member.name.clone(),
+        word(member.role()).to_owned(),
+        state_word(n.state()),
+        number(n.term),
+        number(n.applied_index),
+        lag(n, nodes).map_or_else(|| "-".to_owned(), |lag| lag.to_string()),
+        number(n.revision),
+        shown(reached && n.staleness_bound_ms != u32::MAX, format!("{} ms", n.staleness_bound_ms)),
+        shown(is_measured, binary(n.data_bytes)),
+        shown(is_measured, binary(n.disk_free_bytes)),
+        shown(!n.version.is_empty(), n.version.clone()),
+        member.client_address,
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::cluster::{BackgroundProgress, Member};
+    use dancu_runtime::metrics::BACKGROUND;
+
+    use super::*;
+
+    #[test]
+    fn background_work_says_how_far_it_is() {
+        for task in BACKGROUND {
+            let progress = BackgroundProgress { task: task.to_owned(), done: 3 << 20, size: 12 << 20 };
+            let node = NodeStatus { background: vec![progress], ..NodeStatus::default() };
+            let [line] = &under_way(&node)[..] else { panic!("{task} has no text") };
+            assert!(line.contains("25 % of 12"), "{line}");
+        }
+    }
+
+    #[test]
+    fn missing_measurements_are_empty() {
+        let member = Member { node_id: 3, name: "central-3".to_owned(), ..Member::default() };
+        let node = NodeStatus { member: Some(member), staleness_bound_ms: u32::MAX, ..NodeStatus::default() };
+        for state in [NodeState::Unspecified, NodeState::Follower] {
+            let node = NodeStatus { state: state.into(), ..node.clone() };
+            let text = status_text("c", &[node]);
+            assert!(text.contains("central-3") && !text.contains(&u32::MAX.to_string()), "{text}");
+        }
+    }
+}

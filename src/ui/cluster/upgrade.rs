@@ -1,0 +1,196 @@
+//! The progress of an upgrade: the cluster version, the next one, and the nodes that hold it back.
+
+use std::fmt::Write as _;
+
+use dancu_domain::level;
+use dancu_proto::cluster::{NodeState, NodeStatus};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::language::fill;
+use crate::output::{folded, table};
+use crate::time::{local, utc};
+
+/// The progress of an upgrade.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Upgrade {
+    /// The level of the cluster.
+    pub level: u32,
+    /// The highest level that any node supports.
+    pub highest: u32,
+    /// The version of that node.
+    version: String,
+    /// When the leader raises the level by itself, in milliseconds since 1970; 0 while a node keeps it.
+    pub rises_at_ms: u64,
+    /// The nodes that keep the level.
+    pub waits_for: Vec<Keeper>,
+}
+
+impl Upgrade {
+    /// The progress for these nodes; `None` if none of them reports its level.
+    pub fn of(nodes: &[NodeStatus]) -> Option<Self> {
+        let levels = || nodes.iter().filter_map(|node| node.levels.as_ref());
+        let newest = nodes.iter().max_by_key(|node| node.levels.as_ref().map(|levels| levels.highest))?;
+        let (level, highest) = (levels().map(|it| it.level).max()?, newest.levels.as_ref()?.highest);
+        let mut upgrade = Self {
+            level,
+            highest,
+            version: newest.version.clone(),
+            rises_at_ms: levels().map(|it| it.rises_at_ms).max()?,
+            waits_for: Vec::new(),
+        };
+        if !upgrade.is_finished() {
+            upgrade.waits_for = nodes.iter().filter_map(|node| upgrade.keeper(node)).collect();
+        }
+        Some(upgrade)
+    }
+
+    /// Whether the cluster is at the highest level that its nodes support.
+    pub fn is_finished(&self) -> bool {
+        self.level >= self.highest
+    }
+
+    fn keeper(&self, node: &NodeStatus) -> Option<Keeper> {
+        let member = node.member.clone().unwrap_or_default();
+        let name = &member.name;
+        let help = match (node.state(), &node.levels) {
+            (NodeState::Unspecified | NodeState::Waiting | NodeState::OutOfService, _) => {
+                format!(
+                    "does not take part: start it, or `dancu cluster remove {name}` if it is gone for good"
+                )
+            }
+            (_, Some(levels)) if levels.held => {
+                "holds the level: `dancu cluster upgrade --now` lifts that".to_owned()
+            }
+            (_, Some(levels)) if levels.highest > self.level => return None,
+            _ => format!("install version {} on it, and restart it", self.version),
+        };
+        let version = if node.version.is_empty() { "-".to_owned() } else { node.version.clone() };
+        Some(Keeper { node_id: member.node_id, name: member.name, version, help })
+    }
+
+    pub fn json(&self) -> Value {
+        json!({
+            "level": self.level,
+            "highest": self.highest,
+            "finished": self.is_finished(),
+            "rises_at": (self.rises_at_ms != 0).then(|| utc(self.rises_at_ms)),
+            "waits_for": self.waits_for,
+        })
+    }
+
+    pub fn text(&self) -> String {
+        let Self { level, highest, .. } = self;
+        if self.is_finished() {
+            return format!("level {level}, the highest that these nodes support: nothing to do");
+        }
+        let added: Vec<&str> =
+            (*level + 1..=*highest).map(level::added).filter(|added| !added.is_empty()).collect();
+        let added = if added.is_empty() { String::new() } else { format!(" ({})", added.join("; ")) };
+        let mut text =
+            folded(&format!("level {level}; version {} supports level {highest}{added}", self.version));
+        if self.waits_for.is_empty() {
+            let when = match self.rises_at_ms {
+                0 => "as soon as the leader has heard it from all nodes for long enough".to_owned(),
+                at => format!("at {} (UTC+7)", local(at)),
+            };
+            let line = format!(
+                "All nodes support it. The level rises {when}; `--now` raises it at once, `--hold` keeps level {level}. Until then each node can \
+                 go back to its former version, and afterwards none can"
+            );
+            write!(text, "\n{}", folded(&line)).expect("a string takes it");
+            return text;
+        }
+        let row =
+            |it: &Keeper| vec![it.node_id.to_string(), it.name.clone(), it.version.clone(), it.help.clone()];
+        let rows =
+            table(&["node", "name", "version", "what to do"], self.waits_for.iter().map(row).collect());
+        write!(text, "\nThe level rises by itself once all nodes support more. It waits for:\n{rows}")
+            .expect("a string takes it");
+        text
+    }
+
+    /// A one-line notice for other commands; `None` if there is nothing to do.
+    pub fn remark(&self) -> Option<String> {
+        let Self { level, highest, .. } = self;
+        (!self.is_finished()).then(|| {
+            fill(
+                "the cluster is at level {} of {}: `dancu cluster upgrade` shows when it rises and what it waits for",
+                &[level, highest],
+            )
+        })
+    }
+}
+
+/// A node that keeps the level of its cluster.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub struct Keeper {
+    node_id: u64,
+    pub name: String,
+    version: String,
+    /// The remedy for the operator.
+    help: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use dancu_proto::cluster::{LevelStatus, Member};
+
+    fn node(node_id: u64, state: NodeState, levels: Option<LevelStatus>) -> NodeStatus {
+        NodeStatus {
+            member: Some(Member { node_id, name: format!("n{node_id}"), ..Member::default() }),
+            state: state.into(),
+            version: if levels.is_some() { "0.9.0".to_owned() } else { String::new() },
+            levels,
+            ..NodeStatus::default()
+        }
+    }
+
+    const NEW: LevelStatus = LevelStatus { level: 3, lowest: 0, highest: 4, held: false, rises_at_ms: 0 };
+
+    #[test]
+    fn node_that_keeps_the_level_is_named_with_a_remedy() {
+        use NodeState::{Follower, Leader, Learner, Unspecified};
+        let leader = node(1, Leader, Some(NEW));
+        let nodes = [
+            leader.clone(),
+            node(2, Follower, Some(LevelStatus { held: true, ..NEW })),
+            node(3, Follower, None),
+            node(4, Learner, Some(LevelStatus { highest: 3, ..NEW })),
+            node(5, Unspecified, None),
+            node(6, Learner, Some(NEW)),
+        ];
+        let upgrade = Upgrade::of(&nodes).unwrap();
+        let found: Vec<(u64, &str)> = upgrade.waits_for.iter().map(|it| (it.node_id, &*it.help)).collect();
+        let expected = [
+            (2, "--now"),
+            (3, "install version 0.9.0"),
+            (4, "install version 0.9.0"),
+            (5, "cluster remove n5"),
+        ];
+        assert_eq!(found.len(), expected.len(), "{found:?}");
+        for ((id, help), (expected, part)) in found.into_iter().zip(expected) {
+            assert!(id == expected && help.contains(part), "{id}: {help}");
+        }
+        let text = upgrade.text();
+        assert!(text.contains("level 3; version 0.9.0 supports level 4") && text.contains("n5"), "{text}");
+        assert!(upgrade.remark().is_some());
+        assert_eq!(Upgrade::of(&[node(3, Follower, None)]), None, "all are of an earlier version");
+    }
+
+    #[test]
+    fn level_without_obstacles_has_a_time() {
+        let due = LevelStatus { rises_at_ms: 1_769_792_407_000, ..NEW };
+        let mut nodes = [node(1, NodeState::Leader, Some(due)), node(2, NodeState::Follower, Some(NEW))];
+        let upgrade = Upgrade::of(&nodes).unwrap();
+        assert!(upgrade.text().contains("2026-01-31 00:00:07"), "{}", upgrade.text());
+        assert_eq!(upgrade.json()["rises_at"], "2026-01-30T17:00:07Z");
+        for node in &mut nodes {
+            node.levels = Some(LevelStatus { level: 4, ..NEW });
+        }
+        let upgrade = Upgrade::of(&nodes).unwrap();
+        assert!(upgrade.is_finished() && upgrade.remark().is_none());
+        assert!(upgrade.text().contains("nothing to do") && upgrade.json()["rises_at"].is_null());
+    }
+}

@@ -1,0 +1,333 @@
+//! Figures as a table, CSV and JSON; and the pyramid of ages: men to the left, women to the right, the oldest on top.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use dancu_proto::registry::{
+    Gender, PartialDate, ResponseMeta, StatisticsCount, StatisticsGroup, StatisticsProvince,
+};
+use serde_json::{Map, Value, json};
+
+use crate::answer::meta_json;
+use crate::json::{whole, word};
+use crate::language::{fill, tr};
+use crate::output::{grouped, table};
+use crate::{Failure, language};
+
+/// A property in a table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Column {
+    /// The kind of event.
+    Event,
+    /// The month of events.
+    Month,
+    /// The province.
+    Province,
+    /// The former province of a move.
+    From,
+    /// The gender.
+    Gender,
+    /// The age in steps of five years.
+    Age,
+    /// The age in years.
+    YearOfAge,
+}
+
+impl Column {
+    /// The columns of a table with these groups, in the order of its rows.
+    pub fn of(by: &[StatisticsGroup], events: bool) -> Vec<Self> {
+        let provinces = by.contains(&StatisticsGroup::Province);
+        let all = [
+            (Self::Event, events),
+            (Self::Month, by.contains(&StatisticsGroup::Month)),
+            (Self::Province, provinces),
+            (Self::From, provinces && events),
+            (Self::Gender, by.contains(&StatisticsGroup::Gender)),
+            (Self::Age, by.contains(&StatisticsGroup::Age)),
+            (Self::YearOfAge, by.contains(&StatisticsGroup::YearOfAge)),
+        ];
+        all.into_iter().filter_map(|(column, is_there)| is_there.then_some(column)).collect()
+    }
+
+    /// Its heading.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Event => "event",
+            Self::Month => "month",
+            Self::Province => "province",
+            Self::From => "from_province",
+            Self::Gender => "gender",
+            Self::Age | Self::YearOfAge => "age",
+        }
+    }
+
+    /// Its name in CSV and JSON, where an age is a number: a spreadsheet would read 5-9 as a day.
+    fn key(self) -> &'static str {
+        if matches!(self, Self::Age | Self::YearOfAge) { "age_from" } else { self.name() }
+    }
+
+    /// The value of a figure in this column; empty if it has none.
+    fn value(self, count: &StatisticsCount) -> String {
+        match self {
+            Self::Event => word(count.event()).to_owned(),
+            Self::Month => count.month.map(|month| month.to_string()).unwrap_or_default(),
+            Self::Province => province(count.province.as_ref()),
+            Self::From => province(count.from_province.as_ref()),
+            Self::Gender => word(count.gender()).to_owned(),
+            Self::Age => age_group(count.age_from),
+            Self::YearOfAge => age(count.age_from),
+        }
+    }
+}
+
+/// A province with the edition of its code, as in 24@v34.
+fn province(province: Option<&StatisticsProvince>) -> String {
+    let known = |province: &StatisticsProvince| {
+        let edition = word(province.edition());
+        format!("{}@{edition} {}", province.code, province.name)
+    };
+    province.map(known).unwrap_or_default()
+}
+
+/// The figures of an answer.
+pub struct Figures {
+    /// The properties by which they are grouped.
+    pub columns: Vec<Column>,
+    /// The figures.
+    pub counts: Vec<StatisticsCount>,
+    /// The day on which ages were counted.
+    pub ages_on: Option<PartialDate>,
+}
+
+impl Figures {
+    /// A table; the pyramid of ages for the groups gender and age.
+    pub fn text(&self) -> String {
+        if self.columns == [Column::Gender, Column::Age] {
+            return pyramid(&self.counts);
+        }
+        if self.columns.is_empty() {
+            return grouped(self.counts.iter().map(|count| count.people).sum());
+        }
+        let header: Vec<&str> = self.columns.iter().map(|column| column.name()).chain(["people"]).collect();
+        let header: Vec<String> = header.iter().map(|name| name.replace('_', " ")).collect();
+        let row = |count: &StatisticsCount| {
+            let values = self.columns.iter().map(|column| match column {
+                Column::Event | Column::Gender => language::word(&column.value(count)),
+                _ => column.value(count),
+            });
+            values.chain([grouped(count.people)]).collect()
+        };
+        let header: Vec<&str> = header.iter().map(String::as_str).collect();
+        table(&header, self.counts.iter().map(row).collect())
+    }
+
+    /// The figures with the day of the ages and the metadata.
+    pub fn json(&self, meta: &ResponseMeta, exact: bool) -> Value {
+        let count = |count: &StatisticsCount| {
+            let mut object = Map::new();
+            for column in &self.columns {
+                let value = match column {
+                    Column::Province => json!(count.province.as_ref().map(whole)),
+                    Column::From => json!(count.from_province.as_ref().map(whole)),
+                    Column::Age | Column::YearOfAge => json!(count.age_from),
+                    _ => json!(column.value(count)),
+                };
+                object.insert(column.key().to_owned(), value);
+            }
+            object.insert("people".to_owned(), json!(count.people));
+            Value::Object(object)
+        };
+        json!({
+            "counts": self.counts.iter().map(count).collect::<Vec<_>>(),
+            "exact": exact,
+            "ages_on": self.ages_on,
+            "meta": meta_json(meta),
+        })
+    }
+
+    /// Writes comma-separated values with a header. Provinces have their code, its edition and their name.
+    ///
+    /// # Errors
+    /// If the output cannot be written, unless its reader has closed it.
+    pub fn write_csv(&self, output: impl Write) -> Result<(), Failure> {
+        let mut writer = csv::Writer::from_writer(output);
+        let written = self.records().into_iter().try_for_each(|record| writer.write_record(record));
+        let written = written.and_then(|()| writer.flush().map_err(Into::into));
+        match written.map_err(csv::Error::into_kind) {
+            Ok(()) => Ok(()),
+            Err(csv::ErrorKind::Io(error)) => crate::output::is_read(Err(error)).map(drop),
+            Err(_) => Err(Failure::Fault("the figures do not form a table".to_owned())),
+        }
+    }
+
+    fn records(&self) -> Vec<Vec<String>> {
+        let is_province = |column: &Column| matches!(column, Column::Province | Column::From);
+        let names = |column: &Column| {
+            let name = column.key();
+            if !is_province(column) {
+                return vec![name.to_owned()];
+            }
+            ["code", "edition", "name"].map(|part| format!("{name}_{part}")).into()
+        };
+        let values = |column: &Column, count: &StatisticsCount| {
+            let of = match column {
+                Column::Province => &count.province,
+                Column::From => &count.from_province,
+                Column::Age | Column::YearOfAge => return vec![count.age_from.to_string()],
+                _ => return vec![column.value(count)],
+            };
+            let of = of.clone().unwrap_or_default();
+            let edition = word(of.edition()).to_owned();
+            vec![of.code, edition, of.name]
+        };
+        let header = self.columns.iter().flat_map(names).chain(["people".to_owned()]).collect();
+        let row = |count: &StatisticsCount| {
+            let values = self.columns.iter().flat_map(|column| values(column, count));
+            values.chain([count.people.to_string()]).collect()
+        };
+        std::iter::once(header).chain(self.counts.iter().map(row)).collect()
+    }
+}
+
+/// The last group has this age and all higher ones.
+const LAST_AGE: u32 = 100;
+
+/// The length of the longest bar.
+const LONGEST: u64 = 24;
+
+/// People by gender and age.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Ages {
+    /// Men and women by the lowest age of their group.
+    pub groups: BTreeMap<u32, [u64; 2]>,
+    /// People of unknown gender.
+    pub unknown: u64,
+}
+
+impl Ages {
+    /// The sums of figures.
+    pub fn of<'a>(counts: impl IntoIterator<Item = &'a StatisticsCount>) -> Self {
+        let mut ages = Self::default();
+        for count in counts {
+            match count.gender() {
+                Gender::Male => ages.groups.entry(count.age_from).or_default()[0] += count.people,
+                Gender::Female => ages.groups.entry(count.age_from).or_default()[1] += count.people,
+                Gender::Unknown | Gender::Unspecified => ages.unknown += count.people,
+            }
+        }
+        ages
+    }
+
+    /// All men and all women.
+    pub fn total(&self) -> [u64; 2] {
+        self.groups.values().fold([0, 0], |[men, women], group| [men + group[0], women + group[1]])
+    }
+}
+
+/// The name of a group of ages: `95–99`, `100+`. With a hyphen a spreadsheet would read the fifth to the ninth of a month.
+pub fn age_group(from: u32) -> String {
+    if from < LAST_AGE { format!("{from}–{}", from + 4) } else { age(from) }
+}
+
+/// The name of an age in years.
+pub fn age(years: u32) -> String {
+    if years < LAST_AGE { years.to_string() } else { format!("{LAST_AGE}+") }
+}
+
+/// Draws the ages in steps of five years. People of unknown gender are in the line below.
+pub fn pyramid(counts: &[StatisticsCount]) -> String {
+    let Ages { groups, unknown } = Ages::of(counts);
+    let most = groups.values().flatten().copied().max().unwrap_or_default().max(1);
+    let bar = |people: u64| "█".repeat(usize::try_from(people * LONGEST / most).unwrap_or_default());
+    let line = |(age, [men, women]): (&u32, &[u64; 2])| {
+        let age = age_group(*age);
+        format!("{:>12} {:>24} {age:^7} {:<24} {}\n", grouped(*men), bar(*men), bar(*women), grouped(*women))
+    };
+    let lines: String = groups.iter().rev().map(line).collect();
+    let header = format!("{:>37} {:^7} {}", tr("men"), tr("age"), tr("women"));
+    let lines = lines.lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
+    let unknown = match unknown {
+        0 => String::new(),
+        people => format!("\n{}", fill("gender unknown: {}", &[&grouped(people)])),
+    };
+    format!("{header}\n{lines}{unknown}")
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{Gender, UnitEdition};
+
+    use super::*;
+
+    fn count(people: u64, province: Option<(&str, UnitEdition, &str)>, age_from: u32) -> StatisticsCount {
+        let province = province.map(|(code, edition, name)| StatisticsProvince {
+            code: code.into(),
+            edition: edition.into(),
+            name: name.into(),
+        });
+        StatisticsCount {
+            people,
+            province,
+            age_from,
+            gender: Gender::Female.into(),
+            ..StatisticsCount::default()
+        }
+    }
+
+    #[test]
+    fn figures_have_three_forms() {
+        let by = [StatisticsGroup::Age, StatisticsGroup::Province];
+        let figures = Figures {
+            columns: Column::of(&by, false),
+            counts: vec![count(1230, Some(("24", UnitEdition::V34, "Bắc Ninh")), 95), count(10, None, 100)],
+            ages_on: None,
+        };
+        let text = figures.text();
+        let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split_whitespace().collect()).collect();
+        assert_eq!(rows[0], ["province", "age", "people"]);
+        assert_eq!(
+            (rows[1].join(" "), rows[2].join(" ")),
+            ("24@v34 Bắc Ninh 95–99 1,230".into(), "100+ 10".into())
+        );
+        let mut csv = Vec::new();
+        figures.write_csv(&mut csv).unwrap_or_else(|e| panic!("{e}"));
+        let expected = "province_code,province_edition,province_name,age_from,people\n24,v34,Bắc Ninh,95,1230\n,,,100,10\n";
+        assert_eq!(String::from_utf8(csv).unwrap(), expected);
+        let json = figures.json(&ResponseMeta::default(), true);
+        assert_eq!(json["counts"][0]["province"]["name"], "Bắc Ninh");
+        assert_eq!(json["counts"][1], json!({ "province": null, "age_from": 100, "people": 10 }));
+    }
+
+    #[test]
+    fn figure_without_groups_is_a_number() {
+        let figures = Figures { columns: Vec::new(), counts: vec![count(1230, None, 0)], ages_on: None };
+        assert_eq!(figures.text(), "1,230");
+    }
+
+    #[test]
+    fn longest_bar_is_the_largest_group() {
+        let count = |gender: Gender, age_from, people| StatisticsCount {
+            gender: gender.into(),
+            age_from,
+            people,
+            ..StatisticsCount::default()
+        };
+        let counts = [
+            count(Gender::Male, 0, 500),
+            count(Gender::Male, 100, 10),
+            count(Gender::Female, 0, 1000),
+            count(Gender::Unknown, 5, 20),
+        ];
+        assert_eq!(Ages::of(&counts).total(), [510, 1000]);
+        let shown = pyramid(&counts);
+        let lines: Vec<&str> = shown.lines().collect();
+        assert_eq!(lines.len(), 4, "{shown}");
+        assert!(
+            lines[1].contains("100+") && lines[2].ends_with(&format!("{} 1,000", "█".repeat(24))),
+            "{shown}"
+        );
+        assert_eq!(lines[2].matches('█').count(), 36, "{shown}");
+        assert_eq!(lines[3], "gender unknown: 20");
+        assert_eq!(pyramid(&[]).lines().count(), 1);
+    }
+}

@@ -1,0 +1,385 @@
+//! The changes of a record, with time and author. A change is told in words: the event that explains it, then
+//! what is new.
+//!
+//! ```text
+//! move: permanent residence: Số 1, Bắc Giang (as before July 2025) → Số 12, Phường Hoàn Kiếm, Hà Nội. source: CT08 12/2026
+//! death: died on 2026-12-20
+//! ```
+//!
+//! The register keeps records and not events, so the event is recognised by its effect.
+
+use std::collections::{BTreeSet, HashMap};
+
+use dancu_proto::registry::{
+    AnnulledKind, Annulment, Person, PersonStatus, PersonVersion, PhysicalStatus, PhysicalStatusKind,
+    RelatedPerson, RelationKind, RequestContext,
+};
+use serde_json::{Map, Value, json};
+
+use crate::json::word;
+use crate::language::{fill, tr};
+use crate::output::table;
+use crate::{json, time, words};
+
+pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
+    let version = |v: &PersonVersion| {
+        let by = v.written_by.clone().unwrap_or_default();
+        json!({
+            "person": v.person.clone().unwrap_or_default(),
+            "written_at": time::utc(v.written_at_ms),
+            "agency_id": by.agency_id,
+            "officer_id": by.officer_id,
+            "request_id": by.request_id,
+            "purpose": by.purpose,
+            "confirmed": confirmed(v),
+            "annuls": v.annuls.as_ref().map(|annuls| {
+                let grounds = annuls.grounds.clone().unwrap_or_default();
+                json!({
+                    "kind": word(annuls.kind()),
+                    "revision": annuls.revision,
+                    "reason": grounds.reason,
+                    "legal_basis": grounds.legal_basis,
+                })
+            }),
+        })
+    };
+    versions.iter().map(version).collect()
+}
+
+/// A version of a record in words.
+pub struct Line {
+    pub revision: u64,
+    /// When it was written, in milliseconds since 1970.
+    pub written_at_ms: u64,
+    /// The agency that wrote it.
+    pub agency: String,
+    /// The officer on whose behalf it did.
+    pub officer: String,
+    /// What changed, and by which event.
+    pub change: String,
+}
+
+/// The versions in words, newest first. `before` is the predecessor of the last one. Names are those of relatives, by uid.
+pub fn lines(
+    versions: &[PersonVersion],
+    before: Option<&PersonVersion>,
+    names: &HashMap<u64, String>,
+) -> Vec<Line> {
+    let earlier = versions.iter().skip(1).map(Some).chain([before]);
+    versions.iter().zip(earlier).map(|(version, earlier)| line(version, earlier, names)).collect()
+}
+
+/// The relatives whom the versions name: the uids of their records.
+pub fn relatives(versions: &[PersonVersion]) -> BTreeSet<u64> {
+    let people = versions.iter().filter_map(|version| version.person.as_ref());
+    people.flat_map(|person| &person.relations).map(|relative| relative.person_uid).collect()
+}
+
+fn line(version: &PersonVersion, earlier: Option<&PersonVersion>, names: &HashMap<u64, String>) -> Line {
+    let by = version.written_by.clone().unwrap_or_default();
+    let annulled = version.annuls.as_ref().map(annulment);
+    let confirmed = match confirmed(version) {
+        doubts if doubts.is_empty() => String::new(),
+        doubts => {
+            let doubts = doubts.into_iter().map(words::name).collect::<Vec<_>>();
+            fill("confirmed: {}", &[&doubts.join(", ")])
+        }
+    };
+    let change = earlier.map_or_else(
+        || tr("the oldest version that is kept").to_owned(),
+        |earlier| change(earlier, version, names),
+    );
+    let change = annulled.into_iter().chain([change, confirmed]).filter(|text| !text.is_empty());
+    Line {
+        revision: version.person.as_ref().map_or(0, |person| person.record_revision),
+        written_at_ms: version.written_at_ms,
+        agency: by.agency_id,
+        officer: by.officer_id,
+        change: change.collect::<Vec<_>>().join(". "),
+    }
+}
+
+pub fn versions_text(versions: &[PersonVersion], before: Option<&PersonVersion>) -> String {
+    let row = |line: Line| {
+        vec![
+            line.revision.to_string(),
+            time::local(line.written_at_ms),
+            line.agency,
+            line.officer,
+            line.change,
+        ]
+    };
+    let header = ["revision", time::TIME, "agency", "officer", "change"];
+    table(&header, lines(versions, before, &HashMap::new()).into_iter().map(row).collect())
+}
+
+/// The doubts that were confirmed with a version.
+fn confirmed(version: &PersonVersion) -> Vec<&str> {
+    let by = version.written_by.iter();
+    by.flat_map(RequestContext::confirmed).map(word).collect()
+}
+
+/// The change from a version's predecessor.
+fn change(earlier: &PersonVersion, later: &PersonVersion, names: &HashMap<u64, String>) -> String {
+    let [earlier, later] = [earlier, later].map(|version| version.person.clone().unwrap_or_default());
+    told(&earlier, &later, names)
+}
+
+/// The annulled event of a version, and the grounds.
+fn annulment(annuls: &Annulment) -> String {
+    let what = match annuls.kind() {
+        AnnulledKind::Death => "the death",
+        AnnulledKind::Marriage => "the marriage",
+        AnnulledKind::Merge => "the merge",
+        AnnulledKind::Cancellation => "the end of the personal id",
+        AnnulledKind::Unspecified => "a mistake",
+    };
+    let grounds = annuls.grounds.clone().unwrap_or_default();
+    let (reason, basis) = (&grounds.reason, &grounds.legal_basis);
+    match annuls.revision {
+        0 => fill("takes back {}: {} ({})", &[&tr(what), reason, basis]),
+        revision => fill("takes back {} of revision {}: {} ({})", &[&tr(what), &revision, reason, basis]),
+    }
+}
+
+/// The change from one version to the next; empty if nothing differs. Names are those of relatives, by uid.
+pub fn told(before: &Person, after: &Person, names: &HashMap<u64, String>) -> String {
+    let events: Vec<&str> = events(before, after).into_iter().map(tr).collect();
+    let (earlier, later) = (fields(before), fields(after));
+    let changed: BTreeSet<&String> = earlier.keys().chain(later.keys()).collect();
+    let changed = changed.into_iter().filter(|field| earlier.get(*field) != later.get(*field));
+    let values = changed.map(|field| match field.as_str() {
+        "physical_status" => status(after),
+        _ => difference(field, earlier.get(field), later.get(field), names),
+    });
+    let values = values.collect::<Vec<_>>().join("; ");
+    let told = [events.join(", "), values].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>();
+    let told = told.join(": ");
+    let source = after.provenance.last().filter(|source| !before.provenance.contains(source));
+    let source = source.map(|source| {
+        let agency = words::line("agency", &source.agency.as_str().into());
+        [source.document.clone(), agency]
+    });
+    let source = source.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
+    if source.is_empty() { told } else { format!("{told}. {}", fill("source: {}", &[&source])) }
+}
+
+/// The events that explain the difference.
+fn events(before: &Person, after: &Person) -> Vec<&'static str> {
+    let status =
+        |person: &Person| person.physical_status.as_ref().map(PhysicalStatus::kind).unwrap_or_default();
+    let became = |kind: PhysicalStatusKind| status(before) != kind && status(after) == kind;
+    let of = |person: &Person, kinds: &[RelationKind]| -> Vec<RelatedPerson> {
+        person.relations.iter().filter(|relation| kinds.contains(&relation.kind())).cloned().collect()
+    };
+    let gained = |kinds: &[RelationKind]| of(after, kinds).iter().any(|it| !of(before, kinds).contains(it));
+    let lost = |kinds: &[RelationKind]| of(before, kinds).iter().any(|it| !of(after, kinds).contains(it));
+    let spouse = &[RelationKind::Spouse];
+    let all = [
+        (became(PhysicalStatusKind::Deceased), "death"),
+        (became(PhysicalStatusKind::Missing), "declared missing"),
+        (gained(spouse), "marriage"),
+        (lost(spouse) && !gained(spouse), "end of a marriage"),
+        (gained(&[RelationKind::Child]), "birth or adoption of a child"),
+        (gained(&[RelationKind::Father, RelationKind::Mother]), "new parents"),
+        (
+            before.permanent_residence != after.permanent_residence
+                || before.temporary_residences != after.temporary_residences
+                || before.current_residence != after.current_residence,
+            "move",
+        ),
+        (
+            before.birth_name != after.birth_name
+                || before.gender != after.gender
+                || before.birth_date != after.birth_date,
+            "correction",
+        ),
+        (before.personal_id != after.personal_id, "new personal id"),
+        (before.credentials != after.credentials, "papers"),
+        (before.eid_account != after.eid_account, "electronic identity account"),
+        (
+            after.person_status() == PersonStatus::Merged && before.person_status() != PersonStatus::Merged,
+            "merged into another record",
+        ),
+    ];
+    all.into_iter().filter_map(|(happened, name)| happened.then_some(name)).collect()
+}
+
+/// The fields of a record that tell what changed.
+fn fields(person: &Person) -> Map<String, Value> {
+    let mut fields = json::fields(person);
+    // Every version has its own revision, and the source is told apart.
+    fields.remove("record_revision");
+    fields.remove("provenance");
+    fields
+}
+
+/// What became of a person.
+fn status(person: &Person) -> String {
+    let status = person.physical_status.unwrap_or_default();
+    let since = status.since.map(words::date);
+    match (status.kind(), since) {
+        (PhysicalStatusKind::Deceased, Some(day)) => fill("died on {}", &[&day]),
+        (PhysicalStatusKind::Deceased, None) => tr("deceased").to_owned(),
+        (PhysicalStatusKind::Missing, Some(day)) => fill("missing since {}", &[&day]),
+        (PhysicalStatusKind::Missing, None) => tr("missing").to_owned(),
+        _ => tr("alive").to_owned(),
+    }
+}
+
+/// The values of a field before and after; of a list what is new and what is gone; of a name its parts.
+fn difference(
+    field: &str,
+    before: Option<&Value>,
+    after: Option<&Value>,
+    names: &HashMap<u64, String>,
+) -> String {
+    match (before, after) {
+        (Some(Value::Array(_)), _) | (_, Some(Value::Array(_))) => {
+            let items = |value: Option<&Value>| value.and_then(Value::as_array).cloned().unwrap_or_default();
+            let (before, after) = (items(before), items(after));
+            let new = after.iter().filter(|item| !before.contains(item)).map(|item| ("new {}: {}", item));
+            let gone =
+                before.iter().filter(|item| !after.contains(item)).map(|item| ("no longer {}: {}", item));
+            let told = new.chain(gone).map(|(text, value)| item(text, field, value, names));
+            told.collect::<Vec<_>>().join("; ")
+        }
+        (Some(Value::Object(earlier)), Some(Value::Object(later))) if field == "birth_name" => {
+            let parts = ["family", "middle", "given"].into_iter();
+            let changed = parts.filter(|part| earlier.get(*part) != later.get(*part));
+            let told = changed.map(|part| difference(part, earlier.get(part), later.get(part), names));
+            told.collect::<Vec<_>>().join("; ")
+        }
+        _ => {
+            let value = |value: Option<&Value>| {
+                value.map_or_else(|| tr("none").to_owned(), |value| words::line(field, value))
+            };
+            format!("{}: {} → {}", words::name(field), value(before), value(after))
+        }
+    }
+}
+
+/// An item of a list. A relative is told by name.
+fn item(text: &str, field: &str, value: &Value, names: &HashMap<u64, String>) -> String {
+    let kind = value.get("kind").filter(|_| field == "relations").map(|kind| words::line("kind", kind));
+    let uid = value.get("person_uid").and_then(Value::as_u64);
+    let who = uid.map(|uid| names.get(&uid).cloned().unwrap_or_else(|| fill("record {}", &[&uid])));
+    let stated = || value.get("name").map(|name| words::line("name", name));
+    match (kind, who.or_else(stated)) {
+        (Some(kind), Some(who)) => fill(text, &[&kind, &who]),
+        _ => fill(text, &[&words::name(field), &words::line(field, value)]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use dancu_proto::registry::{
+        Address, Doubt, Gender, Grounds, MaritalStatus, PartialDate, Person, PersonName, Provenance,
+        UnitEdition,
+    };
+
+    use crate::language::{Language, within};
+
+    #[test]
+    fn history_shows_annulments_with_their_grounds() {
+        let grounds = Grounds { reason: "another Lan".into(), legal_basis: "12/2026".into() };
+        let annuls = Annulment { kind: AnnulledKind::Death.into(), revision: 15, grounds: Some(grounds) };
+        let version = PersonVersion { annuls: Some(annuls), ..PersonVersion::default() };
+        let shown = versions_text(&[version.clone(), PersonVersion::default()], None);
+        assert_eq!(shown.matches("the death of revision 15: another Lan (12/2026)").count(), 1, "{shown}");
+        let expected =
+            json!({ "kind": "death", "revision": 15, "reason": "another Lan", "legal_basis": "12/2026" });
+        assert_eq!(versions_json(&[version])[0]["annuls"], expected);
+    }
+
+    #[test]
+    fn history_shows_changes() {
+        let version = |record_revision, gender: Gender| {
+            let person = Person { record_revision, gender: gender.into(), uid: 7, ..Person::default() };
+            PersonVersion { person: Some(person), ..PersonVersion::default() }
+        };
+        let (new, old) = (version(3, Gender::Female), version(2, Gender::Male));
+        let shown = versions_text(&[new.clone(), old.clone()], None);
+        assert_eq!(shown.matches("gender: male → female").count(), 1, "{shown}");
+        assert_eq!(shown.matches("the oldest version that is kept").count(), 1, "{shown}");
+        assert!(versions_text(std::slice::from_ref(&new), Some(&old)).ends_with("gender: male → female"));
+        let confirmed = vec![Doubt::Gender.into(), Doubt::ParentAge.into()];
+        let written_by = Some(RequestContext { confirmed, ..RequestContext::default() });
+        let asked = PersonVersion { written_by, ..new };
+        let shown = versions_text(std::slice::from_ref(&asked), Some(&old));
+        assert!(shown.ends_with("female. confirmed: gender, parent age"), "{shown}");
+        assert_eq!(versions_json(&[asked])[0]["confirmed"], json!(["gender", "parent_age"]));
+    }
+
+    fn home(code: &str, edition: UnitEdition) -> Option<Address> {
+        let detail = "Số 1".to_owned();
+        Some(Address { unit_code: code.into(), unit_edition: edition.into(), detail, ..Address::default() })
+    }
+
+    fn told(before: &Person, after: &Person) -> String {
+        let names = HashMap::from([(8, "Lê An".to_owned())]);
+        super::told(before, after, &names)
+    }
+
+    #[test]
+    fn change_names_its_event_and_places() {
+        let before = Person { permanent_residence: home("24", UnitEdition::V63), ..Person::default() };
+        let source =
+            Provenance { document: "CT08 12/2026".into(), agency: "G01".into(), ..Provenance::default() };
+        let moved = Person {
+            permanent_residence: home("00070", UnitEdition::V34),
+            provenance: vec![source],
+            ..before.clone()
+        };
+        assert_eq!(
+            told(&before, &moved),
+            "move: permanent residence: Số 1, Bắc Giang (as before July 2025) → Số 1, Phường Hoàn Kiếm, Hà Nội. \
+             source: CT08 12/2026, Bộ Công an"
+        );
+        assert_eq!(told(&moved, &moved), "");
+    }
+
+    #[test]
+    fn only_new_items_of_lists_are_shown() {
+        let relative = |kind: RelationKind, person_uid| RelatedPerson {
+            kind: kind.into(),
+            person_uid,
+            ..RelatedPerson::default()
+        };
+        let mother = relative(RelationKind::Mother, 3);
+        let before = Person { relations: vec![mother.clone()], ..Person::default() };
+        let married = Person {
+            relations: vec![mother, relative(RelationKind::Spouse, 8)],
+            marital_status: MaritalStatus::Married.into(),
+            ..Person::default()
+        };
+        assert_eq!(told(&before, &married), "marriage: marital status: none → married; new spouse: Lê An");
+        let kind = PhysicalStatusKind::Deceased.into();
+        let widowed = Person { relations: before.relations.clone(), ..married.clone() };
+        let dead = Person { physical_status: Some(PhysicalStatus { kind, since: None }), ..widowed };
+        assert_eq!(told(&married, &dead), "death, end of a marriage: deceased; no longer spouse: Lê An");
+    }
+
+    #[test]
+    fn clerks_read_what_happened_and_no_paths() {
+        let name = |given: &str| Some(PersonName { given: given.into(), ..PersonName::default() });
+        let before = Person { birth_name: name("Thúy"), ..Person::default() };
+        let corrected = Person { birth_name: name("Thùy"), ..Person::default() };
+        let (kind, since) =
+            (PhysicalStatusKind::Deceased.into(), Some(PartialDate { year: 2026, month: 12, day: 20 }));
+        let dead = Person { physical_status: Some(PhysicalStatus { kind, since }), ..before.clone() };
+        let child =
+            RelatedPerson { kind: RelationKind::Child.into(), person_uid: 8, ..RelatedPerson::default() };
+        let parent = Person { relations: vec![child], ..before.clone() };
+        let phone = Person { phone_numbers: vec!["0901234567".into()], ..before.clone() };
+        for (after, text) in [
+            (corrected, "cải chính: tên: Thúy → Thùy"),
+            (dead, "khai tử: chết ngày 20/12/2026"),
+            (parent, "sinh con hoặc nhận con nuôi: thêm con: Lê An"),
+            (phone, "thêm số điện thoại: 0901234567"),
+        ] {
+            assert_eq!(within(Language::Vi, || told(&before, &after)), text);
+        }
+    }
+}

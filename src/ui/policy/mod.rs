@@ -1,0 +1,10 @@
+//! Access policies as files, as JSON and in words, for `dancu policy` and the console.
+
+pub mod file;
+pub mod show;
+pub mod words;
+
+pub use self::file::everything;
+#[cfg(any(test, feature = "test-util"))]
+pub use self::file::sample;
+pub use self::show::policies_of;

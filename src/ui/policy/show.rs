@@ -1,0 +1,85 @@
+//! `dancu policy show`: agencies, policies and procedures as JSON, as tables, and one agency in words.
+
+use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
+use serde_json::{Value, json};
+
+use super::file::{agency_json, policy_json, procedure_json};
+use super::words;
+use crate::audit::Names;
+use crate::language::fill;
+use crate::output::table;
+
+/// The policies of an agency.
+pub fn policies_of<'a>(
+    agency: &'a Agency,
+    all: &'a ReadPoliciesResponse,
+) -> impl Iterator<Item = &'a AccessPolicy> {
+    all.policies.iter().filter(|policy| agency.policies.contains(&policy.name))
+}
+
+pub fn one_json(agency: &Agency, all: &ReadPoliciesResponse) -> Value {
+    let policies: Vec<Value> = policies_of(agency, all).map(policy_json).collect();
+    json!({ "agency": agency_json(agency), "policies": policies })
+}
+
+/// An agency and what it may do, in words.
+pub fn one_text(agency: &Agency, all: &ReadPoliciesResponse) -> String {
+    let names = Names::of(all);
+    let rows = |lines: Vec<words::Line>| {
+        let width = lines.iter().map(|(label, _)| label.chars().count()).max().unwrap_or(0);
+        lines.iter().map(|(label, text)| format!("\n  {label:width$}  {text}")).collect::<String>()
+    };
+    let mut text = format!("{} {}", agency.agency_id, agency.name);
+    if agency.suspended {
+        text += &format!("\n{}", fill("suspended: {}", &[&agency.suspended_because]));
+    }
+    text += &rows(words::limits(agency));
+    for policy in policies_of(agency, all) {
+        text += &format!("\n\n{}{}", policy.name, rows(words::policy(policy, &names)));
+    }
+    text
+}
+
+/// Everything as JSON.
+pub fn all_json(all: &ReadPoliciesResponse) -> Value {
+    json!({
+        "agencies": all.agencies.iter().map(agency_json).collect::<Vec<_>>(),
+        "policies": all.policies.iter().map(policy_json).collect::<Vec<_>>(),
+        "procedures": all.procedures.iter().map(procedure_json).collect::<Vec<_>>(),
+    })
+}
+
+/// Everything as tables.
+pub fn all_text(all: &ReadPoliciesResponse) -> String {
+    let or = |text: String, otherwise: &str| if text.is_empty() { otherwise.to_owned() } else { text };
+    let agency = |agency: &Agency| {
+        vec![
+            agency.agency_id.clone(),
+            agency.name.clone(),
+            agency.policies.join(", "),
+            or(agency.provinces.join(", "), "all"),
+            if agency.calls_per_day == 0 { "-".to_owned() } else { agency.calls_per_day.to_string() },
+            if agency.suspended { format!("suspended: {}", agency.suspended_because) } else { String::new() },
+        ]
+    };
+    let policy = |policy: &AccessPolicy| {
+        let list = |value: &Value| {
+            let words: Vec<&str> = value.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+            words.join(", ")
+        };
+        let shown = policy_json(policy);
+        let mut cells = vec![policy.name.clone(), policy.purposes.join(", ")];
+        cells.extend(["legal_bases", "read", "verify", "operations"].map(|part| list(&shown[part])));
+        cells
+    };
+    let agencies = table(
+        &["agency", "name", "policies", "provinces", "calls a day", ""],
+        all.agencies.iter().map(agency).collect(),
+    );
+    let policies = table(
+        &["policy", "purposes", "bases", "reads", "verifies", "does"],
+        all.policies.iter().map(policy).collect(),
+    );
+    let procedures = all.procedures.len();
+    format!("{agencies}\n\n{policies}\n\n{procedures} procedures: \"dancu procedures\" lists them")
+}

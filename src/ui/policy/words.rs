@@ -1,0 +1,202 @@
+//! Licences in words, for `dancu policy show` and the console.
+
+use dancu_domain::policy::budget;
+use dancu_domain::units;
+use dancu_proto::registry::{
+    AccessPolicy, Agency, LegalBasis, MatchStrength, Operation, PersonField, UnitEdition, VerifyPermission,
+};
+
+use super::file::{ALL, fields, permissions};
+use crate::audit::Names;
+use crate::json::word;
+use crate::language::{fill, tr};
+use crate::words::in_words;
+
+/// A label and its text, both in the language of the reader.
+pub type Line = (String, String);
+
+/// What an agency may do, apart from its policies.
+pub fn limits(agency: &Agency) -> Vec<Line> {
+    let whole = || tr("the whole country").to_owned();
+    let provinces = if agency.provinces.is_empty() { whole() } else { provinces(&agency.provinces) };
+    let calls = match agency.calls_per_day {
+        0 => tr("no limit").to_owned(),
+        calls => calls.to_string(),
+    };
+    let guesses = fill("{} about one person in 30 days", &[&budget::guesses_of(agency)]);
+    lines([("provinces", provinces), ("calls a day", calls), ("wrong claims", guesses)])
+}
+
+/// The names of provinces.
+pub fn provinces(codes: &[String]) -> String {
+    let name = |code: &String| {
+        units::find(UnitEdition::V34, code).map_or_else(|| code.clone(), |unit| unit.name.to_owned())
+    };
+    list(codes.iter().map(name), ", ")
+}
+
+/// What a policy permits. Empty parts are left out.
+pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
+    let withheld = match policy.withheld_days {
+        0 => String::new(),
+        days => fill("{} days, from the person concerned", &[&days]),
+    };
+    lines([
+        ("for the purpose", purposes(&policy.purposes)),
+        ("legal basis", bases(policy)),
+        ("procedure", list(policy.procedures.iter().map(|code| names.procedure(code)), "; ")),
+        ("may read", some_fields(&policy.read)),
+        ("may verify", attributes(&policy.verify)),
+        ("may change", some_fields(&policy.write)),
+        ("only the papers", list(policy.papers().map(word).map(str::to_owned), ", ")),
+        ("may also", list(policy.operations().map(|operation| tr(deed(operation)).to_owned()), "; ")),
+        ("accesses are withheld", withheld),
+        ("by the law", policy.law.clone()),
+    ])
+}
+
+/// Lines with their labels; those without a text are left out.
+pub fn lines<const N: usize>(all: [(&str, String); N]) -> Vec<Line> {
+    let all = all.into_iter().filter(|(_, text)| !text.is_empty());
+    all.map(|(label, text)| (tr(label).to_owned(), text)).collect()
+}
+
+fn list(parts: impl Iterator<Item = String>, between: &str) -> String {
+    parts.collect::<Vec<_>>().join(between)
+}
+
+/// Purposes as the calls name them.
+pub fn purposes(purposes: &[String]) -> String {
+    let name = |purpose: &String| if purpose == ALL { tr("every purpose") } else { purpose }.to_owned();
+    list(purposes.iter().map(name), "; ")
+}
+
+fn bases(policy: &AccessPolicy) -> String {
+    let name = |of| match of {
+        LegalBasis::Unspecified => tr("none stated").to_owned(),
+        of => in_words(of),
+    };
+    if policy.legal_bases.len() > LegalBasis::Court as usize {
+        return tr("each").to_owned();
+    }
+    list(policy.legal_bases().map(name), ", ")
+}
+
+/// A long list that has everything, or everything but sensitive data, in a few words.
+fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<&'static str> {
+    let has_all = |all: Vec<T>| all.iter().all(|item| has.contains(item));
+    match (has_all(all(true)), has_all(all(false))) {
+        (true, _) => Some("everything"),
+        (_, true) if has.len() == all(false).len() => {
+            Some("everything but ethnicity, religion and blood type")
+        }
+        _ => None,
+    }
+}
+
+/// Fields of a record.
+pub fn some_fields(numbers: &[i32]) -> String {
+    let all = |sensitive| fields(&[ALL.to_owned()], "", sensitive).unwrap_or_default();
+    let known = numbers.iter().filter_map(|number| PersonField::try_from(*number).ok());
+    whole(numbers, all).map_or_else(|| list(known.map(in_words), ", "), |words| tr(words).to_owned())
+}
+
+fn attributes(verify: &[VerifyPermission]) -> String {
+    let all = |sensitive| permissions(&[ALL.to_owned()], "", sensitive).unwrap_or_default();
+    let all = |sensitive| all(sensitive).iter().map(|permission| permission.attribute).collect::<Vec<i32>>();
+    let name = |permission: &VerifyPermission| {
+        let attribute = in_words(permission.attribute());
+        match permission.weakest() {
+            MatchStrength::Folded => fill("{} (also without diacritics)", &[&attribute]),
+            MatchStrength::Variant => fill("{} (also in other spellings)", &[&attribute]),
+            _ => attribute,
+        }
+    };
+    let numbers: Vec<i32> = verify.iter().map(|permission| permission.attribute).collect();
+    whole(&numbers, all).map_or_else(|| list(verify.iter().map(name), ", "), |words| tr(words).to_owned())
+}
+
+/// An operation in English words.
+fn deed(operation: Operation) -> &'static str {
+    match operation {
+        Operation::Unspecified => "",
+        Operation::Find => "search people by name",
+        Operation::History => "read earlier versions of records",
+        Operation::VerifyCredential => "check papers",
+        Operation::GrantConsent => "record consents of people",
+        Operation::Create => "add people",
+        Operation::Update => "replace whole records",
+        Operation::Patch => "change single fields",
+        Operation::Birth => "record births",
+        Operation::Death => "record deaths",
+        Operation::Marriage => "record marriages and divorces",
+        Operation::Move => "record moves",
+        Operation::Correction => "correct names, genders and birth dates",
+        Operation::Adoption => "record adoptions",
+        Operation::SetStatus => "take records out of use",
+        Operation::Merge => "merge records of the same person",
+        Operation::PersonalId => "issue and cancel personal ids",
+        Operation::Credential => "issue and change papers",
+        Operation::Eid => "change electronic identity accounts",
+        Operation::Statistics => "read exact statistics",
+        Operation::DiscloseAccesses => "tell people who has seen their data",
+        Operation::Token => "name people by tokens of its own",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::language::{Language, within};
+    use crate::policy::{everything, sample};
+
+    fn shown(of: &AccessPolicy) -> String {
+        let lines = policy(of, &Names::built_in());
+        lines.iter().map(|(label, text)| format!("{label}: {text}\n")).collect()
+    }
+
+    #[test]
+    fn licence_is_described_in_both_languages() {
+        let all = sample();
+        let bank = all.policies().find(|policy| policy.name == "know-your-customer").unwrap();
+        let english = shown(bank);
+        for part in [
+            "for the purpose: know-your-customer\n",
+            "legal basis: law, contract\n",
+            "may verify: full name (also without diacritics), birth date, gender",
+            "may also: check papers\n",
+        ] {
+            assert!(english.contains(part), "{english}");
+        }
+        let vietnamese = within(Language::Vi, || shown(bank));
+        assert!(vietnamese.contains("họ và tên") && vietnamese.contains("theo luật"), "{vietnamese}");
+        for label in ["for the", "legal", "may"] {
+            assert!(!vietnamese.contains(label), "{vietnamese}");
+        }
+    }
+
+    #[test]
+    fn long_lists_are_short_in_words() {
+        let all = everything("all", "none");
+        assert!(shown(&all).contains("may read: everything\nmay verify: everything\n"), "{}", shown(&all));
+        let plain = AccessPolicy { read: fields(&[ALL.to_owned()], "", false).unwrap(), ..all };
+        assert!(shown(&plain).contains("may read: everything but ethnicity, religion and blood type\n"));
+    }
+
+    #[test]
+    fn every_operation_has_words_in_both_languages() {
+        let known = (1..64).filter_map(|number| Operation::try_from(number).ok());
+        for operation in known {
+            let words = deed(operation);
+            assert!(!words.is_empty() && within(Language::Vi, || tr(words) != words), "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn agency_of_a_province_names_it() {
+        let police = sample().agencies().find(|agency| agency.agency_id == "G01.24").cloned().unwrap();
+        let lines = limits(&police);
+        assert_eq!(lines[0], ("provinces".to_owned(), "Bắc Ninh".to_owned()));
+        assert_eq!(lines[2].1, "10 about one person in 30 days");
+    }
+}

@@ -1,0 +1,324 @@
+//! The values of a record in words, in the language of the reader: names instead of codes, and one form of dates for each language.
+//!
+//! They take the JSON form of a record, whose field names say what a value means.
+
+use dancu_domain::matching::ethnicity_name;
+use dancu_domain::units::{self, Unit};
+use dancu_proto::error::doubt_text;
+use dancu_proto::registry::{Address, Doubt, PartialDate, UnitEdition};
+use serde_json::{Map, Value};
+
+use crate::difference;
+use crate::json::{Kind, Words, kind_of, named, word};
+use crate::language::{fill, is_vietnamese, tr};
+
+/// Fields besides dates that need their name before the value when several values share a line.
+const NAMED: [&str; 4] = ["level", "credential_class", "person_uid", "lock_reason"];
+
+/// Where a paper was copied from, which tells a reader nothing about it.
+const OF_COPIES: [&str; 2] = ["source_system", "source_revision"];
+
+/// The systems from which records come.
+const SYSTEMS: [(&str, &str); 3] = [
+    ("residence", "data of residence"),
+    ("civil-status", "data of civil status"),
+    ("gplx", "data of driving licences"),
+];
+
+/// Ministries by the first part of their codes (QCVN 102:2016/BTTTT), as far as they still have these names.
+const MINISTRIES: [(&str, &str); 11] = [
+    ("G01", "Bộ Công an"),
+    ("G02", "Bộ Công Thương"),
+    ("G03", "Bộ Giáo dục và Đào tạo"),
+    ("G06", "Bộ Khoa học và Công nghệ"),
+    ("G08", "Bộ Ngoại giao"),
+    ("G09", "Bộ Nội vụ"),
+    ("G11", "Bộ Quốc phòng"),
+    ("G15", "Bộ Tư pháp"),
+    ("G17", "Bộ Xây dựng"),
+    ("G18", "Bộ Y tế"),
+    ("G19", "Ngân hàng Nhà nước"),
+];
+
+/// Fields that come first in a line, in this order.
+const FIRST: [&str; 10] =
+    ["type", "kind", "family", "middle", "given", "number", "name", "address", "document", "agency"];
+
+pub fn name(field: &str) -> String {
+    tr(&field.replace('_', " ")).to_owned()
+}
+
+/// The value of an enum for people who read no API; empty if unspecified.
+pub fn in_words(value: impl Words) -> String {
+    name(word(value))
+}
+
+/// A date as readers of the language write it: 31/01/2026 in Vietnamese, 2026-01-31 in English.
+pub fn date(date: PartialDate) -> String {
+    match date {
+        date if !is_vietnamese() => date.to_string(),
+        PartialDate { year, month: 0, .. } => format!("{year:04}"),
+        PartialDate { year, month, day: 0 } => format!("{month:02}/{year:04}"),
+        PartialDate { year, month, day } => format!("{day:02}/{month:02}/{year:04}"),
+    }
+}
+
+pub fn line(field: &str, value: &Value) -> String {
+    match value {
+        Value::Object(parts) if is_place(parts) => place(parts),
+        Value::Object(parts) => {
+            let between = if parts.contains_key("given") { " " } else { ", " };
+            let parts = in_order(parts).into_iter().map(|(field, part)| part_of_line(field, part));
+            parts.collect::<Vec<_>>().join(between)
+        }
+        Value::Array(items) => items.iter().map(|item| line(field, item)).collect::<Vec<_>>().join("; "),
+        Value::String(group) if field == "blood_type" && group.len() <= 2 => group.to_uppercase(),
+        // All others may be text of people, which is never translated.
+        Value::String(text) if kind_of(field) == Some(Kind::Word) => name(text),
+        Value::String(text) if is_date(field) => text.parse().map_or_else(|_| text.clone(), date),
+        Value::String(code) if field == "ethnicity" => ethnicity_name(code).unwrap_or(code).to_owned(),
+        Value::String(code) if field == "place_code" => province(code),
+        Value::String(code) if field.starts_with("nationalit") && code == "VN" => "Việt Nam".to_owned(),
+        Value::String(code) if field == "religion" && code == "00" => tr("no religion").to_owned(),
+        Value::String(code) if field == "agency" => agency(code),
+        Value::String(code) if field == "source_system" => {
+            let known = SYSTEMS.iter().find(|(known, _)| known == code);
+            known.map_or_else(|| code.clone(), |(_, system)| tr(system).to_owned())
+        }
+        Value::Bool(flag) => tr(if *flag { "yes" } else { "no" }).to_owned(),
+        other => difference::text(other),
+    }
+}
+
+fn is_date(field: &str) -> bool {
+    kind_of(field) == Some(Kind::Date)
+}
+
+/// The province of a place code, the first three digits of a personal id. Other codes are countries.
+fn province(code: &str) -> String {
+    let province = code.strip_prefix('0').and_then(|code| units::find(UnitEdition::V63, code));
+    province.map_or_else(|| code.to_owned(), |province| format!("{} ({code})", province.name))
+}
+
+/// An agency by its code, such as G15 or G01.00070: its ministry, if that has the code.
+fn agency(code: &str) -> String {
+    let ministry = code.split('.').next().unwrap_or_default();
+    let known = MINISTRIES.iter().find(|(known, _)| *known == ministry);
+    known.map_or(code, |(_, name)| name).to_owned()
+}
+
+/// A paper by its kind and number, and everything else about it.
+pub fn paper(paper: &Value) -> (String, String) {
+    let of = |is_wanted: fn(&str) -> bool| {
+        let parts = paper.as_object().into_iter().flatten().filter(|(field, _)| is_wanted(field));
+        line(
+            "credentials",
+            &parts.map(|(field, part)| (field.clone(), part.clone())).collect::<Map<_, _>>().into(),
+        )
+    };
+    let is_name = |field: &str| matches!(field, "type" | "number");
+    (of(is_name), of(|field| !matches!(field, "type" | "number") && !OF_COPIES.contains(&field)))
+}
+
+/// A value behind its name, if it would not be understood without.
+fn part_of_line(field: &str, part: &Value) -> String {
+    let value = line(field, part);
+    if is_date(field) || NAMED.contains(&field) { format!("{} {value}", name(field)) } else { value }
+}
+
+fn in_order(parts: &Map<String, Value>) -> Vec<(&str, &Value)> {
+    let mut parts: Vec<_> = parts.iter().map(|(field, part)| (field.as_str(), part)).collect();
+    parts.sort_by_key(|(field, _)| FIRST.iter().position(|first| first == field).unwrap_or(FIRST.len()));
+    parts
+}
+
+/// Whether these are the parts of an address.
+fn is_place(parts: &Map<String, Value>) -> bool {
+    ["unit_code", "detail", "country"].iter().any(|field| parts.contains_key(*field))
+}
+
+/// An address in words.
+fn place(parts: &Map<String, Value>) -> String {
+    let text = |field: &str| parts.get(field).and_then(Value::as_str).unwrap_or_default();
+    let edition = if text("unit_edition") == "v63" { UnitEdition::V63 } else { UnitEdition::V34 };
+    let code = text("unit_code");
+    let unit = units::find(edition, code).map_or_else(|| code.to_owned(), called);
+    [text("detail"), &unit, text("country")]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+/// A unit with its province, without codes.
+fn called(unit: &Unit) -> String {
+    let province = if unit.code.len() == 2 { "" } else { unit.province_name };
+    let name =
+        [unit.name, province].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
+    if unit.edition == UnitEdition::V63 { fill("{} (as before July 2025)", &[&name]) } else { name }
+}
+
+/// The unit of an address in words, for tables; the country for one abroad.
+pub fn unit(address: &Address) -> String {
+    match units::find(address.unit_edition(), &address.unit_code) {
+        Some(unit) => described(unit),
+        None if address.unit_code.is_empty() => address.country.clone(),
+        None => address.unit_code.clone(),
+    }
+}
+
+/// The code and the edition in a text such as 00070@v34.
+pub fn code_and_edition(text: &str) -> Option<(&str, UnitEdition)> {
+    let (code, edition) = text.split_once('@')?;
+    Some((code, named(edition)?))
+}
+
+/// A unit with its code and its province.
+pub fn described(unit: &Unit) -> String {
+    let province = if unit.code.len() == 2 { String::new() } else { format!(", {}", unit.province_name) };
+    format!("{}{province} ({}@{})", unit.name, unit.code, word(unit.edition))
+}
+
+/// A doubt as a sentence.
+pub fn doubt(doubt: Doubt) -> String {
+    let mut letters = tr(doubt_text(doubt)).chars();
+    let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
+    format!("{first}{}.", letters.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use dancu_proto::DESCRIPTORS;
+    use prost::Message;
+    use prost_types::FileDescriptorSet;
+    use serde_json::json;
+
+    use super::*;
+    use crate::language::{Language, within};
+
+    /// The names of all fields in a person, with those in its parts; of each message apart.
+    fn fields() -> Vec<(String, Vec<String>)> {
+        let set = FileDescriptorSet::decode(DESCRIPTORS).unwrap();
+        let messages: Vec<_> = set.file.iter().flat_map(|file| &file.message_type).collect();
+        let (mut found, mut next) = (Vec::new(), vec!["Person".to_owned()]);
+        while let Some(name) = next.pop() {
+            let Some(message) = messages.iter().find(|message| message.name() == name) else { continue };
+            let parts =
+                message.field.iter().map(|field| field.type_name().rsplit('.').next().unwrap().to_owned());
+            let parts: Vec<String> = parts.collect();
+            found.push((name, message.field.iter().map(|field| field.name().to_owned()).collect()));
+            let known = |part: &String| found.iter().any(|(name, _)| name == part) || part == "PartialDate";
+            next.extend(parts.into_iter().filter(|part| !known(part)));
+        }
+        found
+    }
+
+    #[test]
+    fn every_field_of_a_person_has_a_vietnamese_name_of_its_own() {
+        let all = fields();
+        assert!(all.len() > 8, "the parts of a person are found");
+        for (message, fields) in all {
+            let names: BTreeSet<String> =
+                fields.iter().map(|field| within(Language::Vi, || name(field))).collect();
+            assert_eq!(names.len(), fields.len(), "two fields of {message} have the same name: {names:?}");
+            for field in fields {
+                assert_ne!(
+                    within(Language::Vi, || name(&field)),
+                    field.replace('_', " "),
+                    "{message}.{field}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn every_word_of_a_person_is_translated() {
+        let set = FileDescriptorSet::decode(DESCRIPTORS).unwrap();
+        let words = [
+            "Gender",
+            "PhysicalStatusKind",
+            "MaritalStatus",
+            "RelationKind",
+            "HouseholdRole",
+            "PersonStatus",
+        ];
+        let words =
+            [&words[..], &["CredentialType", "CredentialStatus", "EidState", "ResidenceKind", "Doubt"]]
+                .concat();
+        let enums =
+            set.file.iter().flat_map(|file| &file.enum_type).filter(|kind| words.contains(&kind.name()));
+        let mut seen = 0;
+        for kind in enums {
+            let prefix = kind.value[0].name().strip_suffix("UNSPECIFIED").unwrap().to_owned();
+            for value in &kind.value[1..] {
+                let word = value.name().strip_prefix(&prefix).unwrap().to_lowercase();
+                assert_ne!(within(Language::Vi, || name(&word)), word.replace('_', " "), "{}", kind.name());
+                seen += 1;
+            }
+        }
+        assert!(seen > 60, "{seen}");
+    }
+
+    #[test]
+    fn values_are_written_for_people() {
+        let home = json!({ "unit_code": "00070", "unit_edition": "v34", "detail": "Số 1" });
+        let licence = json!({ "type": "driving_licence", "number": "79", "credential_class": "B", "expires_on": "2030-01-09" });
+        for (field, value, english, vietnamese) in [
+            ("birth_date", json!("1990-05-17"), "1990-05-17", "17/05/1990"),
+            ("birth_date", json!("1990-05"), "1990-05", "05/1990"),
+            ("gender", json!("female"), "female", "nữ"),
+            ("marital_status", json!("never_married"), "never married", "chưa kết hôn"),
+            ("religion", json!("00"), "no religion", "không"),
+            ("religion", json!("02"), "02", "02"),
+            ("agency", json!("G15"), "Bộ Tư pháp", "Bộ Tư pháp"),
+            ("agency", json!("G01.00070"), "Bộ Công an", "Bộ Công an"),
+            ("agency", json!("BANK01"), "BANK01", "BANK01"),
+            ("source_system", json!("gplx"), "data of driving licences", "dữ liệu giấy phép lái xe"),
+            ("ethnicity", json!("01"), "Kinh", "Kinh"),
+            (
+                "birth_name",
+                json!({ "family": "Lê", "given": "An", "middle": "Thị" }),
+                "Lê Thị An",
+                "Lê Thị An",
+            ),
+            ("other_names", json!(["male", "An"]), "male; An", "male; An"),
+            ("permanent_residence", home, "Số 1, Phường Hoàn Kiếm, Hà Nội", "Số 1, Phường Hoàn Kiếm, Hà Nội"),
+            (
+                "birth_place",
+                json!({ "unit_code": "27", "unit_edition": "v63" }),
+                "Bắc Ninh (as before July 2025)",
+                "Bắc Ninh (trước tháng 7/2025)",
+            ),
+            (
+                "credentials",
+                licence,
+                "driving licence, 79, credential class B, expires on 2030-01-09",
+                "giấy phép lái xe, 79, hạng B, ngày hết hạn 09/01/2030",
+            ),
+            ("new_personal_id", json!({ "place_code": "001" }), "Hà Nội (001)", "Hà Nội (001)"),
+        ] {
+            assert_eq!(within(Language::En, || line(field, &value)), english);
+            assert_eq!(within(Language::Vi, || line(field, &value)), vietnamese);
+        }
+    }
+
+    #[test]
+    fn every_doubt_has_words_in_both_languages() {
+        for doubt in (1..20).filter_map(|number| Doubt::try_from(number).ok()) {
+            let [english, vietnamese] =
+                [Language::En, Language::Vi].map(|language| within(language, || self::doubt(doubt)));
+            assert!(!english.is_empty() && english != vietnamese, "{doubt:?}");
+        }
+    }
+
+    #[test]
+    fn paper_has_a_name_and_no_codes_of_systems() {
+        let licence = json!({ "type": "driving_licence", "number": "79", "credential_class": "B", "issuing_authority": "Sở Xây dựng",
+            "source_system": "gplx", "source_revision": "7", "status": "valid" });
+        let told = within(Language::Vi, || paper(&licence));
+        assert_eq!(told.0, "giấy phép lái xe, 79");
+        assert_eq!(told.1, "hạng B, Sở Xây dựng, còn hiệu lực");
+    }
+}

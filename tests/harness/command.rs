@@ -1,0 +1,67 @@
+//! Runs the binary like a user who has exported the certificates of the cluster.
+
+use std::collections::HashMap;
+use std::ffi::{OsStr, OsString};
+use std::path::PathBuf;
+use std::process::{Command, Output, Stdio};
+use std::sync::LazyLock;
+
+use dancu_cli::lab::fleet::Issuer;
+use parking_lot::Mutex;
+use serde_json::Value;
+
+use super::certified;
+
+/// The folders of an agency's, an operator's and an auditor's certificate.
+pub type Folders = [PathBuf; 3];
+
+/// The variables for these folders.
+pub const VARIABLES: [&str; 3] = ["DANCU_TLS", "DANCU_OPERATOR_TLS", "DANCU_AUDITOR_TLS"];
+
+/// The certificates for these endpoints; for others, those of the harness' clusters.
+static EXPORTED: LazyLock<Mutex<HashMap<OsString, Folders>>> = LazyLock::new(Mutex::default);
+
+/// Sets the certificates for commands to this endpoint.
+pub fn export(endpoint: &str, folders: Folders) {
+    EXPORTED.lock().insert(endpoint.into(), folders);
+}
+
+/// A command of the tested binary, without the settings of the environment.
+pub fn dancu<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> Command {
+    let mut command = Command::new(crate::program());
+    command.args(arguments).stdin(Stdio::null()).env_remove("DANCU_ENDPOINTS").env_remove("DANCU_AGENCY");
+    // The texts in tests are English.
+    command.env("LC_ALL", "C.UTF-8");
+    let exported = EXPORTED.lock();
+    let of_dev = command.get_args().find_map(|argument| exported.get(argument)).cloned();
+    let of_cluster = || {
+        let Issuer { agency_folder, operator_folder, auditor_folder, .. } = &*certified()?.issuer;
+        Some([agency_folder.clone(), operator_folder.clone(), auditor_folder.clone()])
+    };
+    let mut folders = of_dev.or_else(of_cluster).into_iter().flatten();
+    for variable in VARIABLES {
+        match folders.next() {
+            Some(folder) => command.env(variable, folder),
+            None => command.env_remove(variable),
+        };
+    }
+    command
+}
+
+/// The exit code, standard output and standard error of a command.
+pub fn run<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> (i32, String, String) {
+    ended(dancu(arguments).output().unwrap())
+}
+
+/// The same for a command that has ended.
+pub fn ended(output: Output) -> (i32, String, String) {
+    let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
+    (output.status.code().unwrap_or(-1), text(output.stdout), text(output.stderr))
+}
+
+/// The output of a command with `--json`; fails unless it has this exit code.
+pub fn json(command: &mut Command, code: i32) -> Value {
+    let (got, out, err) = ended(command.output().unwrap());
+    assert_eq!(got, code, "{out}{err}");
+    serde_json::from_str(&out).unwrap_or_else(|e| panic!("{e}: {out}{err}"))
+}

@@ -1,0 +1,405 @@
+//! Clusters of real node processes for the tests, on ports that the system chooses.
+//!
+//! ```text
+//! mod       Cluster: form, kill, restart, wait, read back, check logs and metrics
+//! api       one node's services, without the client's retries
+//! command   the binary as a user runs it
+//! service   clients whose calls must not fail
+//! damage    damages the files of a log
+//! line      a slow connection that breaks
+//! browser   a browser at a running `dancu console`
+//! dev       a running `dancu dev`
+//! distance  network latency between nodes on one machine
+//! ```
+//!
+//! Tests never sleep for a fixed time: [`eventually`] waits for a condition, with a deadline. A failing test prints the
+//! end of every node's log. Processes end with the cluster that started them.
+
+#![allow(clippy::unwrap_used)]
+
+pub mod api;
+pub mod browser;
+pub mod command;
+pub mod damage;
+pub mod dev;
+pub mod distance;
+pub mod line;
+pub mod service;
+
+pub use dancu_testkit::requests::AGENCY;
+pub use dancu_testkit::{image, people, raw};
+
+use std::collections::BTreeMap;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use dancu_cli::lab::bootstrap;
+use dancu_cli::lab::fleet::load::{Ack, Load, ReadBack, read_back};
+use dancu_cli::lab::fleet::{Advertise, Fleet, Host, Issuer, Process};
+use dancu_client::{Certificates, Client, ClientError, ClientOptions};
+use dancu_proto::cluster::{NodeState, NodeStatus};
+use dancu_proto::registry::{Person, PersonKey};
+use dancu_runtime::config::{NodeConfig, Role};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Time limit of every wait. It is far above normal durations, so that no result depends on it.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The issuer of certificates for all clusters of this process and their clients, with its folder.
+pub struct Certified {
+    pub issuer: Arc<Issuer>,
+    folder: tempfile::TempDir,
+}
+
+/// The current one, which exists as long as a cluster uses it.
+static CERTIFIED: Mutex<Weak<Certified>> = Mutex::new(Weak::new());
+
+/// The certificates of the existing clusters; `None` if there is none.
+pub fn certified() -> Option<Arc<Certified>> {
+    CERTIFIED.lock().upgrade()
+}
+
+/// The same, created if necessary.
+fn certify() -> Arc<Certified> {
+    let mut certified = CERTIFIED.lock();
+    certified.upgrade().unwrap_or_else(|| {
+        let folder = tempfile::tempdir().unwrap();
+        let issuer = Arc::new(Issuer::of(folder.path(), AGENCY).unwrap());
+        let made = Arc::new(Certified { issuer, folder });
+        *certified = Arc::downgrade(&made);
+        made
+    })
+}
+
+impl Certified {
+    /// The folder of the authorities.
+    pub fn root(&self) -> &Path {
+        self.folder.path()
+    }
+}
+
+/// The `dancu` binary of this build. Cargo puts tests in `deps/`, next to it.
+pub fn program() -> PathBuf {
+    let test = std::env::current_exe().unwrap();
+    test.ancestors().nth(2).unwrap().join("dancu")
+}
+
+/// The client certificates.
+pub fn shown() -> Certificates {
+    certified().expect("there is a cluster").issuer.certificates.clone()
+}
+
+/// The client options of the tests.
+pub fn options() -> ClientOptions {
+    ClientOptions {
+        deadline: TIMEOUT,
+        attempt_timeout: Duration::from_secs(2),
+        certificates: shown(),
+        agency_id: AGENCY.to_owned(),
+        ..ClientOptions::default()
+    }
+}
+
+/// Node processes that form one cluster, in a separate folder.
+pub struct Cluster {
+    /// The processes: central nodes first, then provincial ones, then those added later.
+    pub fleet: Fleet,
+    /// Its certificates.
+    pub certified: Arc<Certified>,
+    /// Configurations, logs and data; deleted with the cluster.
+    _folder: tempfile::TempDir,
+}
+
+/// The program and the hosts of a cluster.
+pub struct Place {
+    /// The program of the nodes; by default this build.
+    pub program: PathBuf,
+    /// Their hosts; when there are too few, the rest run on loopback.
+    pub hosts: Vec<Host>,
+    /// Determines the address for peers, if it is not the listening address.
+    pub advertise: Option<Advertise>,
+}
+
+impl Default for Place {
+    fn default() -> Self {
+        Self { program: program(), hosts: Vec::new(), advertise: None }
+    }
+}
+
+impl Cluster {
+    /// A ready cluster with this many central and provincial nodes.
+    pub async fn start(central: usize, provincial: usize) -> Self {
+        Self::start_with(central, provincial, |_| {}).await
+    }
+
+    /// The same with changed settings.
+    pub async fn start_with(central: usize, provincial: usize, change: impl FnOnce(&mut NodeConfig)) -> Self {
+        Self::start_on(Vec::new(), central, provincial, change).await
+    }
+
+    /// The same on these hosts.
+    pub async fn start_on(
+        hosts: Vec<Host>,
+        central: usize,
+        provincial: usize,
+        change: impl FnOnce(&mut NodeConfig),
+    ) -> Self {
+        Self::start_at(Place { hosts, ..Place::default() }, central, provincial, change).await
+    }
+
+    /// The same with other peer addresses too.
+    pub async fn start_at(
+        place: Place,
+        central: usize,
+        provincial: usize,
+        change: impl FnOnce(&mut NodeConfig),
+    ) -> Self {
+        Self::waiting_at(place, central, change).formed(provincial).await
+    }
+
+    async fn formed(mut self, provincial: usize) -> Self {
+        let cluster = &mut self;
+        let central = cluster.fleet.nodes.len();
+        let first = cluster.only(0);
+        first.init(cluster.fleet.central_peers()).await.expect("the nodes wait for a cluster");
+        for i in 0..central {
+            cluster.ready(i).await;
+        }
+        bootstrap::license(&first, AGENCY).await.unwrap();
+        for n in 1..=provincial {
+            cluster.add(&format!("province-{n}"), Role::Provincial).await;
+        }
+        self
+    }
+
+    /// Central nodes that wait for a cluster.
+    pub fn waiting(central: usize, change: impl FnOnce(&mut NodeConfig)) -> Self {
+        Self::waiting_at(Place::default(), central, change)
+    }
+
+    /// Central nodes on these hosts, which continue with the existing data.
+    pub fn going_on(hosts: Vec<Host>, change: impl FnOnce(&mut NodeConfig)) -> Self {
+        let central = hosts.len();
+        Self::waiting_at(Place { hosts, ..Place::default() }, central, change)
+    }
+
+    fn waiting_at(place: Place, central: usize, change: impl FnOnce(&mut NodeConfig)) -> Self {
+        let Place { program, hosts, advertise } = place;
+        let folder = tempfile::tempdir().unwrap();
+        let mut fleet = Fleet::new(&program, folder.path());
+        // Quick elections, but not so quick that a busy machine causes them.
+        fleet.settings.raft.election_timeout_min_ms = 500;
+        fleet.settings.raft.election_timeout_max_ms = 1000;
+        if program == Place::default().program {
+            // A difference is an ERROR in the log. Earlier versions have no such setting.
+            fleet.settings.raft.check_every_entries = 3;
+        }
+        let certified = certify();
+        fleet.secure(certified.issuer.clone());
+        change(&mut fleet.settings);
+        fleet.hosts = hosts.into();
+        fleet.advertise = advertise;
+        for n in 1..=central {
+            fleet.spawn(&format!("central-{n}"), Role::Central).unwrap();
+        }
+        for node in &mut fleet.nodes {
+            node.wait_serving(TIMEOUT).unwrap();
+        }
+        Self { fleet, certified, _folder: folder }
+    }
+
+    /// Starts another node and adds it to the cluster; returns its index once it serves.
+    pub async fn add(&mut self, name: &str, role: Role) -> usize {
+        let i = self.fleet.spawn(name, role).unwrap();
+        self.node(i).wait_serving(TIMEOUT).unwrap();
+        let peer = self.node(i).peer_address();
+        bootstrap::add(&self.only(0), &peer, TIMEOUT).await.unwrap();
+        self.ready(i).await;
+        i
+    }
+
+    /// A node's process.
+    pub fn node(&mut self, i: usize) -> &mut Process {
+        &mut self.fleet.nodes[i]
+    }
+
+    /// The index of the node with this name.
+    pub fn named(&self, name: &str) -> usize {
+        self.fleet.nodes.iter().position(|node| node.name() == name).expect("it was started")
+    }
+
+    /// A client of node `i` alone.
+    pub fn only(&self, i: usize) -> Client {
+        bootstrap::only(&self.fleet.nodes[i].client_address(), &shown()).unwrap()
+    }
+
+    /// A client of all nodes, starting with node `first`.
+    pub fn client(&self, first: usize) -> Client {
+        let mut addresses = self.fleet.client_addresses();
+        addresses.rotate_left(first);
+        Client::connect(addresses, options()).unwrap()
+    }
+
+    /// Writers, spread over all nodes.
+    pub fn load(&self, writers: u64) -> Load {
+        let nodes = self.fleet.nodes.len();
+        let client = |number| Ok::<_, ClientError>(self.client(usize::try_from(number).unwrap() % nodes));
+        Load::start(writers, client).unwrap()
+    }
+
+    /// Restarts a node on its data and waits until it serves.
+    pub async fn restart(&mut self, i: usize) {
+        self.node(i).start().unwrap();
+        self.node(i).wait_serving(TIMEOUT).unwrap();
+        self.ready(i).await;
+    }
+
+    /// Waits until a node serves linearizable reads.
+    pub async fn ready(&self, i: usize) {
+        bootstrap::ready(&self.only(i), TIMEOUT).await.unwrap();
+    }
+
+    /// A node's own status.
+    pub async fn status(&self, i: usize) -> NodeStatus {
+        bootstrap::local_status(&self.only(i)).await.unwrap()
+    }
+
+    /// The index of the leader, once there is one.
+    pub async fn leader(&self) -> usize {
+        eventually("a leader", TIMEOUT, async || {
+            let mut leaders = BTreeMap::new();
+            for (i, node) in self.fleet.nodes.iter().enumerate().filter(|(_, node)| node.started()) {
+                let mut admin = api::admin(&node.client_address());
+                // A paused node accepts the request but never answers.
+                let asked = timeout(Duration::from_secs(1), admin.status(api::local())).await;
+                let Ok(Ok(status)) = asked else { continue };
+                let status = status.into_inner().nodes.into_iter().next().unwrap_or_default();
+                if status.state() == NodeState::Leader {
+                    leaders.insert(status.term, i);
+                }
+            }
+            leaders.pop_last().map(|(_, i)| i)
+        })
+        .await
+    }
+
+    /// Reads `expected` back at every running node. Fails unless each node has exactly these people, and all have the
+    /// same state. Returns the common result.
+    pub async fn holds_exactly(&self, expected: &[(PersonKey, Person)]) -> ReadBack {
+        let mut findings = Vec::new();
+        for (i, node) in self.fleet.nodes.iter().enumerate().filter(|(_, node)| node.started()) {
+            let held = read_back(&self.only(i), expected.iter().cloned()).await.unwrap();
+            println!(
+                "{}: acknowledged {}, found {}, lost {}, doubled {}, revision {}, state {}",
+                node.name(),
+                held.acknowledged,
+                held.found,
+                held.lost(),
+                held.doubled(),
+                held.revision,
+                &held.sha256[..16]
+            );
+            findings.push(held);
+        }
+        for held in &findings {
+            assert_eq!((held.lost(), held.doubled()), (0, 0));
+            assert_eq!(held.sha256, findings[0].sha256, "two nodes hold different states");
+        }
+        findings.swap_remove(0)
+    }
+
+    /// Like [`Cluster::holds_exactly`], for the acknowledged writes of a load.
+    pub async fn holds_acks(&self, acks: &[Ack]) -> ReadBack {
+        let expected: Vec<_> = acks.iter().map(Ack::expected).collect();
+        self.holds_exactly(&expected).await
+    }
+
+    /// The value of a node's metric. The name may include labels, without the prefix `dancu_`.
+    pub fn metric(&self, i: usize, name: &str) -> f64 {
+        self.find_metric(i, name).unwrap_or_else(|| panic!("node {i} has no metric {name}"))
+    }
+
+    /// The same for a metric that only exists after it was counted once.
+    pub fn metric_or_zero(&self, i: usize, name: &str) -> f64 {
+        self.find_metric(i, name).unwrap_or_default()
+    }
+
+    fn find_metric(&self, i: usize, name: &str) -> Option<f64> {
+        let address = self.fleet.nodes[i].config().http_listen.unwrap();
+        let text = http_get(address, "/metrics");
+        let wanted = format!("dancu_{name} ");
+        let line = text.lines().find_map(|line| line.strip_prefix(&wanted))?;
+        Some(line.trim().parse().unwrap())
+    }
+
+    /// Fails if a node logged an ERROR: that means that an operator must act, and no test should require that.
+    pub fn assert_no_errors(&self) {
+        for (name, line) in self.log_lines() {
+            assert!(!line.contains(" ERROR "), "{name} logged an error: {line}");
+        }
+    }
+
+    /// Fails if one of these texts is in a node's log.
+    pub fn assert_not_logged(&self, texts: &[&str]) {
+        let lines = self.log_lines();
+        assert!(!lines.is_empty(), "no node wrote a log");
+        for (name, line) in lines {
+            for text in texts {
+                assert!(!line.contains(text), "{name} logged {text:?}: {line}");
+            }
+        }
+    }
+
+    fn log_lines(&self) -> Vec<(String, String)> {
+        let read = |node: &Process| {
+            let text = std::fs::read(node.log_file()).unwrap_or_default();
+            let text = String::from_utf8_lossy(&text).into_owned();
+            text.lines().map(|line| (node.name().to_owned(), line.to_owned())).collect::<Vec<_>>()
+        };
+        self.fleet.nodes.iter().flat_map(read).collect()
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            for node in &self.fleet.nodes {
+                eprintln!("--- end of the log of {}\n{}", node.name(), node.log_tail(40));
+            }
+        }
+    }
+}
+
+/// Waits until `probe` returns a value; fails with `what` after `limit`.
+pub async fn eventually<T>(what: &str, limit: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + limit;
+    loop {
+        if let Some(found) = probe().await {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "waited {} s in vain for {what}", limit.as_secs());
+        sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// The seed of a random test: from the environment, or a new one. Printed with the command that repeats the test.
+#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
+pub fn seed(test: &str) -> u64 {
+    let given = std::env::var("DANCU_SEED").ok();
+    let seed = given.map_or_else(rand::random, |seed| seed.parse().expect("DANCU_SEED is a number"));
+    println!("repeat with: DANCU_SEED={seed} scripts/test -E 'test({test})'");
+    seed
+}
+
+/// The body of an HTTP response.
+pub fn http_get(address: std::net::SocketAddr, path: &str) -> String {
+    let mut stream = TcpStream::connect(address).unwrap();
+    write!(stream, "GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    answer.split_once("\r\n\r\n").unwrap().1.to_owned()
+}

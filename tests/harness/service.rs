@@ -1,0 +1,83 @@
+//! Clients as in real services: they know all nodes, add people and verify each at once, and accept no failed call.
+
+use std::time::Duration;
+
+use dancu_client::{Client, ClientError, ClientOptions};
+use dancu_proto::registry::{Attribute, Claim, CreatePerson, ReadOptions, Subject, claim};
+use dancu_testkit::people::{NAMES, citizen, personal_id};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::{Cluster, api, options};
+
+/// Time limit of a call over all attempts.
+const DEADLINE: Duration = Duration::from_secs(10);
+
+/// Running services.
+pub struct Services {
+    stop: CancellationToken,
+    tasks: JoinSet<Result<Calls, ClientError>>,
+}
+
+/// Their results.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Calls {
+    /// Answered calls.
+    pub answered: u32,
+    /// The longest call.
+    pub longest: Duration,
+}
+
+impl Services {
+    /// Starts this many services, each with another first node.
+    pub fn start(cluster: &Cluster, count: u32) -> Self {
+        let stop = CancellationToken::new();
+        let mut tasks = JoinSet::new();
+        for number in 0..count {
+            let mut addresses = cluster.fleet.client_addresses();
+            let first = number as usize % addresses.len();
+            addresses.rotate_left(first);
+            let client =
+                Client::connect(addresses, ClientOptions { deadline: DEADLINE, ..options() }).unwrap();
+            tasks.spawn(work(client, number, stop.clone()));
+        }
+        Self { stop, tasks }
+    }
+
+    /// Stops them.
+    ///
+    /// # Errors
+    /// The first call that failed.
+    pub async fn stop(mut self) -> Result<Calls, ClientError> {
+        self.stop.cancel();
+        let mut all = Calls::default();
+        while let Some(ended) = self.tasks.join_next().await {
+            let Calls { answered, longest } = ended.unwrap()?;
+            all = Calls { answered: all.answered + answered, longest: all.longest.max(longest) };
+        }
+        Ok(all)
+    }
+}
+
+async fn work(client: Client, number: u32, stop: CancellationToken) -> Result<Calls, ClientError> {
+    let mut calls = Calls::default();
+    // Lower numbers belong to the people of the workload.
+    for n in ((number + 1) * 100_000..).take_while(|_| !stop.is_cancelled()) {
+        let begun = Instant::now();
+        let create = CreatePerson { person: Some(citizen(n)), accept_existing: false };
+        client.create(client.context(), create).await?;
+        let between = Instant::now();
+        let claim = Claim {
+            attribute: Attribute::GivenName.into(),
+            value: Some(claim::Value::Text(NAMES[2].to_owned())),
+            ..Claim::default()
+        };
+        let subject = Subject { key: Some(api::by_id(&personal_id(n))), claims: vec![claim] };
+        let answer = client.verify(subject, ReadOptions::default()).await?;
+        assert!(answer.all_match, "a verification did not see the write before it");
+        calls.answered += 2;
+        calls.longest = calls.longest.max(between - begun).max(between.elapsed());
+    }
+    Ok(calls)
+}

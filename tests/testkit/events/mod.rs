@@ -1,0 +1,83 @@
+//! Random life events in a small model of the register, with their expected outcomes, for tests and load.
+//!
+//! ```text
+//! Events   draws an event, usually a valid one         mod.rs, choose.rs
+//!   |
+//! World    the model: a map of people with a second, short implementation of every rule, without the
+//!          code of `domain::command`; predicts each outcome      world.rs, rules.rs, drafts.rs
+//! ```
+//!
+//! The model sees only these events. So a register that starts empty and applies them in order must return the
+//! predicted outcomes, and must end with the same people ([`World::compare`]).
+//!
+//! Events name people by uid. Most people suit the event; some are chosen at random, so that rejections are covered
+//! too. Days lie between 1930 and 2025, and a few in a future that no leader's clock has reached.
+
+mod choose;
+mod drafts;
+mod rules;
+mod world;
+
+pub use world::World;
+
+use dancu_domain::population::SplitMix64;
+use dancu_proto::registry::{Doubt, Write};
+
+/// An event and its expected outcome.
+#[derive(Clone, Debug)]
+pub struct Foreseen {
+    /// The write.
+    pub write: Write,
+    /// The expected outcome; `None` if it must be rejected.
+    pub outcome: Option<Outcome>,
+}
+
+/// The outcome of an event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// The person that the reply names.
+    pub person_uid: u64,
+    /// All others whose record changes, ascending.
+    pub others: Vec<u64>,
+    /// False if the event changes nothing.
+    pub changed: bool,
+}
+
+/// An endless sequence of events. The same seed gives the same sequence on every machine.
+pub struct Events {
+    random: SplitMix64,
+    world: World,
+    /// Numbers assigned so far.
+    given: u32,
+    /// Residence files created so far.
+    files: u32,
+    /// Moves into crowded residence files.
+    crowded: u32,
+}
+
+impl Events {
+    /// The events of this seed.
+    pub fn new(seed: u64) -> Self {
+        Self { random: SplitMix64::new(seed), world: World::default(), given: 0, files: 0, crowded: 0 }
+    }
+
+    /// The doubts to confirm with each event: the model ignores how likely an event is.
+    pub fn confirmed() -> Vec<i32> {
+        (1..).map_while(|number| Doubt::try_from(number).ok()).map(i32::from).collect()
+    }
+
+    /// The model after all events drawn so far.
+    pub fn world(&self) -> &World {
+        &self.world
+    }
+}
+
+impl Iterator for Events {
+    type Item = Foreseen;
+
+    fn next(&mut self) -> Option<Foreseen> {
+        let write = self.choose();
+        let outcome = self.world.apply(&write);
+        Some(Foreseen { write, outcome })
+    }
+}
