@@ -101,7 +101,9 @@ fn translated_arg(arg: Arg, place: usize) -> Arg {
         .help_heading(tr(heading.unwrap_or(usual)))
         .help(Resettable::from(help))
         .long_help(Resettable::from(long_help));
-    arg.hide_possible_values(true).hide_env(true).hide_default_value(true)
+    // Clap permits these two settings only for arguments with values.
+    let takes_values = arg.get_action().takes_values();
+    arg.hide_possible_values(takes_values).hide_default_value(takes_values).hide_env(true)
 }
 
 fn usage_heading() -> String {
