@@ -24,6 +24,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use crate::raft::age::Confirmed;
 use crate::raft::context::Context;
@@ -96,6 +97,8 @@ impl Barrier {
 
 async fn run(context: Context, mut arrivals: mpsc::Receiver<Waiter>, confirmed: Arc<Mutex<Confirmed>>) {
     let voters = Confirmations::default();
+    let stopped = CancellationToken::new();
+    let _stop_with_this_task = stopped.clone().drop_guard();
     let mut under_way = FuturesUnordered::new();
     let (mut waiters, mut last) = (Vec::new(), Instant::now());
     loop {
@@ -125,7 +128,7 @@ async fn run(context: Context, mut arrivals: mpsc::Receiver<Waiter>, confirmed: 
         waiters.retain(|waiter| !waiter.is_closed());
         if !waiters.is_empty() {
             last = Instant::now();
-            under_way.push(attempt(&context, &voters, &confirmed, std::mem::take(&mut waiters)));
+            under_way.push(attempt(&context, &voters, &confirmed, &stopped, std::mem::take(&mut waiters)));
         }
     }
 }
@@ -135,6 +138,7 @@ async fn attempt(
     context: &Context,
     voters: &Confirmations,
     confirmed: &Mutex<Confirmed>,
+    stopped: &CancellationToken,
     mut waiters: Vec<Waiter>,
 ) -> Vec<Waiter> {
     let (started, unproven) = (Moment::now(), context.unproven());
@@ -147,10 +151,11 @@ async fn attempt(
     if context.applied() >= Some(index) {
         release(waiters);
     } else {
-        // The next round need not wait until this index is applied.
-        let context = context.clone();
+        // The next round need not wait until this index is applied. A removed node may get an index that it never receives, so the
+        // wait must end with the rounds.
+        let (context, stopped) = (context.clone(), stopped.clone());
         tokio::spawn(async move {
-            if context.wait_applied(index, &mut waiters).await {
+            if stopped.run_until_cancelled(context.wait_applied(index, &mut waiters)).await == Some(true) {
                 release(waiters);
             }
         });
