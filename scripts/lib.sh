@@ -13,8 +13,8 @@ cache_dir=${XDG_CACHE_HOME:-$HOME/.cache}/dancu
 # shellcheck disable=SC2034
 dancu=$target_dir/release/dancu
 
-# rustup installs cargo here, but PATH only includes it after a new login. scripts/compiler has a faster wrapper of the compiler.
-export PATH="$PWD/scripts/compiler:$PATH:${CARGO_HOME:-$HOME/.cargo}/bin"
+# rustup installs cargo here, but PATH only includes it after a new login.
+export PATH="$PATH:${CARGO_HOME:-$HOME/.cargo}/bin"
 
 bold='' dim='' plain=''
 if [ -t 2 ] && [ -z "${NO_COLOR:-}" ]; then
@@ -31,14 +31,9 @@ die() {
     exit 1
 }
 
-# Builds of other profiles use the RocksDB of the normal one, which compiles it if necessary.
-reuse_rocksdb() {
-    cargo build --release --locked --package librocksdb-sys
-    ROCKSDB_LIB_DIR=$(find "$target_dir/release/build" -path '*/librocksdb-sys-*/out/librocksdb.a' -printf '%T@ %h\n' |
-        sort -rn | sed -n '1s/^[^ ]* //p')
-    [ -n "$ROCKSDB_LIB_DIR" ] || die "RocksDB was compiled, and is not in $target_dir/release/build"
-    export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
-}
+# From here on cargo compiles and links the bundled RocksDB, even if scripts/setup chose the prebuilt one. Setting RUSTFLAGS
+# overrides the rpath in .cargo/prebuilt-rocksdb.toml.
+use_bundled_rocksdb() { export ROCKSDB_COMPILE=1 RUSTFLAGS=${RUSTFLAGS:-}; }
 
 # The comment at the top of the script is its help text.
 help_and_exit() {
