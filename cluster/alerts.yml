@@ -161,7 +161,7 @@ groups:
 
       # If all disks failed now, later writes would be lost. The metric is 0 on nodes that write no backup.
       - alert: DancuBackupBehind
-        expr: time() - (dancu_backup_newest_seconds > 0) > 300
+        expr: time() - (dancu_backup_newest_seconds > 0) > 60
         for: 1m
         labels: {severity: page}
         annotations:

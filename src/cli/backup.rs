@@ -20,7 +20,7 @@ use dancu_ui::time::{self, ago};
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
-/// A backup without a newer instant is old. The alert rules have the same limit.
+/// A backup without a newer instant is old. Longer than the limit of the node and the alert, because this machine's clock may differ.
 const LATE_MS: u64 = 300_000;
 
 /// The subcommands.

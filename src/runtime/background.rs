@@ -1,8 +1,10 @@
 //! Work for which no caller waits: snapshots, backups, feeds, statistics. One rule holds for all of it: callers come first.
 //!
 //! - It runs on threads of its own, after those that answer calls.
-//! - It proceeds in short pieces. While calls wait for their answers it rests after each, up to nine times as long as the piece took: on
-//!   a node that is always busy it still has a tenth of its speed. See [`Pace`].
+//! - It proceeds in short pieces. While calls are in flight it pauses after each, for up to nine times the CPU time of the piece. Waiting
+//!   for a disk or for a CPU is not work. No lock may be held during a pause. See [`Pace`].
+//! - Only optional work pauses. Log segments of the backup have a deadline, and writes may depend on a voter's snapshot: see
+//!   [`Pace::urgent`].
 //! - Of what it writes to a file it syncs each megabyte, because a disk makes the syncs of calls wait for all that was written before:
 //!   see [`SYNC_EVERY`].
 
@@ -12,6 +14,7 @@ use std::thread;
 use std::time::Duration;
 
 use rustix::process::setpriority_process;
+use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::task::JoinError;
 use tokio::time::{Instant, sleep};
@@ -30,6 +33,9 @@ pub const SYNC_EVERY: usize = 1 << 20;
 
 /// The longest rest after a piece of work, in multiples of the time that it took.
 const REST: u32 = 9;
+
+/// The longest pause. Streams that share a [`Pace`] must still send a message every second.
+const LONGEST: Duration = Duration::from_millis(750);
 
 /// Pieces that took less time together earn no rest: it would be shorter than the timers of the system are exact.
 const SHORT: Duration = Duration::from_millis(2);
@@ -103,8 +109,9 @@ impl Drop for Caller {
 }
 
 /// The pace of one background task, which rests before each piece of its work.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Pace {
+    is_urgent: bool,
     /// The time of the pieces that earned no rest yet.
     worked: Duration,
     /// The end of the last rest, if callers wait so long.
@@ -112,19 +119,32 @@ pub struct Pace {
 }
 
 impl Pace {
+    /// For work that never pauses.
+    pub fn urgent() -> Self {
+        Self { is_urgent: true, ..Self::default() }
+    }
+
+    /// True if the work never pauses.
+    pub fn is_urgent(&self) -> bool {
+        self.is_urgent
+    }
+
     /// Does a piece of work: some milliseconds, because a caller may have to wait for its end.
     pub fn piece<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        let begun = Instant::now();
+        let (begun, cpu_before) = (Instant::now(), thread_cpu_time());
         let done = work();
-        self.add(begun.elapsed());
+        // No time passes on a simulated clock, so a simulation does not depend on the CPU.
+        self.add(thread_cpu_time().saturating_sub(cpu_before).min(begun.elapsed()));
         done
     }
 
-    /// Adds the time of a piece.
+    /// Adds the time of a piece. Tasks that share a pace may work before its pause is over, which extends the pause.
     fn add(&mut self, took: Duration) {
         self.worked += took;
-        if self.worked >= SHORT {
-            self.rests_until = Some(Instant::now() + std::mem::take(&mut self.worked) * REST);
+        if self.worked >= SHORT && !self.is_urgent {
+            let now = Instant::now();
+            let from = self.rests_until.filter(|_| self.rests()).unwrap_or(now);
+            self.rests_until = Some((from + std::mem::take(&mut self.worked) * REST).min(now + LONGEST));
         }
     }
 
@@ -145,6 +165,10 @@ impl Pace {
     fn rests(&self) -> bool {
         self.rests_until.is_some_and(|end| CALLERS.load(Ordering::Relaxed) > 0 && Instant::now() < end)
     }
+}
+
+fn thread_cpu_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -168,6 +192,8 @@ mod tests {
         assert!((REST * piece..=REST * piece + 2 * POLL_INTERVAL).contains(&rested), "{rested:?}");
         assert_eq!(rest_after(SHORT / 2).await, Duration::ZERO, "it earned no rest yet");
 
+        assert!(rest_after(LONGEST).await <= LONGEST + 2 * POLL_INTERVAL);
+
         let resting = tokio::spawn(rest_after(piece));
         sleep(piece).await;
         drop(caller);
@@ -185,5 +211,20 @@ mod tests {
         assert!(pace.rests_until.is_none());
         pace.add(SHORT / 2);
         assert!(pace.rests_until.is_some() && pace.worked.is_zero());
+    }
+
+    #[test]
+    fn waiting_is_not_work() {
+        let mut pace = Pace::default();
+        // Stands for a slow disk.
+        pace.piece(|| thread::park_timeout(10 * SHORT));
+        assert!(pace.rests_until.is_none());
+    }
+
+    #[test]
+    fn urgent_work_never_pauses() {
+        let mut pace = Pace::urgent();
+        pace.add(LONGEST);
+        assert!(pace.rests_until.is_none());
     }
 }

@@ -113,6 +113,12 @@ pub struct Survey {
     pub incomplete: Vec<Base>,
 }
 
+/// How a segment is written.
+pub(super) struct SegmentOptions {
+    /// Urgent for new entries; merging old ones is optional work.
+    pub pace: Pace,
+}
+
 struct BaseFile {
     /// Its name in the archive.
     object: String,
@@ -256,13 +262,25 @@ impl Archive {
         first: u64,
         end: &Applied,
     ) -> Result<(Segment, u64), BackupError> {
+        self.write_segment_as(key, log, first, end, SegmentOptions { pace: Pace::urgent() }).await
+    }
+
+    /// The same with options.
+    pub(super) async fn write_segment_as(
+        &self,
+        key: &PublicKey,
+        log: &impl Entries,
+        first: u64,
+        end: &Applied,
+        options: SegmentOptions,
+    ) -> Result<(Segment, u64), BackupError> {
         let segment = Segment { first, end: point(end) };
         let head = BackupSegment {
             cluster_id: self.cluster_id.clone(),
             first,
             end: Some(Applied { membership: None, ..end.clone() }),
         };
-        let mut upload = self.place.upload(key, &format!("log/{segment}"))?.patient(LOG);
+        let mut upload = self.place.upload(key, &format!("log/{segment}"))?.patient(LOG).paced(options.pace);
         let written = write_entries(&mut upload, &head, log, segment).await;
         let bytes = upload.end(written).await?;
         reached(Failpoint::SegmentArchived);

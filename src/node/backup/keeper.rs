@@ -18,10 +18,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use dancu_proto::store::{Applied, Lineage};
+use dancu_runtime::background::Pace;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::archive::{Archive, CLOCKS_MS, Entries, Frozen, Newest, point};
+use super::archive::{Archive, CLOCKS_MS, Entries, Frozen, Newest, SegmentOptions, point};
 use super::catalog::{Point, Segment, Tail};
 use super::error::BackupError;
 use super::keys::PublicKey;
@@ -242,7 +243,8 @@ impl Keeper {
         let (archive, owner, log, end) = (self.archive.clone(), self.owner.clone(), log.clone(), end.clone());
         let passed = std::mem::take(&mut self.merged);
         let task = tokio::spawn(async move {
-            archive.write_segment(&owner.key, &log, begin, &end).await?;
+            let options = SegmentOptions { pace: Pace::default() };
+            archive.write_segment_as(&owner.key, &log, begin, &end, options).await?;
             if let Err(error) = archive.place().delete(&passed).await {
                 tracing::info!(%error, "merged segments of the backup cannot be deleted: they stay");
             }

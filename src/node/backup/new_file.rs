@@ -1,6 +1,7 @@
 //! A large file in a folder of this machine. It has its name once it is whole and durable.
 //!
-//! Each megabyte is synced by itself, so that callers of this node do not wait behind the whole file: see [`dancu_runtime::background`].
+//! Each megabyte is synced separately, so that callers of this node do not wait behind the whole file: see [`dancu_runtime::background`].
+//! An urgent file is synced only at its end: at 50 ms per sync, a disk would otherwise take no more than 20 MB of log a second.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write};
@@ -39,7 +40,7 @@ impl NewFile {
         self.file.is_none()
     }
 
-    /// Appends bytes, durably.
+    /// Appends bytes.
     ///
     /// # Errors
     /// Those of the disk: the file cannot be continued then.
@@ -49,7 +50,10 @@ impl NewFile {
             let mut file = file.map_or_else(|| create(&path), Ok)?;
             for piece in bytes.chunks(SYNC_EVERY) {
                 turns.rest_blocking();
-                turns.piece(|| file.write_all(piece).and_then(|()| file.as_file().sync_data()))?;
+                turns.piece(|| file.write_all(piece))?;
+                if !turns.is_urgent() {
+                    file.as_file().sync_data()?;
+                }
             }
             io::Result::Ok((file, turns))
         });

@@ -330,6 +330,11 @@ impl Upload {
         Self { writer, ..self }
     }
 
+    /// The same at another pace than that of optional work.
+    pub(super) fn paced(self, pace: Pace) -> Self {
+        Self { pace, ..self }
+    }
+
     /// Adds content.
     ///
     /// # Errors

@@ -19,6 +19,7 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::{Moment, now_ms};
 use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place, PublicKey, try_place};
 use crate::raft::replica::{Replica, after};
@@ -30,7 +31,7 @@ use crate::storage::state::Snapshot;
 const DAY_MS: u64 = 86_400_000;
 
 /// A backup without a new instant for this long is interrupted. The alert rules have the same limit.
-const LATE: Duration = Duration::from_mins(5);
+const LATE: Duration = Duration::from_mins(1);
 
 /// The file of the data folder with the location that this node has written to: see `backup::Place::claimed`.
 const WRITTEN_TO: &str = "backup";
@@ -95,9 +96,8 @@ impl Archiving {
         let age = progress.fresh_at.elapsed();
         let problem = if progress.problem.is_empty() && age > LATE.max(self.log_every * 3) {
             format!(
-                "the backup has nothing of the last {} minutes: its location does not answer, or no majority of the voters confirms this \
-                 node",
-                age.as_secs() / 60
+                "the backup lacks the last {} s: its location is slow or does not answer, or no majority of the voters confirms this node",
+                age.as_secs()
             )
         } else {
             progress.problem.clone()
@@ -152,7 +152,10 @@ pub fn start(replica: &Arc<Replica>) {
 
 async fn keep_archived(replica: Weak<Replica>, every: Duration) {
     let (mut keeper, mut failing) = (None, false);
-    while let Some(replica) = after(&replica, every).await {
+    // The interval counts from the start of a step, so that a slow disk does not lengthen it.
+    let mut begun = Instant::now();
+    while let Some(replica) = after(&replica, every.saturating_sub(begun.elapsed())).await {
+        begun = Instant::now();
         let Some(archiving) = replica.archiving.as_ref().filter(|_| !replica.stopping.is_cancelled()) else {
             return;
         };

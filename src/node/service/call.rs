@@ -312,22 +312,16 @@ impl Call {
         done.unwrap_or_else(|_| Err(status::broken("the thread of a batch panicked")))
     }
 
-    /// Reads for a feed, one message at a time on this node, so that feeds do not slow other calls down.
+    /// Reads one message of a feed in its turn, so that feeds do not slow other calls down.
     ///
     /// # Errors
     /// `DEADLINE` when it must wait too long; the errors of `work`.
     pub(super) async fn run_for_feed<T: Send + 'static>(
         &self,
+        catches_up: bool,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
-        let turn = async {
-            let pace = self.shared.feed_pace.clone().lock_owned().await;
-            pace.rest().await;
-            pace
-        };
-        let mut pace = timeout_at(self.deadline, turn).await.map_err(|_| status::out_of_time())?;
-        let done = background::run(move || pace.piece(work));
-        done.await.unwrap_or_else(|_| Err(status::broken("the thread of a feed panicked")))
+        self.shared.feed_turns.read(catches_up, self.deadline, work).await
     }
 
     /// Returns an error for a response that is too large to send.

@@ -80,7 +80,6 @@ use std::time::Duration;
 use agency_limits::AgencyLimits;
 use caller::{Caller, RequiredRole};
 use dancu_proto::LEADER_ADDRESS;
-use dancu_runtime::background::Pace;
 use dancu_runtime::config::LimitsConfig;
 use dancu_runtime::load_shed::QueueDelay;
 use dancu_runtime::machine::Connection;
@@ -131,7 +130,7 @@ pub(crate) struct Shared {
     /// The streams that follow change feeds at this node, their limit per agency, and the pace of the reads for them, one at a time.
     followers: endpoints::feed::Followers,
     feed_streams: AgencyLimits,
-    feed_pace: Arc<tokio::sync::Mutex<Pace>>,
+    feed_turns: endpoints::feed::Turns,
     /// Set when the server shuts down: imports end, health turns bad.
     stopping: CancellationToken,
 }
@@ -235,7 +234,7 @@ impl Shared {
             imports: Arc::new(Semaphore::new(endpoints::registry::CHUNKS)),
             followers: endpoints::feed::Followers::default(),
             feed_streams: AgencyLimits::new(endpoints::feed::STREAMS),
-            feed_pace: Arc::default(),
+            feed_turns: endpoints::feed::Turns::default(),
             stopping: stopping.clone(),
         })
     }

@@ -168,11 +168,11 @@ pub(super) fn names(folder: &Path) -> Result<Vec<String>, StorageError> {
 }
 
 /// Length and CRC-32 (IEEE) of a file, read in chunks, in the background.
-pub(super) fn checksum(path: &Path) -> Result<(u64, u32), StorageError> {
-    let read = || -> io::Result<(u64, u32)> {
+pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), StorageError> {
+    let mut read = || -> io::Result<(u64, u32)> {
         let mut file = File::open(path)?;
         let (mut hasher, mut size) = (crc32fast::Hasher::new(), 0);
-        let (mut chunk, mut pace) = (vec![0; CHUNK], Pace::default());
+        let mut chunk = vec![0; CHUNK];
         loop {
             pace.rest_blocking();
             let read = pace.piece(|| file.read(&mut chunk).inspect(|read| hasher.update(&chunk[..*read])))?;

@@ -34,7 +34,7 @@ use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
 use crate::raft::peer::commit_piggyback;
 use crate::raft::peer::persistent_stream::PersistentStream;
-use crate::raft::peer::snapshot::Transfer;
+use crate::raft::peer::snapshot::{Transfer, pace_for};
 use crate::raft::peer::stream_end::{too_far_behind, until_aborted, until_purged, with_response_limit};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use crate::storage::state::Snapshot;
@@ -339,6 +339,7 @@ impl NetSnapshot<TypeConfig> for Network {
             snapshot: snapshot.clone(),
             fault: self.parts.fault.clone(),
             metrics: self.parts.metrics.clone(),
+            pace: pace_for(self.target, &self.parts.state),
         };
         let sending = background::handle().spawn(async move { transfer.run().await });
         let sending = AbortOnDropHandle::new(sending);

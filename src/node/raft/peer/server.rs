@@ -260,7 +260,8 @@ impl Peer for PeerService {
             (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(held))
         } else {
             let state = replica.state.clone();
-            let incoming = snapshot::blocking(move || state.receive(manifest)).await?;
+            let mut incoming = snapshot::blocking(move || state.receive(manifest)).await?;
+            incoming.pace = snapshot::pace_for(replica.identity.node_id, &replica.state);
             let progress = Progress::new(incoming.manifest(), incoming.have());
             tracing::info!(
                 from,

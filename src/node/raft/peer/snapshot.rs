@@ -26,9 +26,10 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
 
 use crate::raft::fault::Fault;
+use crate::raft::leader;
 use crate::raft::peer::channel::Client;
 use crate::raft::peer::progress::Progress;
-use crate::storage::state::{Incoming, ReceiveError, Snapshot};
+use crate::storage::state::{Incoming, ReceiveError, Snapshot, StateStore};
 
 /// Maximum bytes of data in a message.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -62,6 +63,15 @@ pub struct Transfer {
     pub fault: Fault,
     /// Counts the bytes sent.
     pub metrics: Arc<Metrics>,
+    /// See [`pace_for`].
+    pub pace: Pace,
+}
+
+/// The pace of a transfer to the node `to`, on both sides. A voter's snapshot never pauses: the calls that it would yield to may be
+/// waiting for that voter.
+pub(in crate::raft) fn pace_for(to: u64, state: &StateStore) -> Pace {
+    let membership = state.applied().membership.and_then(|stored| stored.membership).unwrap_or_default();
+    if leader::voters_of(&membership).contains(&to) { Pace::urgent() } else { Pace::default() }
 }
 
 /// The reason why an attempt ended early.
@@ -165,7 +175,7 @@ impl Transfer {
             }
             let number = u32::try_from(position).map_err(io::Error::other)?;
             let mut reader = FileReader::new(&self.snapshot.folder().join(&described.name), described, have);
-            let mut pace = Pace::default();
+            let mut pace = self.pace.clone();
             loop {
                 pace.rest().await;
                 let read = move || (pace.piece(|| reader.next()), reader, pace);
@@ -248,7 +258,7 @@ pub async fn receive(
     mut chunks: Streaming<SnapshotChunk>,
     received: impl Fn(usize),
 ) -> Result<Incoming, Status> {
-    let mut pace = Pace::default();
+    let mut pace = incoming.pace.clone();
     while let Some(chunk) = chunks.message().await? {
         let Some(snapshot_chunk::Part::Data(data)) = chunk.part else {
             return Err(Status::invalid_argument("a snapshot chunk without data"));
@@ -322,5 +332,21 @@ mod tests {
         }
         fs::write(&path, &content[..9]).expect("written");
         assert!(FileReader::new(&path, &described, 0).next().is_err());
+    }
+
+    #[test]
+    fn only_snapshots_for_voters_are_urgent() {
+        use dancu_proto::store::{Entry, LogId, Membership, VoterSet, entry};
+        let folder = tempfile::tempdir().unwrap();
+        let state = StateStore::open(folder.path(), &Default::default(), Arc::new(())).unwrap();
+        let membership =
+            Membership { voter_sets: vec![VoterSet { node_ids: vec![1, 2, 3] }], ..Membership::default() };
+        state
+            .apply(&[Entry {
+                log_id: Some(LogId::default()),
+                payload: Some(entry::Payload::Membership(membership)),
+            }])
+            .unwrap();
+        assert!(pace_for(3, &state).is_urgent() && !pace_for(4, &state).is_urgent());
     }
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, fs, io, mem};
 
 use dancu_proto::store::SnapshotManifest;
-use dancu_runtime::background::SYNC_EVERY;
+use dancu_runtime::background::{Pace, SYNC_EVERY};
 
 use super::snapshot::{MANIFEST, Snapshot};
 use super::{StateStore, reuse};
@@ -69,6 +69,8 @@ pub struct Incoming {
     have: Vec<u64>,
     /// The last file written, with its position in the manifest.
     open: Option<(usize, File)>,
+    /// The pace at which files are received and verified; by default that of optional work.
+    pub pace: Pace,
 }
 
 impl StateStore {
@@ -94,7 +96,7 @@ impl StateStore {
         let folder = self.incoming_folder().join(&manifest.id);
         let have = manifest.files.iter().map(|file| present(&folder.join(&file.name), file.size));
         let have = have.collect::<Result<_, StorageError>>()?;
-        Ok(Incoming { store: self.clone(), turn, folder, manifest, have, open: None })
+        Ok(Incoming { store: self.clone(), turn, folder, manifest, have, open: None, pace: Pace::default() })
     }
 }
 
@@ -181,7 +183,7 @@ impl Incoming {
         let listed = &self.manifest.files[file];
         let opened = open(&path)?;
         opened.sync_all().map_err(StorageError::io("sync", &path))?;
-        if files::checksum(&path)? == (listed.size, listed.crc32) {
+        if files::checksum(&path, &mut self.pace)? == (listed.size, listed.crc32) {
             return Ok(true);
         }
         fs::remove_file(&path).map_err(StorageError::io("remove", &path))?;

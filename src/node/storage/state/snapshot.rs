@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, fs};
 
 use dancu_proto::store::{SnapshotFile, SnapshotManifest};
+use dancu_runtime::background::Pace;
 use rocksdb::checkpoint::Checkpoint;
 
 use super::position::Position;
@@ -180,7 +181,7 @@ impl Frozen {
             let file = match is_table(&name).then(of_table).flatten() {
                 Some(file) => SnapshotFile { name, ..file },
                 None => {
-                    let (size, crc32) = files::checksum(&path)?;
+                    let (size, crc32) = files::checksum(&path, &mut Pace::default())?;
                     SnapshotFile { name, size, crc32 }
                 }
             };

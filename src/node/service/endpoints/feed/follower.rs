@@ -158,10 +158,14 @@ impl Follower {
         }
     }
 
-    /// Waits until the register has changed or a message is due.
+    /// Waits until the register has changed or a message is due. A stream that catches up only yields to callers.
     async fn something_to_send(&self) {
         // A node without a register refuses the message itself, after the check of the context.
         let Ok(mut applied) = self.shared.node.applied() else { return };
+        let revision = applied.borrow().revision;
+        if self.request.cursor.as_ref().is_some_and(|cursor| message::catches_up(cursor, revision)) {
+            return self.shared.feed_turns.pause().await;
+        }
         let is_waiting =
             |cursor: &&FeedCursor| !self.has_more && cursor.next_uid == 0 && cursor.next_consent_uid == 0;
         if let Some(cursor) = self.request.cursor.as_ref().filter(is_waiting) {

@@ -42,10 +42,19 @@ pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse,
     let scope = Scope::new(feed, view.licence().clone(), now_ms)?;
     call.access_record.set_fields(scope.fields());
     let start = start(call, asked.cursor, &scope, view.revision());
+    let catches_up = match &start {
+        Start::Resume(cursor) => catches_up(cursor, view.revision()),
+        Start::Snapshot(_) => true,
+    };
     let limit = ScanLimit { people: PEOPLE, bytes: BYTES.min(call.max_message_bytes() / 2) };
     let (view, cluster_id) = (view.of_fields(scope.looks_at()), call.shared.node.about().cluster_id);
-    call.run_for_feed(move || Page { view: &view, scope: &scope, limit, now_ms, cluster_id }.after(start))
-        .await
+    let page = move || Page { view: &view, scope: &scope, limit, now_ms, cluster_id }.after(start);
+    call.run_for_feed(catches_up, page).await
+}
+
+/// True if a stream at this cursor is within a snapshot, or more than one message behind `revision`.
+pub(super) fn catches_up(cursor: &FeedCursor, revision: u64) -> bool {
+    cursor.next_uid != 0 || revision.saturating_sub(cursor.revision) > PEOPLE as u64
 }
 
 /// Checks that a stream can continue from a cursor.

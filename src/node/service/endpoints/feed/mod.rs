@@ -11,11 +11,13 @@
 
 mod follower;
 mod message;
+mod turns;
 
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status};
 
 pub(in crate::service) use self::follower::Followers;
+pub(in crate::service) use self::turns::Turns;
 use dancu_proto::registry::{
     Feed, FeedStatus, FollowRequest, FollowResponse, ListFeedsRequest, ListFeedsResponse,
 };

@@ -120,7 +120,9 @@ fn checksums_of_unchanged_files_are_reused() {
     let shared = second.manifest().files.iter().filter(|file| first.manifest().files.contains(file));
     assert!(shared.filter(|file| file.name.ends_with(".sst")).count() > 0);
     for file in &second.manifest().files {
-        let read = crate::storage::files::checksum(&second.folder().join(&file.name)).unwrap();
+        let read =
+            crate::storage::files::checksum(&second.folder().join(&file.name), &mut Default::default())
+                .unwrap();
         assert_eq!(read, (file.size, file.crc32), "{}", file.name);
     }
 }

@@ -1,0 +1,72 @@
+//! The order in which the streams of a node read the register.
+//!
+//! Streams that are up to date take turns among themselves and never pause. Streams that catch up take turns too, and share one
+//! [`Pace`]: together they yield to callers as a single background task does. A stream pauses before it asks for its turn, so it holds
+//! neither a lock nor a permit meanwhile.
+
+use std::sync::Arc;
+
+use dancu_runtime::background::{self, Pace};
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout_at};
+use tonic::Status;
+
+use crate::service::status;
+
+/// The turns of all streams of a node.
+#[derive(Default)]
+pub(in crate::service) struct Turns {
+    live: Arc<tokio::sync::Mutex<()>>,
+    catching_up: Arc<tokio::sync::Mutex<()>>,
+    pace: Arc<Mutex<Pace>>,
+}
+
+impl Turns {
+    /// Pauses a stream that catches up, while calls are in flight.
+    pub async fn pause(&self) {
+        let pace = self.pace.lock().clone();
+        pace.rest().await;
+    }
+
+    /// Reads one message in the background.
+    ///
+    /// # Errors
+    /// `DEADLINE` when its turn does not come by `deadline`; the errors of `work`.
+    pub async fn read<T: Send + 'static>(
+        &self,
+        catches_up: bool,
+        deadline: Instant,
+        work: impl FnOnce() -> Result<T, Status> + Send + 'static,
+    ) -> Result<T, Status> {
+        let lane = if catches_up { &self.catching_up } else { &self.live };
+        let turn =
+            timeout_at(deadline, lane.clone().lock_owned()).await.map_err(|_| status::out_of_time())?;
+        let shared = self.pace.clone();
+        let done = background::run(move || {
+            let _turn = turn;
+            if !catches_up {
+                return work();
+            }
+            let mut pace = shared.lock().clone();
+            let done = pace.piece(work);
+            *shared.lock() = pace;
+            done
+        });
+        done.await.unwrap_or_else(|_| Err(status::broken("the thread of a feed panicked")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn live_stream_does_not_wait_for_streams_that_catch_up() {
+        let (turns, deadline) = (Turns::default(), Instant::now() + Duration::from_secs(30));
+        let _long_scan = turns.catching_up.lock().await;
+        assert_eq!(turns.read(false, deadline, || Ok(7)).await.unwrap(), 7);
+        assert!(turns.read(true, Instant::now(), || Ok(7)).await.is_err());
+    }
+}
