@@ -5,8 +5,10 @@
 //! base      refs/..  ->  files/.. that are missing  ->  base/..  ->  files/.. that another node deleted meanwhile
 //! ```
 //!
-//! Killed between two steps, each leaves an archive from which everything can be restored that could be before. The next base
-//! finds the files that are there already.
+//! Killed between two steps, each leaves an archive from which everything can be restored that could be before.
+//!
+//! A node cannot decrypt what it archived, so it cannot verify an old file. A base therefore writes all its files, which also repairs
+//! those that it shares with older bases. It keeps only files written since the last complete base, by an interrupted attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -117,6 +119,8 @@ pub struct Survey {
 pub(super) struct SegmentOptions {
     /// Urgent for new entries; merging old ones is optional work.
     pub pace: Pace,
+    /// Whether a majority of the voters had the state at its end.
+    pub is_confirmed: bool,
 }
 
 struct BaseFile {
@@ -124,6 +128,7 @@ struct BaseFile {
     object: String,
     path: PathBuf,
     size: u64,
+    crc32: u32,
 }
 
 impl BaseFile {
@@ -262,7 +267,14 @@ impl Archive {
         first: u64,
         end: &Applied,
     ) -> Result<(Segment, u64), BackupError> {
-        self.write_segment_as(key, log, first, end, SegmentOptions { pace: Pace::urgent() }).await
+        self.write_segment_as(
+            key,
+            log,
+            first,
+            end,
+            SegmentOptions { pace: Pace::urgent(), is_confirmed: true },
+        )
+        .await
     }
 
     /// The same with options.
@@ -279,6 +291,7 @@ impl Archive {
             cluster_id: self.cluster_id.clone(),
             first,
             end: Some(Applied { membership: None, ..end.clone() }),
+            unconfirmed: !options.is_confirmed,
         };
         let mut upload = self.place.upload(key, &format!("log/{segment}"))?.patient(LOG).paced(options.pace);
         let written = write_entries(&mut upload, &head, log, segment).await;
@@ -302,15 +315,16 @@ impl Archive {
         let mut files = Vec::with_capacity(manifest.files.len());
         for listed in &manifest.files {
             let (path, listed) = (snapshot.folder().join(&listed.name), listed.clone());
-            let (size, read) = (listed.size, path.clone());
+            let (size, crc32, read) = (listed.size, listed.crc32, path.clone());
             let object = machine::blocking(move || digest(read, &listed)).await??;
-            files.push(BaseFile { object, path, size });
+            files.push(BaseFile { object, path, size, crc32 });
         }
         let base = base(manifest.applied.as_ref().map(point).unwrap_or_default(), &files);
         // First of all: retention spares what is named here.
         self.put_list(base, &files).await?;
         reached(Failpoint::BaseListed);
-        self.write_missing(key, &files, &mut sent).await?;
+        let recent = self.place.sizes_since("files", "base").await?;
+        self.write_missing(key, &files, &recent, &mut sent).await?;
         let objects = files.iter().map(|file| file.object.clone()).collect();
         let manifest = BackupBase {
             cluster_id: self.cluster_id.clone(),
@@ -323,7 +337,7 @@ impl Archive {
         upload.end(written).await?;
         reached(Failpoint::BaseArchived);
         // Another node may have deleted files that it took for unused before it saw the list, or a list that is weeks old.
-        self.write_missing(key, &files, &mut sent).await?;
+        self.write_missing(key, &files, &self.place.sizes("files").await?, &mut sent).await?;
         if !self.place.list("refs").await?.contains(&base.to_string()) {
             self.put_list(base, &files).await?;
         }
@@ -337,22 +351,22 @@ impl Archive {
         self.place.put(&format!("refs/{base}"), list.into()).await
     }
 
-    /// Writes the files that are not there, or were cut.
+    /// Writes the files that `there` does not list with their full size.
     async fn write_missing(
         &self,
         key: &PublicKey,
         files: &[BaseFile],
+        there: &BTreeMap<String, u64>,
         sent: &mut impl FnMut(u64, u64),
     ) -> Result<(), BackupError> {
-        let there = self.place.sizes("files").await?;
         let all = files.iter().map(|file| file.size).sum();
         let mut done = 0;
         // Two files may be the same one.
         let mut written = BTreeSet::new();
         for file in files {
-            if !file.is_among(&there) && written.insert(&file.object) {
+            if !file.is_among(there) && written.insert(&file.object) {
                 let mut upload = self.place.upload(key, &format!("files/{}", file.object))?.patient(FILE);
-                let written = write_file(&mut upload, file.path.clone()).await;
+                let written = write_file(&mut upload, file).await;
                 upload.end(written).await?;
                 reached(Failpoint::BaseFileArchived);
             }
@@ -428,10 +442,12 @@ async fn write_entries(
     Ok(())
 }
 
-async fn write_file(upload: &mut Upload, path: PathBuf) -> Result<(), BackupError> {
-    let mut file = File::open(&path).map_err(StorageError::io("open", &path))?;
+/// Copies a file, and checks it again: hours may have passed since its [`digest`].
+async fn write_file(upload: &mut Upload, listed: &BaseFile) -> Result<(), BackupError> {
+    let mut file = File::open(&listed.path).map_err(StorageError::io("open", &listed.path))?;
+    let mut crc = crc32fast::Hasher::new();
     loop {
-        let path = path.clone();
+        let path = listed.path.clone();
         let read = machine::blocking(move || {
             let mut piece = Vec::with_capacity(PIECE);
             let read = file.by_ref().take(PIECE as u64).read_to_end(&mut piece);
@@ -439,9 +455,10 @@ async fn write_file(upload: &mut Upload, path: PathBuf) -> Result<(), BackupErro
         });
         let (back, piece) = read.await??;
         if piece.is_empty() {
-            return Ok(());
+            return if crc.finalize() == listed.crc32 { Ok(()) } else { Err(changed(&listed.path).into()) };
         }
         file = back;
+        crc.update(&piece);
         upload.write(&piece).await?;
     }
 }
@@ -476,7 +493,11 @@ fn digest(path: PathBuf, listed: &SnapshotFile) -> Result<String, StorageError> 
         size += read as u64;
     }
     if (size, crc.finalize()) != (listed.size, listed.crc32) {
-        return Err(StorageError::corrupt(path.display().to_string(), "it is not what the snapshot lists"));
+        return Err(changed(&path));
     }
     Ok(hex(&hash.finalize()))
+}
+
+fn changed(path: &Path) -> StorageError {
+    StorageError::corrupt(path.display().to_string(), "it is not what the snapshot lists")
 }

@@ -35,6 +35,9 @@ const SURVEY: Duration = Duration::from_hours(24);
 /// The pause after a failed base, which doubles up to the second one.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(1));
 
+/// While writes fail, outdated objects are deleted at this interval of the register's time.
+const FREE_EVERY_MS: u64 = 60_000;
+
 /// So many segments become one, or so many bytes.
 const MERGED: (usize, u64) = (360, 64 << 20);
 
@@ -109,6 +112,8 @@ pub struct Keeper {
     writing: Option<Writing>,
     failed: Failed,
     unused: Unused,
+    /// The register's time at which space was last freed after a failure.
+    freed_ms: u64,
 }
 
 impl Keeper {
@@ -134,6 +139,7 @@ impl Keeper {
             writing: None,
             failed: Failed { times: 0, error: String::new(), again: now },
             unused: Unused::default(),
+            freed_ms: 0,
         })
     }
 
@@ -153,12 +159,37 @@ impl Keeper {
         self.newest_ms
     }
 
-    /// Archives the entries up to `end`, the applied state. `first` is the first one in the log. `confirmed` is `None` on a node that
-    /// the voters do not confirm.
+    /// Archives the entries up to `end`, the applied state. `first` is the first one in the log. `confirmed` is `None` unless a
+    /// majority of the voters had that state. After a failure, and after one of a base, outdated objects are deleted: the disk may be full.
     ///
     /// # Errors
     /// `Store`, and `Storage` for this machine's disk: the next call goes on.
     pub async fn archive_log(
+        &mut self,
+        log: &impl Entries,
+        first: u64,
+        end: &Applied,
+        confirmed: Option<Confirmed>,
+    ) -> Result<(), BackupError> {
+        let archived = self.archive_new_entries(log, first, end, confirmed).await;
+        if archived.is_err() || self.failed.times > 0 {
+            self.free_space(end.time_ms).await;
+        }
+        archived
+    }
+
+    /// Deletes what is outdated at the register's time `now_ms`, once a minute at most.
+    async fn free_space(&mut self, now_ms: u64) {
+        if self.owner.keep_ms == 0 || now_ms < self.freed_ms.saturating_add(FREE_EVERY_MS) {
+            return;
+        }
+        match self.archive.free_space(now_ms.saturating_sub(self.owner.keep_ms)).await {
+            Ok(()) => self.freed_ms = now_ms,
+            Err(error) => tracing::debug!(%error, "outdated parts of the backup cannot be deleted"),
+        }
+    }
+
+    async fn archive_new_entries(
         &mut self,
         log: &impl Entries,
         first: u64,
@@ -173,13 +204,15 @@ impl Keeper {
             self.skip_to(first).await?;
         }
         if self.next <= last {
-            let written = self.archive.write_segment(&self.owner.key, log, self.next, end).await?;
+            let options = SegmentOptions { pace: Pace::urgent(), is_confirmed: confirmed.is_some() };
+            let written =
+                self.archive.write_segment_as(&self.owner.key, log, self.next, end, options).await?;
             self.tail.add_segment(written.0);
             self.small.segments.push(written.0);
             self.small.bytes += written.1;
             self.next = last + 1;
         }
-        self.merge(log, first, end).await;
+        self.merge(log, first, end, confirmed.is_some()).await;
         let is_newer = |confirmed: &Confirmed| {
             confirmed.at_ms > self.newest_ms || self.newest_ms > confirmed.now_ms.saturating_add(CLOCKS_MS)
         };
@@ -222,7 +255,7 @@ impl Keeper {
     }
 
     /// Makes one segment of many small ones, from the node's log: the node cannot read what it archived.
-    async fn merge(&mut self, log: &impl Entries, first: u64, end: &Applied) {
+    async fn merge(&mut self, log: &impl Entries, first: u64, end: &Applied, is_confirmed: bool) {
         if let Some((_, task)) = self.merging.take_if(|(_, task)| task.is_finished()) {
             match task.await.unwrap_or_else(|error| Err(error.into())) {
                 Ok(merged) => self.merged = merged,
@@ -243,7 +276,7 @@ impl Keeper {
         let (archive, owner, log, end) = (self.archive.clone(), self.owner.clone(), log.clone(), end.clone());
         let passed = std::mem::take(&mut self.merged);
         let task = tokio::spawn(async move {
-            let options = SegmentOptions { pace: Pace::default() };
+            let options = SegmentOptions { pace: Pace::default(), is_confirmed };
             archive.write_segment_as(&owner.key, &log, begin, &end, options).await?;
             if let Err(error) = archive.place().delete(&passed).await {
                 tracing::info!(%error, "merged segments of the backup cannot be deleted: they stay");

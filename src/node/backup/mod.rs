@@ -11,8 +11,8 @@
 //! ```
 //!
 //! Replay proves itself. The state after an entry has a hash over all entries and rows before it (`storage::state`), and each
-//! segment names the hash that the cluster had: a restored state that differs is refused. So a base and the log behind it are
-//! enough, and there are no incremental backups.
+//! segment names the hash that the cluster had: a restored state that differs is refused, unless no majority had
+//! confirmed that hash. So a base and the log behind it are enough, and there are no incremental backups.
 //!
 //! | file | what it is |
 //! |---|---|

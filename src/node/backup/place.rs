@@ -23,7 +23,7 @@ use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt};
+use object_store::{Error, GetOptions, ObjectMeta, ObjectStore, ObjectStoreExt};
 use tokio::io::AsyncWriteExt;
 
 use super::envelope::Sealer;
@@ -190,9 +190,26 @@ impl Place {
     /// # Errors
     /// `Store`.
     pub async fn sizes(&self, folder: &str) -> Result<BTreeMap<String, u64>, BackupError> {
-        let listed: Result<Vec<_>, _> = self.store.list(Some(&Path::from(folder))).try_collect().await;
-        let listed = listed.map_err(self.failed("list", folder))?.into_iter();
-        Ok(listed.filter_map(|object| Some((object.location.filename()?.to_owned(), object.size))).collect())
+        Ok(by_name(self.objects(folder).await?))
+    }
+
+    /// The same for the objects that were written after all those in the folder `after`, by the store's own clock.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub(super) async fn sizes_since(
+        &self,
+        folder: &str,
+        after: &str,
+    ) -> Result<BTreeMap<String, u64>, BackupError> {
+        let since = self.objects(after).await?.into_iter().map(|object| object.last_modified).max();
+        let mut objects = self.objects(folder).await?;
+        objects.retain(|object| Some(object.last_modified) > since);
+        Ok(by_name(objects))
+    }
+
+    async fn objects(&self, folder: &str) -> Result<Vec<ObjectMeta>, BackupError> {
+        self.store.list(Some(&Path::from(folder))).try_collect().await.map_err(self.failed("list", folder))
     }
 
     /// The content of a small object; `None` when it is not there.
@@ -280,6 +297,13 @@ impl Place {
         }
         Ok(())
     }
+}
+
+fn by_name(objects: Vec<ObjectMeta>) -> BTreeMap<String, u64> {
+    objects
+        .into_iter()
+        .filter_map(|object| Some((object.location.filename()?.to_owned(), object.size)))
+        .collect()
 }
 
 /// What writes an object.

@@ -63,6 +63,22 @@ impl Archive {
         Ok((bases.len(), segments.len()))
     }
 
+    /// Prunes, and at once removes the files that only the pruned bases named. It writes nothing, so it works on a full disk.
+    ///
+    /// # Errors
+    /// `Store`: some may have gone.
+    pub(super) async fn free_space(&self, since_ms: u64) -> Result<(), BackupError> {
+        // Without its disk the archive would look empty.
+        self.place().check_mounted().await?;
+        let mut unused = Unused::default();
+        for base in self.survey().await?.outdated(since_ms).0 {
+            let list = self.place().get(&format!("refs/{base}")).await?.unwrap_or_default();
+            unused.0.extend(listed(&list).into_iter().flatten().map(|(file, _)| format!("files/{file}")));
+        }
+        self.prune(since_ms).await?;
+        self.sweep(&mut unused).await.map(drop)
+    }
+
     /// Removes the files that no base names, and the lists of bases that were never completed, if the last sweep found them unused
     /// too. Returns how many objects went.
     ///

@@ -111,12 +111,20 @@ async fn follow(
     while let Some((segment, pieces)) = arriving.next().await {
         let name = format!("log/{segment}");
         let frames = Frames { content: source.opened(&name, pieces?), rest: BytesMut::new(), name };
-        let Some(expected) = replay(frames, segment, state, target).await? else { break };
+        let Some(head) = replay(frames, segment, state, target).await? else { break };
+        let expected = head.end.unwrap_or_default().chain_hash;
         if state
             .applied_state()
             .is_some_and(|(id, hash)| id.index == segment.end.index && hash.chain[..] != expected)
         {
-            return Ok(Followed::Astray(segment));
+            if !head.unconfirmed {
+                return Ok(Followed::Astray(segment));
+            }
+            tracing::warn!(
+                %segment,
+                "the node that wrote this segment had a different state, which no majority had confirmed. Its entries are applied all the \
+                 same; only a later segment can verify the result"
+            );
         }
         progress(Progress::Log(segment.end.index.saturating_sub(plan.base.point.index), all));
     }
@@ -162,14 +170,14 @@ async fn install(
     Ok(state.install(&snapshot)?)
 }
 
-/// Applies the entries of a segment that the state lacks, up to the target. Returns the chain hash that the cluster had after the
-/// segment; `None` when the target was reached before its end.
+/// Applies the entries of a segment that the state lacks, up to the target. Returns its head, which has the chain hash after
+/// it; `None` when the target was reached before its end.
 async fn replay(
     mut frames: Frames<'_>,
     segment: Segment,
     state: &StateStore,
     target: Target,
-) -> Result<Option<Bytes>, BackupError> {
+) -> Result<Option<BackupSegment>, BackupError> {
     let name = frames.name.clone();
     let damaged = |detail: &str| BackupError::damaged(&name, detail);
     let head = frames.next().await?.ok_or_else(|| damaged("it is empty"))?;
@@ -203,7 +211,7 @@ async fn replay(
     if state.last_applied().is_none_or(|id| id.index < segment.end.index) {
         return Err(damaged("entries are missing from it"));
     }
-    Ok(Some(head.end.unwrap_or_default().chain_hash))
+    Ok(Some(head))
 }
 
 /// The messages of a segment.

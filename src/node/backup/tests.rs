@@ -1,6 +1,7 @@
 //! A register whose log is archived as it grows: any instant restores to what it was; an archive that is written by a process that
 //! is killed.
 
+mod gray;
 mod judge;
 mod restoring;
 mod slow_line;

@@ -19,7 +19,7 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::{Moment, now_ms};
 use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place, PublicKey, try_place};
 use crate::raft::replica::{Replica, after};
@@ -32,6 +32,12 @@ const DAY_MS: u64 = 86_400_000;
 
 /// A backup without a new instant for this long is interrupted. The alert rules have the same limit.
 const LATE: Duration = Duration::from_mins(1);
+
+/// How long a segment waits for the voters to compare its last state, which they do twice a second.
+const COMPARED_WITHIN: Duration = Duration::from_secs(2);
+
+/// How often that is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The file of the data folder with the location that this node has written to: see `backup::Place::claimed`.
 const WRITTEN_TO: &str = "backup";
@@ -206,6 +212,8 @@ async fn step(
     // Before the state is read: it has everything that the voters confirmed.
     let confirmed = confirmed(replica);
     let end = replica.state.applied();
+    let is_backed = is_backed(replica, end.log_id.map_or(0, |id| id.index)).await;
+    let confirmed = confirmed.filter(|_| is_backed);
     let archived = keeper.archive_log(&replica.log, first_in_log(replica), &end, confirmed).await;
     let (metrics, needs) = (&replica.metrics, keeper.needs());
     metrics.backup_gaps_total.inc_by(keeper.take_gaps());
@@ -231,6 +239,17 @@ async fn step(
     }
     metrics.backup_incomplete.set(u64::from(!keeper.is_complete()));
     Ok(keeper.problem())
+}
+
+/// True once a majority of the voters is known to have had this node's state after an entry; false if that takes too long. A node that is
+/// cut off archives its entries regardless: it may have the last copy of them.
+async fn is_backed(replica: &Replica, index: u64) -> bool {
+    let backed = async {
+        while !replica.agreement.is_backed(index) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    timeout(COMPARED_WITHIN, backed).await.is_ok()
 }
 
 /// The first entry that the log still has.

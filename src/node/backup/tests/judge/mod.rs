@@ -77,8 +77,6 @@ struct World {
     sabotage: Sabotage,
     /// First and last entries that could be restored at the last look.
     promised: Vec<(u64, u64)>,
-    /// What is older is not kept.
-    horizon_ms: u64,
     /// Objects that the store changed.
     damaged: BTreeSet<String>,
 }
@@ -97,7 +95,6 @@ impl World {
             image: None,
             sabotage,
             promised: Vec::new(),
-            horizon_ms: 0,
             damaged: BTreeSet::new(),
         }
     }
@@ -234,10 +231,8 @@ impl World {
         }
         let survey = self.archive().survey().await.unwrap();
         let now = ranges(&survey);
-        // Also the base that was written last counts, should the store have lost it.
-        let base = survey.catalog.bases.last().map_or(0, |base| base.point.at_ms);
-        self.horizon_ms = self.horizon_ms.max(base.saturating_sub(KEEP_MS));
-        let kept = self.cluster.at(self.horizon_ms).unwrap_or(0);
+        let horizon_ms = self.cluster.applied(self.cluster.last()).time_ms.saturating_sub(KEEP_MS);
+        let kept = self.cluster.at(horizon_ms).unwrap_or(0);
         for (first, last) in &self.promised {
             let first = *first.max(&kept);
             if first <= *last && !now.iter().any(|(from, to)| *from <= first && last <= to) {
