@@ -43,7 +43,15 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         keep_entries: config.raft.keep_entries,
         catch_up_bytes: config.raft.catch_up_mb << 20,
     };
-    let trimming = Trimming::new(limits, &look(replica));
+    let upto = |index: Option<u64>| index.map_or(0, |index| replica.log.bytes_upto(index));
+    let all = upto(replica.log.last().map(|id| id.index));
+    let now = look(replica, all);
+    let found = Found {
+        purged: replica.log.purged().map(|id| id.index),
+        upto_snapshot: upto(now.snapshot).min(all),
+        all,
+    };
+    let trimming = Trimming::new(limits, &now, found);
     tokio::spawn(trim_log(Arc::downgrade(replica), trimming, config.data_dir.clone()));
 }
 
@@ -56,12 +64,20 @@ struct Limits {
     catch_up_bytes: u64,
 }
 
+/// The log as it was found at the start of this node. Its sizes are in bytes.
+#[derive(Clone, Copy, Default)]
+struct Found {
+    purged: Option<u64>,
+    upto_snapshot: u64,
+    all: u64,
+}
+
 /// The current state of the log.
 #[derive(Clone, Copy)]
 struct Now {
     applied: Option<u64>,
     snapshot: Option<u64>,
-    /// Bytes logged since this node started.
+    /// Bytes found in the log at the start of this node, and logged since.
     logged: u64,
     /// This node's position among all members, and their number.
     turn: (u64, u64),
@@ -78,6 +94,7 @@ struct Follower {
 
 struct Trimming {
     limits: Limits,
+    found: Found,
     marks: Marks,
     snapshot: Option<u64>,
     /// Bytes logged when the last snapshot was first seen; `None` for one from before this node started.
@@ -92,10 +109,12 @@ struct Trimming {
 
 impl Trimming {
     /// The state at the start of the node.
-    fn new(limits: Limits, now: &Now) -> Self {
+    fn new(limits: Limits, now: &Now, found: Found) -> Self {
+        let snapshot = (now.snapshot.max(found.purged), found.upto_snapshot);
         Self {
             limits,
-            marks: Marks([(now.applied, now.logged)].into()),
+            found,
+            marks: Marks([(found.purged, 0), snapshot, (now.applied, now.logged)].into()),
             snapshot: now.snapshot,
             begin: None,
             asked: false,
@@ -117,7 +136,7 @@ impl Trimming {
         // Counted in bytes, nodes that start together begin at different offsets.
         let since = match self.begin {
             Some(begin) => now.logged - begin,
-            None => now.logged + self.limits.every_bytes * mine / all,
+            None => now.logged - self.found.upto_snapshot + self.limits.every_bytes * mine / all,
         };
         count(now.applied) >= next || since >= self.limits.every_bytes
     }
@@ -161,7 +180,7 @@ fn count(index: Option<u64>) -> u64 {
     index.map_or(0, |index| index + 1)
 }
 
-/// The log's size in bytes at some entries, the first of them at the start of this node.
+/// The log's size in bytes at some entries, in order.
 struct Marks(VecDeque<(Option<u64>, u64)>);
 
 impl Marks {
@@ -171,7 +190,7 @@ impl Marks {
         }
     }
 
-    /// Bytes logged after an entry. Entries from before this node's start count as zero.
+    /// Bytes logged after an entry. Entries before the first mark count as zero.
     fn since(&self, index: Option<u64>, logged: u64) -> u64 {
         let mark = self.0.iter().rev().find(|(at, _)| *at <= index).or(self.0.front());
         mark.map_or(0, |(_, then)| logged - then)
@@ -200,7 +219,7 @@ impl Marks {
 
 async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBuf) {
     while let Some(replica) = after(&replica, POLL_INTERVAL).await {
-        let now = look(&replica);
+        let now = look(&replica, trimming.found.all);
         if trimming.is_due(&now) {
             if !std::mem::replace(&mut trimming.asked, true) {
                 replica.flush().await;
@@ -243,13 +262,13 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBu
     }
 }
 
-fn look(replica: &Replica) -> Now {
+fn look(replica: &Replica, found_bytes: u64) -> Now {
     let members = leader::members(&replica.raft);
     let mine = members.iter().position(|(member, _)| member.node_id == replica.identity.node_id);
     Now {
         applied: replica.state.last_applied().map(|id| id.index),
         snapshot: replica.state.snapshot().and_then(|snapshot| snapshot.index()),
-        logged: replica.metrics.log_bytes_total.get(),
+        logged: found_bytes + replica.metrics.log_bytes_total.get(),
         turn: (mine.unwrap_or(0) as u64, members.len().max(1) as u64),
     }
 }
@@ -279,7 +298,11 @@ mod tests {
 
     fn trimming(every_entries: u64, every_bytes: u64, keep_entries: u64) -> Trimming {
         let start = Now { applied: None, snapshot: None, logged: 0, turn: (0, 1) };
-        Trimming::new(Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: 0 }, &start)
+        Trimming::new(
+            Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: 0 },
+            &start,
+            Found::default(),
+        )
     }
 
     fn now(applied: u64, snapshot: Option<u64>, logged: u64) -> Now {
@@ -372,5 +395,17 @@ mod tests {
         let mut trimming = logged(10, 160);
         let sent = Follower { snapshot_bytes: 1, ..behind(49) };
         assert_eq!(trimming.purge(&end, &[sent], 500), Some((91, vec![7])));
+    }
+
+    #[test]
+    fn log_from_before_a_restart_counts() {
+        let limits =
+            Limits { every_entries: 1 << 40, every_bytes: 90, keep_entries: 1000, catch_up_bytes: 0 };
+        let found = Found { purged: None, upto_snapshot: 20, all: 100 };
+        let mut restarted = Trimming::new(limits, &now(99, Some(19), 100), found);
+        assert!(!restarted.is_due(&now(100, Some(19), 109)));
+        assert!(restarted.is_due(&now(101, Some(19), 110)));
+        // All but half of `every_bytes` can then be purged.
+        assert_eq!(restarted.spare(&now(101, Some(99), 110)), Some(54));
     }
 }

@@ -249,6 +249,13 @@ impl LogStore {
         self.shared().queue.lock().purged
     }
 
+    /// An estimate of the size in bytes of the entries up to and including `index`. It covers the entries found when the log was opened,
+    /// and may omit later ones.
+    pub fn bytes_upto(&self, index: u64) -> u64 {
+        let first = self.shared().queue.lock().first;
+        self.shared().table.size_of(first..index.saturating_add(1))
+    }
+
     /// Follows the last durable entry: everything up to it survives a power cut. An id purged beyond the last entry counts as
     /// durable, because the snapshot is. After a failure the channel is closed: see [`LogStore::failed`].
     pub fn durable(&self) -> watch::Receiver<Option<LogId>> {

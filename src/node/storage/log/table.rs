@@ -140,6 +140,12 @@ impl Table {
         row.map(|value| self.open_row(&key, &value).map(|entry| entry.id)).transpose()
     }
 
+    /// An estimate of the bytes that a range of entries takes in table files.
+    pub(super) fn size_of(&self, range: Range<u64>) -> u64 {
+        let (from, to) = (range.start.to_be_bytes(), range.end.max(range.start).to_be_bytes());
+        self.db.get_approximate_sizes_cf(self.log(), &[rocksdb::Range::new(&from, &to)]).iter().sum()
+    }
+
     /// Reads entries into `into` until the end of the range or the limit. Fails if an entry of the range is missing.
     pub(super) fn read(&self, range: Range<u64>, into: &mut Gathered) -> Result<(), StorageError> {
         let mut options = ReadOptions::default();
