@@ -104,6 +104,8 @@ impl Agreement {
         if mark.agreed > 0 {
             let mut known = self.0.known.lock();
             known.agreed = known.agreed.max(Some(mark.agreed));
+            // A node that lags can never compare the newest state of `with` itself.
+            known.alike(with, mark.agreed);
         }
         let mine = self.0.state.hash_at(index).filter(|_| !defect::has(Defect::UncomparedStates));
         let Some(mine) = mine else { return Verdict::Unknown };
@@ -113,6 +115,7 @@ impl Agreement {
             return Verdict::Alike;
         }
         known.apart(with, index, theirs);
+        known.nodes.entry(with).or_default().only_counters = mine.chain == theirs.chain;
         self.0.has_parted.store(true, Ordering::Release);
         let voters = leader::voters(raft);
         if known.is_alone(&voters) {
@@ -134,6 +137,11 @@ impl Agreement {
         let voters = leader::voters_of(&members);
         let is_known = applied.level >= STATE_MARKS && !defect::has(Defect::UncomparedStates);
         !is_known || self.0.known.lock().backed(&voters, self.0.me) >= Some(index)
+    }
+
+    /// True if the node `with`, which differs from a majority, may be told that it is wrong.
+    pub fn is_proven_wrong(&self, raft: &Raft, with: u64) -> bool {
+        self.0.known.lock().is_proven_wrong(with, &leader::voters(raft), self.0.me)
     }
 
     /// True if the node `with` had this state at the last comparison, which was after the entry `since`.
@@ -207,6 +215,8 @@ struct Compared {
     /// The last entry after which the states agreed.
     alike: Option<u64>,
     apart: Option<Apart>,
+    /// True if the chain hashes agreed at the last difference.
+    only_counters: bool,
 }
 
 impl Compared {
@@ -259,6 +269,17 @@ impl Known {
             |id: &u64| self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike >= Some(apart.first));
         let witnesses = voters.iter().filter(|id| **id == me || (**id != on && agrees(id))).count();
         if witnesses > voters.len() / 2 { Verdict::TheOther } else { Verdict::Open }
+    }
+
+    /// Agreement after a later entry proves an earlier chain hash, but not earlier counters: the next entry may have corrected those
+    /// of `me`. So counters count against a node only if a majority agrees at the very same entry.
+    fn is_proven_wrong(&self, on: u64, voters: &BTreeSet<u64>, me: u64) -> bool {
+        let Some(Compared { apart: Some(apart), only_counters, .. }) = self.nodes.get(&on) else {
+            return false;
+        };
+        let agrees =
+            |id: &u64| self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike == Some(apart.last.0));
+        !only_counters || voters.iter().filter(|id| **id == me || agrees(id)).count() > voters.len() / 2
     }
 
     /// The voters of which it is open whether they or `me` are wrong.
@@ -402,5 +423,17 @@ mod tests {
         // A late answer.
         known.apart(2, 64, HASH);
         assert!(known.in_question(&voters(), 1).is_empty());
+    }
+
+    #[test]
+    fn later_agreement_does_not_prove_earlier_counters() {
+        for (witness_at, only_counters, is_proven) in [(64, true, true), (65, true, false), (65, false, true)]
+        {
+            let mut known = Known::default();
+            known.alike(2, witness_at);
+            known.apart(9, 64, HASH);
+            known.nodes.entry(9).or_default().only_counters = only_counters;
+            assert_eq!(known.is_proven_wrong(9, &voters(), 1), is_proven, "{witness_at} {only_counters}");
+        }
     }
 }

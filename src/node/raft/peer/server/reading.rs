@@ -21,7 +21,11 @@ fn compare(replica: &Replica, from: u64, asked: &ReadIndexRequest) -> (Verdict, 
     let newest = asked.state.clone().unwrap_or_else(|| mark(asked.applied_index, &asked.applied_hash));
     let (mut worst, mut alike) = (Verdict::Alike, None);
     for mark in [mark(asked.hash_index, &asked.chain_hash), newest] {
-        match replica.agreement.compare(&replica.raft, from, &mark) {
+        let verdict = match replica.agreement.compare(&replica.raft, from, &mark) {
+            Verdict::TheOther if !replica.agreement.is_proven_wrong(&replica.raft, from) => Verdict::Open,
+            verdict => verdict,
+        };
+        match verdict {
             Verdict::Alike => alike = mark.applied.map(|id| id.index),
             Verdict::Unknown => {}
             Verdict::Open if worst == Verdict::TheOther => {}
