@@ -4,9 +4,10 @@
 use std::time::Duration;
 
 use dancu::cli::lab::bootstrap;
+use dancu::cli::lab::fleet::load::Ack;
 use dancu::config::NodeConfig;
 use dancu::proto::cluster::RemoveNodeRequest;
-use dancu::proto::registry::{Consistency, CreatePerson, PatchPerson, Person};
+use dancu::proto::registry::{CreatePerson, PatchPerson, Person};
 use dancu::testing::{Wrong, falsify};
 use dancu_harness::api::{self, create, within};
 use dancu_harness::people::citizen;
@@ -70,55 +71,43 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
     }
 }
 
+/// Whichever node has the wrong row, it ends, the right name stays, and no other write is lost.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_agreement_wrong_row_is_found_when_it_changes() {
-    let mut cluster = Cluster::start(3, 0).await;
-    let client = cluster.client(0);
-    let created = client
-        .create(client.context(), CreatePerson { person: Some(citizen(1)), ..CreatePerson::default() })
-        .await
-        .unwrap();
-    let uid = created.written.unwrap().person_uid;
-    for node in 0..3 {
-        cluster.node(node).stop(TIMEOUT).unwrap();
-    }
-    falsify(&cluster.node(0).config().clone(), Wrong::Person).await.unwrap();
-    for node in [0, 1] {
-        cluster.node(node).start().unwrap();
-        cluster.node(node).wait_serving(TIMEOUT).unwrap();
-    }
-    // A leader decides on its own rows, and so a wrong one would spread.
-    let (client, node_id) = (cluster.client(1), cluster.status(1).await.member.unwrap().node_id);
-    eventually("the healthy node to lead", TIMEOUT, async || {
-        let _ = client.transfer_leadership(node_id).await;
-        (cluster.leader().await == 1).then_some(())
-    })
-    .await;
-    let number = "0901234567".to_owned();
-    let patch = PatchPerson {
-        key: Some(api::by_uid(uid)),
-        person: Some(Person { phone_numbers: vec![number.clone()], ..Person::default() }),
-        update_mask: Some(prost_types::FieldMask { paths: vec!["phone_numbers".to_owned()] }),
-        expected_record_revision: 0,
-    };
-    client.patch(client.context(), patch).await.unwrap();
-    eventually("the difference", TIMEOUT, async || {
-        cluster.status(1).await.not_ready.contains("differs from that of").then_some(())
-    })
-    .await;
+async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
+    for leader in [0, 1] {
+        let mut cluster = Cluster::start(3, 0).await;
+        let client = cluster.client(1);
+        let person = citizen(7_000_000);
+        let create = CreatePerson { person: Some(person.clone()), ..CreatePerson::default() };
+        let uid = client.create(client.context(), create).await.unwrap().written.unwrap().person_uid;
+        cluster.only(0).digest(1).await.unwrap();
+        cluster.node(0).stop(TIMEOUT).unwrap();
+        falsify(&cluster.node(0).config().clone(), Wrong::Person).await.unwrap();
+        cluster.restart(0).await;
+        let node_id = cluster.status(leader).await.member.unwrap().node_id;
+        eventually("the chosen node to lead", TIMEOUT, async || {
+            let _ = client.transfer_leadership(node_id).await;
+            (cluster.leader().await == leader).then_some(())
+        })
+        .await;
 
-    cluster.node(2).start().unwrap();
-    let node = cluster.node(0);
-    eventually("the node with the wrong row to end", TIMEOUT, async || node.ended().unwrap()).await;
-    for node in [1, 2] {
-        cluster.ready(node).await;
-        let client = cluster.only(node);
-        let found = client.read(api::by_uid(uid), api::mode(Consistency::Linearizable)).await.unwrap();
-        let person = found.person.unwrap();
-        assert_eq!(
-            (&person.birth_name, &person.phone_numbers[..]),
-            (&citizen(1).birth_name, &[number.clone()][..])
-        );
+        let load = cluster.load(16);
+        assert!(load.advance(100, TIMEOUT).await);
+        let phone_numbers = vec!["0901234567".to_owned()];
+        let patch = PatchPerson {
+            key: Some(api::by_uid(uid)),
+            person: Some(Person { phone_numbers: phone_numbers.clone(), ..Person::default() }),
+            update_mask: Some(prost_types::FieldMask { paths: vec!["phone_numbers".to_owned()] }),
+            expected_record_revision: 0,
+        };
+        client.patch(client.context(), patch).await.unwrap();
+        let node = cluster.node(0);
+        eventually("the node with the wrong row to end", TIMEOUT, async || node.ended().unwrap()).await;
+        node.kill().unwrap();
+        let acks = load.stop().await.unwrap();
+        let patched = (api::by_uid(uid), Person { phone_numbers, ..person });
+        let expected: Vec<_> = acks.iter().map(Ack::expected).chain([patched]).collect();
+        cluster.holds_exactly(&expected).await;
     }
 }
 

@@ -10,9 +10,9 @@
 //! acknowledge writes that the others do not have. So a leader answers reads and writes only while a majority of the voters, itself
 //! included, has its state.
 //!
-//! **Limit.** The hash covers what was written, not what lies on the disk. A row that is wrong at the leader alone is found when it is
-//! next changed: the copy for the history differs then. Entries that were already in flight at that moment, decided by the same leader,
-//! have no effect on the other nodes (`storage::state::changes`), although the leader may have acknowledged them.
+//! **Limit.** The hash covers what was written, not what lies on the disk. A wrong record is found when it is next changed: voters that
+//! have another one do not acknowledge that entry. If the leader's is wrong, it commits nothing and is replaced (`stall`). Once the entry is
+//! committed it takes effect only where the record matches, so the hashes part, and the majority decides.
 //!
 //! A difference alone does not show which node is wrong. A majority that agrees decides: the others leave service. Without one,
 //! for example when one of three voters is down and the other two differ, the question is open. Then nothing is written or read
@@ -139,6 +139,17 @@ impl Agreement {
         !is_known || self.0.known.lock().backed(&voters, self.0.me) >= Some(index)
     }
 
+    /// Reports, once, that this node does not acknowledge the entry `index` because a record differs.
+    pub fn refuses(&self, index: u64) {
+        if self.0.known.lock().refused.replace(index) != Some(index) {
+            tracing::error!(
+                entry = index,
+                "a record differs between the leader and this node, which does not acknowledge its change. A majority of the voters decides \
+                 which one is wrong: start the voters that are down, and empty no folder before that"
+            );
+        }
+    }
+
     /// True if the node `with`, which differs from a majority, may be told that it is wrong.
     pub fn is_proven_wrong(&self, raft: &Raft, with: u64) -> bool {
         self.0.known.lock().is_proven_wrong(with, &leader::voters(raft), self.0.me)
@@ -206,6 +217,8 @@ struct Known {
     /// Since when it is open which state is right.
     open_since: Option<Instant>,
     is_reported: bool,
+    /// The last entry that this node did not acknowledge.
+    refused: Option<u64>,
 }
 
 /// Chain hashes that differ once never agree again, unless the other node gets a snapshot. Counters may: the next entry sets

@@ -230,8 +230,17 @@ impl Worker {
             request = request.with_leader(convert::raft_log_id(place).leader_id);
         }
         request.await.map_err(ended)?;
+        let (log, leadership) = (self.context.log.clone(), place.map(|id| (id.term, id.leader_id)));
         Ok(async move {
-            match answer.await {
+            let answer = answer.await;
+            // A later leader commits an entry without comparing the state on which it was decided, so it may have taken effect only here.
+            if matches!(answer, Ok(Ok(_)))
+                && leadership.is_some()
+                && leadership != log.vote().map(|vote| (vote.term, vote.node_id))
+            {
+                return Err(ProposeError::Unknown("the leader changed".to_owned()));
+            }
+            match answer {
                 Ok(Ok(response)) => Ok(response.data),
                 Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(ProposeError::NotLeader(to.leader_id)),
                 Ok(Err(refusal)) => Err(ProposeError::Unknown(refusal.to_string())),

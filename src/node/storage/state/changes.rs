@@ -11,7 +11,7 @@
 //! whether its entry took effect, and decides the commands again if not.
 //!
 //! The entry does not contain the version that a changed record replaces. Every node already has it as the person's present
-//! row, and copies that row to the history.
+//! row, and copies that row to the history. The entry has only its checksum (`replaced`).
 //!
 //! A wrong decision would affect all nodes. So some entries have an [`Account`]: the commands from which they were decided.
 //! Nodes of the same build decide these again on their own state and compare the results.
@@ -27,6 +27,7 @@ use super::commands::{Commands, undecodable};
 use super::decide::EntryBuilder;
 use super::generation::Generation;
 use super::position::Position;
+use super::replaced;
 use super::requests::Requests;
 use super::rows::Rows;
 use super::tables::{KEPT_POLICIES, Row, Table, id_key, policy_key};
@@ -47,6 +48,7 @@ pub(super) fn encode(
         rows: rows.into_changes(),
         earliest_expiry_ms,
         account,
+        replaced: Vec::new(),
     }
 }
 
@@ -69,6 +71,14 @@ impl EntryBuilder<'_, '_> {
         if changes.decided_on != self.position.chain_hash[..] {
             return Ok(false);
         }
+        if !self.has_replaced(changes)? {
+            tracing::error!(
+                entry = id.index,
+                "a log entry replaces a record that differs here, and has no effect"
+            );
+            self.differs = true;
+            return Ok(false);
+        }
         let counters = changes.counters.as_ref().ok_or_else(|| contradictory(id, "it has no counters"))?;
         if let Err(why) = self.position.take(counters) {
             // The leader's counters are wrong, or this node's. If the leader's are, no other node may stop because of it.
@@ -83,6 +93,20 @@ impl EntryBuilder<'_, '_> {
             self.write_row(id, row)?;
         }
         self.requests.go_on_from(changes.earliest_expiry_ms);
+        Ok(true)
+    }
+
+    /// True if this state has the records that the entry replaces: see [`replaced`].
+    fn has_replaced(&self, changes: &Changes) -> Result<bool, StorageError> {
+        for record in &changes.replaced {
+            let here = match self.written.get(&record.uid) {
+                Some(value) => Some(crc32fast::hash(value)),
+                None => replaced::checksum(self.generation, record.uid)?,
+            };
+            if here != Some(record.crc32) {
+                return Ok(false);
+            }
+        }
         Ok(true)
     }
 

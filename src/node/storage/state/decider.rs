@@ -24,7 +24,7 @@
 //! log continued differently: with a membership entry in between, a refused entry, or another leader. Decisions made since then
 //! have no effect anywhere (see `changes`), and the leader starts a new decider from the present state.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use dancu_domain::command::{Effect, Layer, Overlay};
 use dancu_proto::store::{Account, LogId, Reply};
@@ -36,7 +36,7 @@ use super::decide::EntryBuilder;
 use super::position::Position;
 use super::requests::{RequestLayer, Requests};
 use super::view::Tables;
-use super::{Live, StateStore, compact};
+use super::{Live, StateStore, compact, replaced};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -61,6 +61,8 @@ struct UnderWay {
     /// Effects not added to `rows` yet: most entries are applied before any command reads them.
     pending: Vec<Vec<Effect>>,
     requests: RequestLayer,
+    /// The uids of the people that it writes.
+    persons: BTreeSet<u64>,
 }
 
 /// An entry to be proposed.
@@ -187,17 +189,16 @@ impl Decider {
         builder.end(id);
         let EntryBuilder { view, pending, requests, rows, position, .. } = builder;
         let (rows_of_entry, earliest_expiry) = (view.into_layer(), requests.earliest());
-        let entry = UnderWay {
-            hash: position.chain_hash,
-            rows: rows_of_entry,
-            pending,
-            requests: requests.into_layer(),
-        };
+        let requests = requests.into_layer();
         let account = making.with_account.then(|| Account {
             batch: commands.encode(replies.len()).into(),
             rules_digest: RULES_DIGEST.to_owned(),
         });
-        let changes = changes::encode(&before, &position, rows, earliest_expiry, account);
+        let mut changes = changes::encode(&before, &position, rows, earliest_expiry, account);
+        let is_in_flight = |uid| self.under_way.iter().any(|entry| entry.persons.contains(&uid));
+        let persons;
+        (changes.replaced, persons) = replaced::list(generation, &changes.rows, is_in_flight)?;
+        let entry = UnderWay { hash: position.chain_hash, rows: rows_of_entry, pending, requests, persons };
         // Its iterators borrow from the layers.
         drop(tables);
         self.compacted = compact::asked(commands).is_some();

@@ -6,16 +6,20 @@
 //! ```
 //!
 //! Entry 40 is committed, and is usually applied while the new entries are written to disk, so that the comparison costs no time. A
-//! lagging node acknowledges the entries up to 40 at once.
+//! lagging node acknowledges the entries up to 40 at once. A voter also compares the records that entries 41 to 44 replace
+//! with its own (`storage::state::replaced`).
 
 use std::collections::VecDeque;
 use std::future::ready;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use dancu_proto::peer::StateMark;
+use dancu_proto::store::ReplacedRecord;
 use dancu_runtime::background::Caller;
+use dancu_runtime::machine;
 use futures::stream::{BoxStream, Fuse, FusedStream};
 use futures::{Stream, StreamExt};
 use openraft::raft::{AppendEntriesRequest, SnapshotResponse};
@@ -26,13 +30,22 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use crate::raft::agreement::Verdict;
+use crate::raft::leader;
 use crate::raft::replica::Replica;
 use crate::raft::types::{LogId, RaftSnapshot, TypeConfig, Vote};
+use crate::storage::state::replaced_by;
 use crate::testing::defect::{self, Defect};
+
+/// Up to this many records are looked up on the current thread, for the reason given at `state_machine::AT_ONCE`.
+const AT_ONCE: usize = 8;
 
 /// The requests of one append stream that Raft has not answered yet, in order.
 #[derive(Default)]
-pub(super) struct Unanswered(Mutex<VecDeque<Request>>);
+pub(super) struct Unanswered {
+    requests: Mutex<VecDeque<Request>>,
+    /// The last entry whose replaced records were compared.
+    compared: AtomicU64,
+}
 
 struct Request {
     /// The leader's state when it sent the request.
@@ -47,7 +60,7 @@ impl Unanswered {
     pub async fn add(&self, installing: &Installing, state: Option<StateMark>) {
         let _turn = installing.0.clone().read_owned().await;
         let request = Request { state, _caller: Caller::waits(), _turn };
-        self.0.lock().push_back(request);
+        self.requests.lock().push_back(request);
     }
 
     /// Checks that the first request may be acknowledged up to the entry `last`, and removes it.
@@ -55,23 +68,65 @@ impl Unanswered {
     /// # Errors
     /// `FAILED_PRECONDITION` when the leader's state differs from this node's.
     pub async fn acknowledge(&self, replica: &Replica, from: u64, last: Option<LogId>) -> Result<(), Status> {
-        let request = self.0.lock().pop_front();
+        let request = self.requests.lock().pop_front();
         let Some(state) = request.and_then(|request| request.state) else { return Ok(()) };
-        let Some(applied) =
-            state.applied.filter(|applied| last.is_some_and(|last| last.index > applied.index))
+        let Some((applied, last)) =
+            state.applied.zip(last).filter(|(applied, last)| last.index > applied.index)
         else {
             return Ok(());
         };
         let stopping = |_| Status::unavailable("this node is stopping");
         replica.state.watch().wait_for(|mark| mark.index >= Some(applied.index)).await.map_err(stopping)?;
         match replica.agreement.compare(&replica.raft, from, &state) {
-            Verdict::Alike | Verdict::Unknown => Ok(()),
+            Verdict::Alike | Verdict::Unknown => {
+                self.compare_records(replica, from, applied.index, last.index).await
+            }
             Verdict::TheOther | Verdict::Open if defect::has(Defect::AckAcrossStates) => Ok(()),
             Verdict::TheOther | Verdict::Open => Err(Status::failed_precondition(
                 "the states of the leader and of this node differ, so it acknowledges no entries",
             )),
         }
     }
+
+    /// Checks that this node has the records that the entries after `applied`, up to `last`, replace.
+    async fn compare_records(
+        &self,
+        replica: &Replica,
+        from: u64,
+        applied: u64,
+        last: u64,
+    ) -> Result<(), Status> {
+        let first = applied.max(self.compared.load(Ordering::Relaxed)) + 1;
+        if first > last || !leader::voters(&replica.raft).contains(&replica.identity.node_id) {
+            return Ok(());
+        }
+        let term = replica.log.vote().map(|vote| vote.term);
+        for entry in replica.log.read(first, last + 1, usize::MAX).map_err(super::fatal)? {
+            // No client gets a reply to an entry of a former leadership. Refusing it would block the log for ever.
+            let is_current = Some(entry.id.term) == term && entry.id.leader_id == from;
+            // Checked after the lookups: a committed entry may have been applied meanwhile.
+            let is_open =
+                || replica.log.committed().map(|id| id.index).max(replica.applied()) < Some(entry.id.index);
+            if is_current && !has_records(replica, replaced_by(&entry)).await? && is_open() {
+                replica.agreement.refuses(entry.id.index);
+                return Err(Status::failed_precondition(
+                    "an entry replaces a record that differs at this node",
+                ));
+            }
+        }
+        self.compared.store(last, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+async fn has_records(replica: &Replica, records: Vec<ReplacedRecord>) -> Result<bool, Status> {
+    let found = if records.len() <= AT_ONCE {
+        replica.state.has_records(&records)
+    } else {
+        let state = replica.state.clone();
+        machine::blocking(move || state.has_records(&records)).await.map_err(super::fatal)?
+    };
+    found.inspect_err(|error| replica.fault.declare(error.to_string())).map_err(super::fatal)
 }
 
 /// Raft's answers to one append stream.
@@ -168,7 +223,8 @@ mod tests {
         unanswered.add(&installing, None).await;
         let (answer, answers) = mpsc::unbounded_channel::<()>();
         let (answered, gone) = (unanswered.clone(), CancellationToken::new());
-        let answers = UnboundedReceiverStream::new(answers).map(move |()| answered.0.lock().pop_front());
+        let answers =
+            UnboundedReceiverStream::new(answers).map(move |()| answered.requests.lock().pop_front());
         let answers = AwaitedAnswers::new(answers, gone.clone());
         let lock = installing.0.clone();
         let installed = tokio::spawn(async move { drop(lock.write_owned().await) });

@@ -1,0 +1,77 @@
+//! Checksums of the records that an entry replaces, so that a wrong row at the leader does not spread.
+//!
+//! The leader builds a new version from its own row. If that row is wrong, the states of leader and followers part at this entry, and
+//! all later entries in flight have no effect on the followers. So the entry lists what it replaces, and a voter compares the list before
+//! it acknowledges the entry. That takes a lookup, which `apply` needs anyway, and no round trip.
+//!
+//! A record that an entry in flight wrote is not listed: it comes from the log, and a follower may not have applied it yet. All listed
+//! records are therefore the same in every state from the leader's applied entry up to the entry before this one.
+
+use std::collections::BTreeSet;
+
+use dancu_proto::store::row_change::Change;
+use dancu_proto::store::{Entry, ReplacedRecord, RowChange, entry};
+use prost::Message;
+
+use super::StateStore;
+use super::generation::Generation;
+use super::tables::{Table, id_key};
+use crate::storage::error::StorageError;
+use crate::storage::log::LogEntry;
+
+/// `Changes` without the rows, which are slow to decode.
+#[derive(Message)]
+struct OnlyReplaced {
+    #[prost(message, repeated, tag = "6")]
+    replaced: Vec<ReplacedRecord>,
+}
+
+/// The records in the tables that `rows` replace, and the uids of all people that they write.
+pub(super) fn list(
+    generation: &Generation,
+    rows: &[RowChange],
+    is_in_flight: impl Fn(u64) -> bool,
+) -> Result<(Vec<ReplacedRecord>, BTreeSet<u64>), StorageError> {
+    let (mut replaced, mut written) = (Vec::new(), BTreeSet::new());
+    for row in rows {
+        let Some(uid) = row.key.first_chunk().map(|uid| u64::from_be_bytes(*uid)) else { continue };
+        if row.table == Table::Person as u32 {
+            written.insert(uid);
+        } else if matches!(row.change, Some(Change::Current(_)))
+            && !written.contains(&uid)
+            && !is_in_flight(uid)
+        {
+            replaced.extend(checksum(generation, uid)?.map(|crc32| ReplacedRecord { uid, crc32 }));
+        }
+    }
+    Ok((replaced, written))
+}
+
+/// The checksum of a record as it is stored. Encoding it again could give other bytes, if another version wrote it.
+pub(super) fn checksum(generation: &Generation, uid: u64) -> Result<Option<u32>, StorageError> {
+    Ok(generation.value(Table::Person, &id_key(uid))?.map(|value| crc32fast::hash(&value)))
+}
+
+/// The records that a log entry replaces. Empty if it cannot be decoded, which `apply` reports.
+pub fn replaced_by(entry: &LogEntry) -> Vec<ReplacedRecord> {
+    match Entry::decode(entry.bytes.clone()).ok().and_then(|entry| entry.payload) {
+        Some(entry::Payload::Changes(changes)) => OnlyReplaced::decode(changes).unwrap_or_default().replaced,
+        _ => Vec::new(),
+    }
+}
+
+impl StateStore {
+    /// True if the present state has all these records.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn has_records(&self, records: &[ReplacedRecord]) -> Result<bool, StorageError> {
+        let generation = self.live().generation;
+        for record in records {
+            if checksum(&generation, record.uid)? != Some(record.crc32) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
