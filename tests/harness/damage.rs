@@ -1,4 +1,4 @@
-//! Damages the log of a stopped node, given its data folder.
+//! Damages the log or the tables of a stopped node, given its data folder.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -60,10 +60,7 @@ pub fn cut(data: &Path) {
 
 /// Flips a bit in the first write.
 pub fn flip(data: &Path) {
-    let file = OpenOptions::new().read(true).write(true).open(wal(data).0).unwrap();
-    let mut byte = [0];
-    file.read_exact_at(&mut byte, 10).unwrap();
-    file.write_all_at(&[byte[0] ^ 0x10], 10).unwrap();
+    flip_at(&wal(data).0, 10);
 }
 
 /// Removes the file.
@@ -74,4 +71,21 @@ pub fn delete(data: &Path) {
 /// Removes the mark with the minimum end of the log.
 pub fn unmark(data: &Path) {
     fs::remove_file(data.join("raft.mark")).unwrap();
+}
+
+/// Flips a bit in the first block of the largest table file of the state. The node must have been stopped cleanly, which flushes its
+/// tables.
+pub fn flip_table(data: &Path) {
+    let entries =
+        |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+    let files = entries(data.join("state")).flat_map(entries);
+    let tables = files.filter(|path| path.extension().is_some_and(|found| found == "sst"));
+    flip_at(&tables.max_by_key(|path| fs::metadata(path).unwrap().len()).expect("a table file"), 10);
+}
+
+fn flip_at(path: &Path, at: u64) {
+    let file = OpenOptions::new().read(true).write(true).open(path).unwrap();
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, at).unwrap();
+    file.write_all_at(&[byte[0] ^ 0x10], at).unwrap();
 }

@@ -1,11 +1,11 @@
-//! A voter's log is damaged while it is stopped. The node either returns with all acknowledged entries and may lead, or
+//! A voter's log or a table is damaged while it is stopped. The node either returns with all acknowledged entries and may lead, or
 //! it reports the damage and does not start. The others continue, and the reported remedy works.
 
 use std::path::Path;
 
 use dancu::cli::lab::bootstrap;
 use dancu::proto::cluster::{PromoteRequest, RemoveNodeRequest};
-use dancu_harness::damage::{cut, delete, flip, tear, unmark};
+use dancu_harness::damage::{cut, delete, flip, flip_table, tear, unmark};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// A kind of damage to a data folder, and whether the node may start afterwards.
@@ -87,5 +87,28 @@ async fn cluster_damage_to_a_log_is_detected_and_contained() {
         }
     }
     let acks = load.stop().await.unwrap();
+    cluster.holds_acks(&acks).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_damage_to_a_table_that_nobody_reads_is_found_by_the_scrub() {
+    let mut cluster = Cluster::start(3, 0).await;
+    let load = cluster.load(4);
+    assert!(load.advance(500, TIMEOUT).await);
+    let acks = load.stop().await.unwrap();
+    for node in [1, 2] {
+        cluster.node(node).stop(TIMEOUT).unwrap();
+    }
+    flip_table(&cluster.node(2).config().data_dir.clone());
+    cluster.restart(1).await;
+    let node = cluster.node(2);
+    node.start().unwrap();
+    eventually("the damaged node to end", TIMEOUT, async || node.ended().unwrap()).await;
+    let said = node.log_tail(1);
+    assert!(said.contains("the table file") && said.contains("add it"), "{said}");
+    node.kill().unwrap();
+    // Its log and its tables have files of both formats.
+    let has_passed = async || (cluster.metric(1, "scrub_completed_seconds") > 0.0).then_some(());
+    eventually("the scrub of a sound node", TIMEOUT, has_passed).await;
     cluster.holds_acks(&acks).await;
 }

@@ -29,6 +29,7 @@
 //! | `readiness` | which calls a node answers now |
 //! | `presence` | log lines when a node stops answering the leader, or answers again |
 //! | `room` | disk usage and free space |
+//! | `scrub` | a slow search for damage in table files |
 //! | `contact`, `moving` | a node that no leader confirms calls the voters: it was removed, or its address changed |
 //! | `proposer` | the write queue of the leader, and its decisions |
 //! | `clocks` | the time given to entries |
@@ -101,6 +102,7 @@ mod replica;
 pub mod restoration;
 mod retention;
 mod room;
+mod scrub;
 mod state_machine;
 mod status;
 #[cfg(test)]

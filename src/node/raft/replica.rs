@@ -43,7 +43,7 @@ use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
 use crate::raft::types::Raft;
 use crate::raft::{
-    age, audit_sync, identify, leader, receipts, retention, status, stores, trimming, voter_change,
+    age, audit_sync, identify, leader, receipts, retention, scrub, status, stores, trimming, voter_change,
 };
 use crate::receipt::Keyring;
 use crate::storage::data_dir::Identity;
@@ -194,6 +194,7 @@ impl Replica {
         retention::start(self, config.history.retention_ms);
         trimming::start(self, config);
         archiving::start(self);
+        scrub::start(self, config.storage.scrub_mb_per_second);
         voter_change::start(self);
         levels::start(self);
         audit_sync::start(self, &config.audit);

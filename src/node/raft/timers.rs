@@ -278,9 +278,14 @@ fn majority_answers_in(voters: usize, round_trips: &[Duration]) -> Duration {
     round_trips.iter().copied().take(voters / 2).next_back().unwrap_or_default()
 }
 
-/// A random number from 0 to below 1; a simulation seeds it.
+/// The random numbers of this thread; a simulation seeds them.
+pub(super) fn random() -> impl rand::Rng {
+    <TypeConfig as RaftTypeConfig>::AsyncRuntime::thread_rng()
+}
+
+/// A random number from 0 to below 1.
 fn draw() -> f64 {
-    <TypeConfig as RaftTypeConfig>::AsyncRuntime::thread_rng().random_range(0.0..1.0)
+    random().random_range(0.0..1.0)
 }
 
 /// Calls the other voters repeatedly. A leader already does so for its reads (`barrier`).

@@ -167,6 +167,12 @@ pub(super) fn names(folder: &Path) -> Result<Vec<String>, StorageError> {
     list().map_err(StorageError::io("list", folder))
 }
 
+/// The table files of a database. RocksDB may delete any of them at any time.
+pub(super) fn tables_of(db: &rocksdb::DB) -> Result<Vec<PathBuf>, StorageError> {
+    let live = db.live_files().map_err(StorageError::rocks("list the files of", db.path()))?;
+    Ok(live.iter().map(|file| db.path().join(file.name.trim_start_matches('/'))).collect())
+}
+
 /// Length and CRC-32 (IEEE) of a file, read in chunks, in the background.
 pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), StorageError> {
     let mut read = || -> io::Result<(u64, u32)> {

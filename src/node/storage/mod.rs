@@ -67,3 +67,4 @@ pub mod sealing;
 pub mod state;
 #[cfg(test)]
 mod tests;
+pub(crate) mod verify;

@@ -228,6 +228,9 @@ sections! {
         memtable_mb: usize = 32 => 1..=1 << 10,
         /// Cache of the newest log entries, for replication, in MiB. Default: 16.
         log_cache_mb: usize = 16 => 1..=1 << 16,
+        /// Rate at which all table files are read in the background to find damage, in MiB per second; 0 turns that off.
+        /// The default covers 100 GiB in seven hours. Default: 4.
+        scrub_mb_per_second: u32 = 4 => 0..=1 << 16,
     }
 
     /// Encryption of this node's disk. Without a key, values are stored unencrypted.

@@ -278,6 +278,10 @@ metrics! {
     /// All of that work, in the same unit.
     background_size ("background_size"): Family<TaskLabels, Gauge> = Family::default();
 
+    /// Bytes of table files that the scrub has verified.
+    scrubbed_bytes_total ("scrubbed_bytes"): Counter = Counter::default();
+    /// End of the last scrub that verified all table files, in seconds since 1970; 0 before the first one.
+    scrub_completed_seconds ("scrub_completed_seconds"): Gauge = Gauge::default();
     /// Snapshots made on this node.
     snapshots_built_total ("snapshots_built"): Counter = Counter::default();
     /// Seconds for making a snapshot.

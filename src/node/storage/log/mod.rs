@@ -51,7 +51,7 @@ mod wal;
 mod write_queue;
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -247,6 +247,14 @@ impl LogStore {
     /// The last entry purged.
     pub fn purged(&self) -> Option<LogId> {
         self.shared().queue.lock().purged
+    }
+
+    /// The table files of the log. Any of them may be deleted at any time.
+    ///
+    /// # Errors
+    /// Those of RocksDB.
+    pub fn table_files(&self) -> Result<Vec<PathBuf>, StorageError> {
+        self.shared().table.files()
     }
 
     /// An estimate of the size in bytes of the entries up to and including `index`. It covers the entries found when the log was opened,

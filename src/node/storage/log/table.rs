@@ -140,6 +140,11 @@ impl Table {
         row.map(|value| self.open_row(&key, &value).map(|entry| entry.id)).transpose()
     }
 
+    /// Its table files.
+    pub(super) fn files(&self) -> Result<Vec<PathBuf>, StorageError> {
+        crate::storage::files::tables_of(&self.db)
+    }
+
     /// An estimate of the bytes that a range of entries takes in table files.
     pub(super) fn size_of(&self, range: Range<u64>) -> u64 {
         let (from, to) = (range.start.to_be_bytes(), range.end.max(range.start).to_be_bytes());

@@ -74,13 +74,17 @@ pub(super) fn parse(what: &str, sealed: &[u8]) -> Result<u64, StorageError> {
 pub fn look(data_folder: &Path) -> Result<Applied, StorageError> {
     let state_folder = data_folder.join("state");
     let Some(number) = read_current(&state_folder)? else { return Ok(Applied::default()) };
-    let path = state_folder.join(name(number));
+    look_at(&state_folder.join(name(number)))
+}
+
+/// The position in the database at `path`, which must not be open for writing.
+pub(super) fn look_at(path: &Path) -> Result<Applied, StorageError> {
     let options = options::rocks(&StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() });
     let meta = [(Table::Meta.name(), options.clone())];
-    let db = DB::open_cf_with_opts_for_read_only(&options, &path, meta, false)
-        .map_err(StorageError::rocks("read", &path))?;
+    let db = DB::open_cf_with_opts_for_read_only(&options, path, meta, false)
+        .map_err(StorageError::rocks("read", path))?;
     let table = db.cf_handle(Table::Meta.name()).expect("every database has it");
-    let row = |key: &[u8]| db.get_cf(table, key).map_err(StorageError::rocks("read", &path));
+    let row = |key: &[u8]| db.get_cf(table, key).map_err(StorageError::rocks("read", path));
     Ok(Position::look(row)?.unwrap_or_default())
 }
 

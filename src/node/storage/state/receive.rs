@@ -16,7 +16,7 @@ use dancu_runtime::background::{Pace, SYNC_EVERY};
 use super::snapshot::{MANIFEST, Snapshot};
 use super::{StateStore, reuse};
 use crate::storage::error::StorageError;
-use crate::storage::files;
+use crate::storage::{files, verify};
 use crate::testing::failpoint::{Failpoint, reached};
 
 /// Maximum number of keys with a snapshot.
@@ -183,8 +183,18 @@ impl Incoming {
         let listed = &self.manifest.files[file];
         let opened = open(&path)?;
         opened.sync_all().map_err(StorageError::io("sync", &path))?;
-        if files::checksum(&path, &mut self.pace)? == (listed.size, listed.crc32) {
-            return Ok(true);
+        // Blocks too: an earlier version may have taken the checksum of a file that was already damaged.
+        match verify::checksum(&path, &mut self.pace) {
+            Ok(found) if found == (listed.size, listed.crc32) => return Ok(true),
+            Ok(_) => {}
+            Err(StorageError::Corrupt { detail, .. }) => {
+                tracing::warn!(
+                    file = listed.name,
+                    detail,
+                    "a received table file is damaged. If this repeats, the sender's copy is"
+                );
+            }
+            Err(error) => return Err(error),
         }
         fs::remove_file(&path).map_err(StorageError::io("remove", &path))?;
         self.have[file] = 0;

@@ -6,10 +6,13 @@
 //!                               sync, rename
 //! ```
 //!
+//! A table file is verified block by block when it first enters a snapshot (`storage::verify`). Its CRC-32 is taken in the same pass,
+//! and protects it from then on: in later snapshots, in transfers and in backups.
+//!
 //! A folder with its final name is complete. A [`Snapshot`] keeps its files while a clone exists: if it is replaced while
 //! another node copies it, the files are deleted after the copy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,10 +24,12 @@ use dancu_runtime::background::Pace;
 use rocksdb::checkpoint::Checkpoint;
 
 use super::position::Position;
-use super::{Live, StateStore};
+use super::{Live, StateStore, generation};
 use crate::storage::error::StorageError;
 use crate::storage::files;
 use crate::storage::sealing::Keyring;
+use crate::storage::verify;
+pub(super) use crate::storage::verify::is_table;
 use crate::testing::failpoint::{Failpoint, reached};
 
 /// The file that lists the others.
@@ -155,6 +160,21 @@ impl StateStore {
         reached(Failpoint::SnapshotFrozen);
         Ok(Frozen { store: self.clone(), id, position, folder })
     }
+
+    /// The table files of the state, and those that only its newest snapshot has. Any of them may be deleted at any time.
+    ///
+    /// # Errors
+    /// Those of RocksDB.
+    pub fn table_files(&self) -> Result<Vec<PathBuf>, StorageError> {
+        let mut all = files::tables_of(self.live().generation.db())?;
+        if let Some(snapshot) = self.snapshot() {
+            let live: BTreeSet<_> = all.iter().filter_map(|path| inode(path).ok()).collect();
+            let tables = snapshot.manifest().files.iter().filter(|file| is_table(&file.name));
+            let paths = tables.map(|file| snapshot.folder().join(&file.name));
+            all.extend(paths.filter(|path| inode(path).is_ok_and(|inode| !live.contains(&inode))));
+        }
+        Ok(all)
+    }
 }
 
 impl Frozen {
@@ -167,7 +187,7 @@ impl Frozen {
     /// with its last reader. May run concurrently with `apply`. On return the log up to [`Frozen::index`] may be purged.
     ///
     /// # Errors
-    /// Disk failures; nothing is left behind.
+    /// `Corrupt` for a damaged file, and disk failures; nothing is left behind.
     pub fn finish(self) -> Result<Snapshot, StorageError> {
         let known = self.store.snapshot().map(|snapshot| snapshot.known()).unwrap_or_default();
         let names = files::names(&self.folder)?;
@@ -181,7 +201,7 @@ impl Frozen {
             let file = match is_table(&name).then(of_table).flatten() {
                 Some(file) => SnapshotFile { name, ..file },
                 None => {
-                    let (size, crc32) = files::checksum(&path, &mut Pace::default())?;
+                    let (size, crc32) = verify::checksum(&path, &mut Pace::default())?;
                     SnapshotFile { name, size, crc32 }
                 }
             };
@@ -189,6 +209,8 @@ impl Frozen {
             done += file.size;
             listed.push(file);
         }
+        // RocksDB verifies its own manifest when it opens a database.
+        generation::look_at(&self.folder)?;
         reached(Failpoint::SnapshotListed);
         let applied = Some(self.position.to_applied());
         let manifest = SnapshotManifest { id: self.id.clone(), applied, files: listed, keys: Vec::new() };
@@ -237,11 +259,6 @@ pub(super) fn read_manifest(folder: &Path) -> Result<Option<SnapshotManifest>, S
 /// Writes the manifest into a folder, durably.
 pub(super) fn write_manifest(folder: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
     files::write_message(&folder.join(MANIFEST), manifest)
-}
-
-/// True for table files, which RocksDB never changes.
-pub(super) fn is_table(name: &str) -> bool {
-    name.ends_with(".sst")
 }
 
 /// The identity of a file on disk, independent of its name.

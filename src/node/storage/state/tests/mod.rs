@@ -2,6 +2,7 @@
 
 mod apply;
 mod compaction;
+mod damage;
 mod decider;
 mod feed;
 mod guesses;

@@ -1,0 +1,87 @@
+//! The scrub: reads all table files of this node slowly, again and again, to find damage in files that no call reads.
+//!
+//! A node with a damaged file leaves service, so that it is replaced before a second one fails. Each pass begins at a random file, so
+//! that a node that restarts often still covers all of them. Pages that the operating system has cached are not read from the disk.
+
+use std::fs::File;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_runtime::background;
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::metrics::Metrics;
+use rand::RngExt as _;
+use tokio::time::{Instant, sleep_until};
+
+use crate::raft::replica::{Replica, after};
+use crate::raft::timers;
+use crate::storage::error::StorageError;
+use crate::storage::verify::TableCheck;
+
+/// The time from the start of a node to its first pass.
+const FIRST: Duration = Duration::from_secs(5);
+
+/// The shortest time from the start of a pass to that of the next one.
+const INTERVAL: Duration = Duration::from_mins(1);
+
+/// Starts the task, unless the rate is 0. It ends with the replica.
+pub fn start(replica: &Arc<Replica>, mb_per_second: u32) {
+    if mb_per_second == 0 {
+        return;
+    }
+    let per_mb = Duration::from_secs(1) / mb_per_second;
+    let (stopping, replica) = (replica.stopping.clone(), Arc::downgrade(replica));
+    tokio::spawn(stopping.run_until_cancelled_owned(async move {
+        let mut pause = FIRST;
+        while let Some(replica) = after(&replica, pause).await {
+            let (begun, metrics, fault) = (Instant::now(), replica.metrics.clone(), replica.fault.clone());
+            let (log, state) = (replica.log.clone(), replica.state.clone());
+            drop(replica);
+            let scrubbed = async {
+                let files = background::run(move || {
+                    Ok::<_, StorageError>([log.table_files()?, state.table_files()?].concat())
+                });
+                pass(files.await??, per_mb, &metrics).await
+            };
+            if let Err(error) = scrubbed.await {
+                return fault.declare(error.to_string());
+            }
+            pause = INTERVAL.saturating_sub(begun.elapsed());
+        }
+    }));
+}
+
+/// Verifies these files, taking `per_mb` for each MiB.
+async fn pass(mut files: Vec<PathBuf>, per_mb: Duration, metrics: &Metrics) -> Result<(), StorageError> {
+    let first = timers::random().random_range(0..=files.len());
+    files.rotate_left(first);
+    let mut is_complete = true;
+    for path in files {
+        let opened = background::run(move || File::open(&path).map(|file| TableCheck::begin(file, &path)));
+        let mut check = match opened.await? {
+            Ok(check) => check?,
+            // A compaction or a newer snapshot has replaced it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            // Such as too many open files, which says nothing about the disk.
+            Err(error) => {
+                tracing::warn!(%error, "the scrub skips a table file that it cannot open");
+                is_complete = false;
+                continue;
+            }
+        };
+        loop {
+            let begun = Instant::now();
+            let verified;
+            (verified, check) = background::run(move || (check.advance(), check)).await?;
+            let Some(bytes) = verified? else { break };
+            metrics.scrubbed_bytes_total.inc_by(bytes);
+            sleep_until(begun + per_mb * u32::try_from(bytes >> 10).unwrap_or(u32::MAX) / 1024).await;
+        }
+    }
+    if is_complete {
+        metrics.scrub_completed_seconds.set(now_ms() / 1000);
+    }
+    Ok(())
+}

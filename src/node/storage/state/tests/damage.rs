@@ -1,0 +1,91 @@
+//! Damaged table files: every bit is covered, and none enters a snapshot or another node.
+
+use std::os::unix::fs::FileExt as _;
+
+use dancu_runtime::background::Pace;
+
+use super::super::ReceiveError;
+use super::super::tables::Table;
+use super::*;
+use crate::storage::{files, verify};
+
+fn filled(people: u32) -> Disk {
+    let (disk, mut log) = (Disk::new(), Log::default());
+    for some in (0..people).collect::<Vec<_>>().chunks(100) {
+        let commands = some.iter().map(|n| log.command(create(person(*n, "An")))).collect();
+        disk.store.apply(&[log.batch(commands)]).unwrap();
+    }
+    disk.store.flush().unwrap();
+    disk.store.live().generation.db().wait_for_compact(&WaitForCompactOptions::default()).unwrap();
+    disk
+}
+
+fn flip(path: &Path, at: u64) {
+    let (file, mut byte) = (fs::OpenOptions::new().read(true).write(true).open(path).unwrap(), [0]);
+    file.read_exact_at(&mut byte, at).unwrap();
+    file.write_all_at(&[byte[0] ^ 1 << (at % 8)], at).unwrap();
+}
+
+fn size(path: &Path) -> u64 {
+    fs::metadata(path).unwrap().len()
+}
+
+fn largest(disk: &Disk) -> PathBuf {
+    disk.store.table_files().unwrap().into_iter().max_by_key(|path| size(path)).unwrap()
+}
+
+/// Flushed files have lz4. Those of the last level have zstd, and records a dictionary.
+#[test]
+fn sound_files_of_every_table_and_level_pass() {
+    let disk = filled(6000);
+    let all_pass = || {
+        for path in disk.store.table_files().unwrap() {
+            let plain = files::checksum(&path, &mut Pace::urgent()).unwrap();
+            assert_eq!(verify::checksum(&path, &mut Pace::urgent()).unwrap(), plain);
+        }
+    };
+    all_pass();
+    let (generation, mut options) = (disk.store.live().generation, rocksdb::CompactOptions::default());
+    options.set_bottommost_level_compaction(rocksdb::BottommostLevelCompaction::Force);
+    for table in Table::ALL {
+        generation.db().compact_range_cf_opt(generation.table(table), None::<&[u8]>, None::<&[u8]>, &options);
+    }
+    all_pass();
+}
+
+#[test]
+fn flipped_bit_is_found_in_any_byte() {
+    let disk = filled(40);
+    let path = largest(&disk);
+    for at in 0..size(&path) {
+        flip(&path, at);
+        let found = verify::checksum(&path, &mut Pace::urgent());
+        assert!(matches!(found, Err(StorageError::Corrupt { .. })), "byte {at}: {found:?}");
+        flip(&path, at);
+    }
+}
+
+#[test]
+fn damaged_file_does_not_enter_a_snapshot() {
+    let disk = filled(40);
+    flip(&largest(&disk), 100);
+    let error = disk.store.freeze().unwrap().finish().unwrap_err();
+    assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
+    assert!(disk.store.snapshot().is_none());
+}
+
+/// An earlier version took its checksums after the damage.
+#[test]
+fn damaged_file_with_a_matching_checksum_is_not_installed() {
+    let (disk, other) = (filled(40), Disk::new());
+    let snapshot = disk.store.freeze().unwrap().finish().unwrap();
+    flip(&largest(&disk), 100);
+    let mut manifest = snapshot.manifest().clone();
+    let content = |name: &str| fs::read(snapshot.folder().join(name)).unwrap();
+    manifest.files.iter_mut().for_each(|file| file.crc32 = crc32fast::hash(&content(&file.name)));
+    let mut incoming = other.store.receive(manifest.clone()).unwrap();
+    for (number, file) in manifest.files.iter().enumerate() {
+        incoming.write(number, 0, &content(&file.name)).unwrap();
+    }
+    assert!(matches!(incoming.finish(), Err(ReceiveError::Damaged(files)) if files.len() == 1));
+}

@@ -1,0 +1,272 @@
+//! Verifies every block of a RocksDB table file against the checksum that was computed when it was written.
+//!
+//! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. Its C API can verify only a whole
+//! database, in one call: far too much for each snapshot. So this module reads the block-based format, versions 6 and 7 with XXH3
+//! checksums, as `table/format.cc` and `table/block_based/block_builder.cc` of RocksDB define it.
+//!
+//! ```text
+//! data blocks | filter and index partitions | top-level indexes, dictionary, properties | metaindex | footer
+//!  block: content, compression type (1 byte), checksum (4 bytes)
+//!  footer -> metaindex -> top-level indexes -> partitions -> data blocks
+//! ```
+//!
+//! The blocks must cover the file without a gap, so no byte goes unchecked. Data blocks are not decompressed.
+
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use dancu_runtime::background::Pace;
+use prost::encoding::decode_varint;
+use ruzstd::decoding::StreamingDecoder;
+use twox_hash::XxHash3_64;
+
+use super::error::StorageError;
+use super::files;
+
+const FOOTER: usize = 53;
+const TRAILER: usize = 5;
+
+/// Bytes that are read at once, unless a single block is larger.
+const PIECE: u64 = 256 << 10;
+
+/// The value of the property [`INDEX_TYPE`] for a partitioned index.
+const PARTITIONED: [u8; 4] = 2_u32.to_le_bytes();
+const INDEX_TYPE: &[u8] = b"rocksdb.block.based.table.index.type";
+
+/// True for table files, which RocksDB never changes.
+pub(super) fn is_table(name: &str) -> bool {
+    name.ends_with(".sst")
+}
+
+/// Length and CRC-32 of a file of a database. The blocks of a table file are verified in the same pass.
+///
+/// # Errors
+/// `Corrupt` for a damaged table file; disk failures.
+pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), StorageError> {
+    if !is_table(&path.to_string_lossy()) {
+        return files::checksum(path, pace);
+    }
+    let file = File::open(path).map_err(StorageError::io("open", path))?;
+    let mut check = pace.piece(|| TableCheck::begin(file, path))?;
+    loop {
+        pace.rest_blocking();
+        if pace.piece(|| check.advance())?.is_none() {
+            check.crc32.update(&check.table.footer);
+            return Ok((check.table.footer_offset + FOOTER as u64, check.crc32.finalize()));
+        }
+    }
+}
+
+/// The position of a block, without its trailer.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Handle {
+    offset: u64,
+    size: u64,
+}
+
+impl Handle {
+    fn decode(bytes: &mut &[u8]) -> io::Result<Self> {
+        Ok(Self { offset: varint(bytes)?, size: varint(bytes)? })
+    }
+
+    fn end(self) -> u64 {
+        self.offset.saturating_add(self.size).saturating_add(TRAILER as u64)
+    }
+}
+
+/// The verification of one table file, piece by piece.
+pub struct TableCheck {
+    path: PathBuf,
+    table: TableFile,
+    /// All blocks in the order of the file, and how many of them are verified.
+    blocks: Vec<Handle>,
+    verified: usize,
+    crc32: crc32fast::Hasher,
+}
+
+impl TableCheck {
+    /// Reads and verifies the footer and the indexes of an open file.
+    ///
+    /// # Errors
+    /// `Corrupt`, and disk failures.
+    pub fn begin(file: File, path: &Path) -> Result<Self, StorageError> {
+        let table = TableFile::open(file).map_err(failed(path))?;
+        let blocks = table.blocks().map_err(failed(path))?;
+        Ok(Self { path: path.to_owned(), table, blocks, verified: 0, crc32: crc32fast::Hasher::new() })
+    }
+
+    /// Verifies the next blocks and returns their size in bytes; `None` once the whole file is verified.
+    ///
+    /// # Errors
+    /// `Corrupt`, and disk failures.
+    pub fn advance(&mut self) -> Result<Option<u64>, StorageError> {
+        let rest = &self.blocks[self.verified..];
+        let Some(first) = rest.first() else { return Ok(None) };
+        let some = &rest[..rest.partition_point(|block| block.end() <= first.offset + PIECE).max(1)];
+        let bytes = self.table.read(some).map_err(failed(&self.path))?;
+        self.crc32.update(&bytes);
+        self.verified += some.len();
+        Ok(Some(bytes.len() as u64))
+    }
+}
+
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> StorageError + '_ {
+    move |error| match error.kind() {
+        io::ErrorKind::InvalidData => {
+            StorageError::corrupt(format!("the table file {}", path.display()), error.to_string())
+        }
+        _ => StorageError::io("read", path)(error),
+    }
+}
+
+fn damaged(detail: impl ToString) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, detail.to_string())
+}
+
+/// A table file with a verified footer.
+struct TableFile {
+    file: File,
+    footer: [u8; FOOTER],
+    footer_offset: u64,
+}
+
+impl TableFile {
+    fn open(file: File) -> io::Result<Self> {
+        let footer_offset =
+            file.metadata()?.len().checked_sub(FOOTER as u64).ok_or_else(|| damaged("it is too short"))?;
+        let mut footer = [0; FOOTER];
+        file.read_exact_at(&mut footer, footer_offset)?;
+        let table = Self { file, footer, footer_offset };
+        // The footer's checksum is computed with zeros in its own place.
+        footer[5..9].fill(0);
+        if table.checksum(&footer, footer_offset) != table.footer_field(5) {
+            return Err(damaged("its footer has a wrong checksum"));
+        }
+        Ok(table)
+    }
+
+    fn footer_field(&self, at: usize) -> u32 {
+        u32::from_le_bytes([0, 1, 2, 3].map(|byte| self.footer[at + byte]))
+    }
+
+    /// The checksum of bytes at an offset. It depends on the file and the offset, so that a misplaced block is found too.
+    #[expect(clippy::cast_possible_truncation, reason = "the format uses halves of 64-bit numbers")]
+    fn checksum(&self, bytes: &[u8], offset: u64) -> u32 {
+        let Some((last, before)) = bytes.split_last() else { return 0 };
+        let plain = XxHash3_64::oneshot(before) as u32 ^ u32::from(*last).wrapping_mul(0x6b90_83d9);
+        plain.wrapping_add(self.footer_field(9) ^ (offset as u32).wrapping_add((offset >> 32) as u32))
+    }
+
+    /// Reads and verifies adjacent blocks.
+    fn read(&self, blocks: &[Handle]) -> io::Result<Vec<u8>> {
+        let (Some(first), Some(last)) = (blocks.first(), blocks.last()) else { return Ok(Vec::new()) };
+        if last.end() > self.footer_offset {
+            return Err(damaged("a block lies beyond its end"));
+        }
+        let mut bytes = vec![0; length(last.end() - first.offset)?];
+        self.file.read_exact_at(&mut bytes, first.offset)?;
+        let mut rest = &bytes[..];
+        for block in blocks {
+            let covered = take(&mut rest, block.size + 1)?;
+            if self.checksum(covered, block.offset).to_le_bytes() != take(&mut rest, 4)? {
+                return Err(damaged(format!("the block at offset {} has a wrong checksum", block.offset)));
+            }
+        }
+        Ok(bytes)
+    }
+
+    /// The entries of a block, decompressed and without the restart points after them.
+    fn entries(&self, block: Handle) -> io::Result<Vec<u8>> {
+        let stored = self.read(&[block])?;
+        let (mut content, trailer) = stored.split_at(stored.len() - TRAILER);
+        let mut plain = match trailer[0] {
+            0 => content.to_vec(),
+            4 => {
+                let size = length(varint(&mut content)?)?;
+                lz4_flex::decompress(content, size).map_err(damaged)?
+            }
+            7 => {
+                let mut plain = Vec::with_capacity(length(varint(&mut content)?)?);
+                StreamingDecoder::new(content).map_err(damaged)?.read_to_end(&mut plain).map_err(damaged)?;
+                plain
+            }
+            other => return Err(damaged(format!("an index has the unknown compression {other}"))),
+        };
+        // The upper four bits are flags.
+        let restarts = plain.last_chunk().map_or(0, |count| u32::from_le_bytes(*count) & 0x0fff_ffff);
+        plain.truncate(plain.len().saturating_sub(4 * (length(restarts.into())? + 1)));
+        Ok(plain)
+    }
+
+    /// The keys and values of the metaindex, or of the properties.
+    fn pairs(&self, block: Handle) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
+        let entries = self.entries(block)?;
+        let (mut rest, mut key, mut pairs) = (&entries[..], Vec::new(), Vec::new());
+        while !rest.is_empty() {
+            let (shared, unshared, value) = (varint(&mut rest)?, varint(&mut rest)?, varint(&mut rest)?);
+            key.truncate(length(shared)?);
+            key.extend_from_slice(take(&mut rest, unshared)?);
+            pairs.push((key.clone(), take(&mut rest, value)?.to_vec()));
+        }
+        Ok(pairs)
+    }
+
+    /// Adds a block, and those that it leads to through `depth` levels of indexes.
+    fn collect(&self, block: Handle, depth: u8, all: &mut Vec<Handle>) -> io::Result<()> {
+        all.push(block);
+        let Some(below) = depth.checked_sub(1) else { return Ok(()) };
+        let entries = self.entries(block)?;
+        let mut rest = &entries[..];
+        while !rest.is_empty() {
+            // With the default restart interval of an index, no entry shares anything with the one before it.
+            let (_shared, key) = (varint(&mut rest)?, varint(&mut rest)?);
+            take(&mut rest, key)?;
+            self.collect(Handle::decode(&mut rest)?, below, all)?;
+        }
+        Ok(())
+    }
+
+    /// All blocks, in the order of the file.
+    fn blocks(&self) -> io::Result<Vec<Handle>> {
+        let size = u64::from(self.footer_field(13));
+        let metaindex = Handle { offset: self.footer_offset.saturating_sub(size + TRAILER as u64), size };
+        let (mut all, mut index, mut is_partitioned) = (vec![metaindex], None, false);
+        for (name, value) in self.pairs(metaindex)? {
+            let block = Handle::decode(&mut &value[..])?;
+            if name == b"rocksdb.index" {
+                index = Some(block);
+                continue;
+            }
+            if name == b"rocksdb.properties" {
+                is_partitioned =
+                    self.pairs(block)?.iter().any(|(key, value)| key == INDEX_TYPE && *value == PARTITIONED);
+            }
+            self.collect(block, u8::from(name.starts_with(b"partitionedfilter.")), &mut all)?;
+        }
+        self.collect(
+            index.ok_or_else(|| damaged("it has no index"))?,
+            1 + u8::from(is_partitioned),
+            &mut all,
+        )?;
+        all.sort_unstable();
+        let end = all.iter().try_fold(0, |end, block| (block.offset == end).then(|| block.end()));
+        if end != Some(self.footer_offset) {
+            return Err(damaged("its indexes do not cover it"));
+        }
+        Ok(all)
+    }
+}
+
+fn varint(bytes: &mut &[u8]) -> io::Result<u64> {
+    decode_varint(bytes).map_err(damaged)
+}
+
+fn length(number: u64) -> io::Result<usize> {
+    usize::try_from(number).map_err(damaged)
+}
+
+fn take<'a>(bytes: &mut &'a [u8], count: u64) -> io::Result<&'a [u8]> {
+    bytes.split_off(..length(count)?).ok_or_else(|| damaged("an index is cut short"))
+}
