@@ -29,6 +29,30 @@ groups:
           summary: No majority of the central nodes confirms the leader
           description: Nothing can be written. Start the central nodes that are down, or repair the network between them.
 
+      # A stalled leader is replaced within seconds. If the stall lasts, no healthy majority is left.
+      - alert: DancuNothingCommitted
+        expr: max by (job) (dancu_stalled_seconds{cause="commit"}) > 20
+        labels: {severity: page}
+        annotations:
+          summary: The leader commits no writes
+          description: dancu cluster status names the stalled nodes. Check their disks, and the network between the central nodes.
+
+      - alert: DancuDiskStalled
+        expr: max by (job, instance) (dancu_stalled_seconds{cause=~".*_disk"}) > 20
+        labels: {severity: page}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is stalled"
+          description: The node continues automatically once its disk responds. If the disk is lost, replace the node.
+
+      # The node answers Prometheus, but either it does not reach the leader or the other nodes cannot connect to it.
+      - alert: DancuNodeHalfConnected
+        expr: max by (job, instance) (dancu_stalled_seconds{cause=~"leader|inbound"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Writes sent to {{ $labels.instance }} may fail"
+          description: /readyz/writes at that address returns the reason. Check firewalls between the peer ports.
+
       # Until an operator has confirmed a recovery or a restore, every call of an agency is refused.
       - alert: DancuAgenciesRefused
         expr: max by (job) (dancu_recovery_unconfirmed) == 1

@@ -20,6 +20,7 @@ tests:
       - {series: 'dancu_authority_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '315360000x400'}
       - {series: 'dancu_process_cpu_seconds_total{job="dancu",instance="a"}', values: '0+1x200 0+1x199'}
       - {series: 'dancu_audit_closed{job="dancu",instance="a"}', values: '0x400'}
+      - {series: 'dancu_stalled_seconds{job="dancu",instance="a",cause="log_disk"}', values: '0x100 3 0x299'}
       - {series: 'dancu_recovery_unconfirmed{job="dancu",instance="a"}', values: '0x400'}
       - {series: 'dancu_backup_newest_seconds{job="dancu",instance="a"}', values: '0+15x400'}
       - {series: 'dancu_backup_newest_seconds{job="dancu",instance="b"}', values: '0x400'}
@@ -49,6 +50,9 @@ tests:
       - {series: 'dancu_authority_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '864000x400'}
       - {series: 'dancu_process_cpu_seconds_total{job="dancu",instance="a"}', values: '0+1x20 0+1x20 0+1x20 0+1x20 0+1x20 0+1x295'}
       - {series: 'dancu_audit_closed{job="dancu",instance="a"}', values: '1x400'}
+      - {series: 'dancu_stalled_seconds{job="dancu",instance="a",cause="log_disk"}', values: '0+15x400'}
+      - {series: 'dancu_stalled_seconds{job="dancu",instance="a",cause="commit"}', values: '0+15x400'}
+      - {series: 'dancu_stalled_seconds{job="dancu",instance="c",cause="inbound"}', values: '0+15x400'}
       - {series: 'dancu_recovery_unconfirmed{job="dancu",instance="a"}', values: '1x400'}
       - {series: 'dancu_backup_newest_seconds{job="dancu",instance="a"}', values: '1x400'}
       - {series: 'dancu_backup_gaps_total{job="dancu",instance="a"}', values: '0+1x400'}
@@ -69,10 +73,13 @@ tests:
           - {labels: '{alertname="DancuClocksDiffer"}', value: 1}
           - {labels: '{alertname="DancuDiskFills"}', value: 1}
           - {labels: '{alertname="DancuDiskNearlyFull"}', value: 1}
+          - {labels: '{alertname="DancuDiskStalled"}', value: 1}
           - {labels: '{alertname="DancuLeaderChanges"}', value: 1}
           - {labels: '{alertname="DancuNoLeader"}', value: 1}
           - {labels: '{alertname="DancuNoMajority"}', value: 1}
           - {labels: '{alertname="DancuNodeDown"}', value: 1}
+          - {labels: '{alertname="DancuNodeHalfConnected"}', value: 1}
+          - {labels: '{alertname="DancuNothingCommitted"}', value: 1}
           - {labels: '{alertname="DancuNodeLeftBehind"}', value: 1}
           - {labels: '{alertname="DancuNodeNotReady"}', value: 1}
           - {labels: '{alertname="DancuNodeRestarts"}', value: 1}

@@ -171,6 +171,14 @@ impl StatusSource for Source {
         self.0.serves_stale()
     }
 
+    fn serves_writes(&self) -> Result<(), String> {
+        self.0.serves_writes()
+    }
+
+    fn alive(&self) -> Result<(), String> {
+        self.0.liveness()
+    }
+
     fn status_json(&self) -> serde_json::Value {
         let status = self.0.status();
         node_json(&status, std::slice::from_ref(&status))

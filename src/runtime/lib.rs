@@ -3,6 +3,7 @@
 //! This crate must not know the messages, the rules of the register, Raft or RocksDB. The client depends on it, so it must not
 //! install an allocator or need a C++ compiler.
 
+pub mod activity;
 pub mod background;
 pub mod config;
 pub mod cork;

@@ -12,6 +12,7 @@ use crate::raft::fault::Fault;
 use crate::raft::history::HeardCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::stall::Stalls;
 use crate::raft::types::Raft;
 use crate::storage::log::LogStore;
 use crate::storage::state::StateStore;
@@ -36,6 +37,8 @@ pub struct Parts {
     pub advertised: AdvertisedCommit,
     /// The lagging nodes that this one serves as the leader.
     pub catching_up: CatchingUp,
+    /// Whether this node makes progress.
+    pub stalls: Stalls,
     pub metrics: Arc<Metrics>,
 }
 

@@ -58,11 +58,11 @@ impl Parts {
     }
 
     /// True if this node may stand for election. Waits until the other voters have been asked about its past. A node that lacks
-    /// a committed entry must not stand, because as the leader it would replace that entry.
+    /// a committed entry must not stand, because as the leader it would replace that entry. Nor does one with a stalled disk.
     pub async fn may_stand(&self) -> bool {
         self.acquaintances.compared().await;
         let last = self.log.last().map_or(0, |id| id.index);
-        self.has_begun() && last >= self.heard.0.load(Ordering::Relaxed)
+        self.has_begun() && last >= self.heard.0.load(Ordering::Relaxed) && self.stalls.refusal().is_none()
     }
 }
 

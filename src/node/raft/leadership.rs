@@ -193,6 +193,10 @@ impl Context {
         if self.raft.server_metrics().borrow_watched().state != ServerState::Leader {
             return None;
         }
+        // A read index acts as a heartbeat at the voter that learns it, and would delay the election.
+        if self.stalls.is_yielding() {
+            return None;
+        }
         let applied = self.state.last_applied()?;
         let vote = self.log.vote()?;
         let own = vote.node_id == me && (applied.term, applied.leader_id) == (vote.term, me);

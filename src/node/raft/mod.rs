@@ -34,6 +34,7 @@
 //! | `proposer` | the write queue of the leader, and its decisions |
 //! | `clocks` | the time given to entries |
 //! | `timers` | heartbeats and elections, adapted to measured round trips |
+//! | `stall` | a node that runs but makes no progress; such a leader yields |
 //! | `retention` | the leader's part in deleting old versions |
 //! | `trimming` | when to make a snapshot, and how much of the log to purge |
 //! | `catching_up` | lagging nodes, for which the log is kept |
@@ -103,6 +104,7 @@ pub mod restoration;
 mod retention;
 mod room;
 mod scrub;
+mod stall;
 mod state_machine;
 mod status;
 #[cfg(test)]

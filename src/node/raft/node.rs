@@ -354,7 +354,11 @@ impl Node {
             ReadMode::BoundedStale(_) => "bounded_stale",
             ReadMode::AsOf(_) => "as_of",
         });
-        self.replica()?.read(mode, deadline).await
+        let replica = self.replica()?;
+        if matches!(mode, ReadMode::Linearizable) {
+            replica.is_responsive()?;
+        }
+        replica.read(mode, deadline).await
     }
 
     /// Waits until this node goes out of service and returns the reason.

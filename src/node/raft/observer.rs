@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_runtime::activity::Activity;
 use dancu_runtime::metrics::Metrics;
 
 use crate::storage::log::LogObserver;
@@ -19,6 +20,10 @@ impl LogObserver for Observer {
 
     fn queue_depth(&self, ops: usize) {
         self.0.log_queue_depth.set(ops as u64);
+    }
+
+    fn activity(&self) -> Option<&Activity> {
+        Some(&self.0.disk.log)
     }
 }
 

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `/readyz`; gRPC health of "" and of each service | answers linearizable calls |
 //! | `/readyz/stale`; gRPC health of "stale" | answers BOUNDED_STALE reads, however old its state is, even when cut off from the central nodes |
+//! | `/readyz/writes`; gRPC health of "writes" | is ready and not stalled: it reaches a leader that commits |
+//! | `/healthz` | has no disk operation that has been hanging for 20 s |
 //!
 //! **Grace period.** An election interrupts linearizable calls at all nodes at once. If all became unready for that moment, a
 //! load balancer would have no node left. So a node stays ready until no majority has confirmed it for three times
@@ -12,6 +14,7 @@
 
 use std::time::Duration;
 
+use dancu_proto::cluster::Stall;
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::Tls;
@@ -21,6 +24,9 @@ use crate::raft::node::Node;
 
 /// The minimum grace period.
 const LEAST_GRACE: Duration = Duration::from_secs(10);
+
+/// After a disk stall of this many milliseconds, a node should be restarted or moved. CockroachDB ends its process after the same time.
+const FATAL_STALL_MS: u64 = 20_000;
 
 /// The grace period without a leader.
 fn grace(config: &RaftConfig) -> Duration {
@@ -43,6 +49,9 @@ impl Node {
             return Err(why);
         }
         self.serves_stale()?;
+        if let Some(stall) = self.disk_stall() {
+            return Err(stall.detail);
+        }
         let grace = grace(&self.config.raft);
         let age = self.replica().ok().and_then(|replica| replica.barrier.age());
         match age {
@@ -52,6 +61,30 @@ impl Node {
                 grace.as_secs()
             )),
         }
+    }
+
+    /// Checks that writes sent to this node can succeed.
+    ///
+    /// # Errors
+    /// As [`Node::readiness`].
+    pub fn serves_writes(&self) -> Result<(), String> {
+        self.readiness()?;
+        let stall = self.replica().ok().and_then(|replica| replica.stalls.current());
+        stall.map_or(Ok(()), |stall| Err(stall.detail))
+    }
+
+    /// Checks that this node needs no restart.
+    ///
+    /// # Errors
+    /// As [`Node::readiness`].
+    pub fn liveness(&self) -> Result<(), String> {
+        self.disk_stall()
+            .filter(|stall| stall.duration_ms >= FATAL_STALL_MS)
+            .map_or(Ok(()), |stall| Err(stall.detail))
+    }
+
+    fn disk_stall(&self) -> Option<Stall> {
+        self.replica().ok()?.stalls.of_disk()
     }
 
     /// Checks that this node answers stale reads.
@@ -79,6 +112,9 @@ impl Node {
             return Err(
                 "this node cannot write its audit log, so it answers no reads: see the node's log".to_owned()
             );
+        }
+        if let Some(why) = replica.stalls.of_audit() {
+            return Err(why);
         }
         let confirmed = replica.barrier.age().map(drop);
         confirmed.ok_or_else(|| "no leader has confirmed this node's state yet".to_owned())

@@ -39,6 +39,7 @@ use crate::raft::peer::server::Installing;
 use crate::raft::presence::Presence;
 use crate::raft::proposer::Proposer;
 use crate::raft::read_index::ATTEMPT;
+use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
 use crate::raft::types::Raft;
@@ -157,6 +158,7 @@ impl Replica {
             heard: HeardCommit::default(),
             advertised: AdvertisedCommit::default(),
             catching_up: CatchingUp::default(),
+            stalls: Stalls::default(),
             metrics,
         };
         let context = Context {
@@ -215,6 +217,14 @@ impl Replica {
         }
     }
 
+    /// Checks that a client should wait for this node.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] while its disk is stalled and other nodes can serve.
+    pub(super) fn is_responsive(&self) -> Result<(), Error> {
+        self.stalls.refusal().map_or(Ok(()), |why| Err(Error::NotReady(why)))
+    }
+
     /// Flushes the state in memory to disk, so that a following snapshot blocks `apply` only briefly. A disk failure also shows
     /// in that snapshot.
     pub async fn flush(&self) {
@@ -266,7 +276,7 @@ impl Replica {
         self.level_allows(&command, deadline).await?;
         let (mut doubt, mut in_question) = (None, None);
         loop {
-            if let Err(fault) = self.in_service() {
+            if let Err(fault) = self.in_service().and_then(|()| self.is_responsive()) {
                 return Err(if doubt.is_some() { out_of_time(doubt) } else { fault });
             }
             match self.attempt(&command, deadline).await {

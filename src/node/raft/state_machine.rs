@@ -69,6 +69,7 @@ impl StateMachine {
         let entries: Vec<store::Entry> = some.iter().map(|(entry, _)| convert::entry(entry)).collect();
         let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= AT_ONCE;
         let state = self.state.clone();
+        let _applying = self.metrics.disk.apply.begin();
         let at_once = if small { state.apply_at_once(&entries)? } else { None };
         let outcomes = match at_once {
             Some(outcomes) => outcomes,
@@ -114,7 +115,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
         // Frozen here, between two applies; the snapshot is built concurrently with later ones.
         let state = self.state.clone();
-        let begun = Instant::now();
+        let (begun, _freezing) = (Instant::now(), self.metrics.disk.apply.begin());
         let frozen =
             Some(machine::blocking(move || state.freeze()).await.map_err(StorageError::from).flatten());
         let (agreement, log) = (self.agreement.clone(), self.durable.clone());

@@ -159,6 +159,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         awaits_confirmation: replica.state.view().policies().awaits_confirmation(),
         persons: applied.persons,
         round_trips: round_trips(replica),
+        stall: replica.stalls.current().filter(|_| replica.in_service().is_ok()),
         backup: replica.archiving.as_ref().map(|archiving| archiving.status(&replica.metrics)),
         ..NodeStatus::default()
     }

@@ -19,20 +19,22 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dancu_proto::peer::ConfirmRequest;
+use dancu_runtime::background;
 use dancu_runtime::config::RaftConfig;
 use futures::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{AsyncRuntime, Instant as _, RaftTypeConfig, ServerState};
 use parking_lot::Mutex;
 use rand::RngExt as _;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::raft::context::{Context, Parts};
-use crate::raft::leader;
 use crate::raft::read_index::ATTEMPT;
 use crate::raft::types::{Raft, TypeConfig};
+use crate::raft::{leader, stall};
 
 /// Minimum timeout of a follower in round trips: one heartbeat arrives per round trip, and some may be late.
 const ROUND_TRIPS: u32 = 8;
@@ -54,6 +56,9 @@ impl Timers {
         let limits = Limits::of(config);
         let mut tasks = JoinSet::new();
         tasks.spawn(measure(context.clone(), limits));
+        let parts = context.clone();
+        tasks.spawn(stall::monitor(context.clone(), move || limits.at(round_trip(&parts)).most));
+        tasks.spawn_on(stall::wake_workers(Handle::current()), &background::handle());
         tasks.spawn(Timer { context: context.clone(), limits }.run());
         Self { tasks: Mutex::new(tasks) }
     }
@@ -172,13 +177,12 @@ impl Timer {
         }
     }
 
-    fn round_trip(&self) -> Duration {
-        majority_answers_in(leader::voters(&self.context.raft).len(), &self.context.calls.round_trips())
-    }
-
-    /// Sends a heartbeat, unless this leader pauses.
+    /// Sends a heartbeat, unless this leader pauses or yields.
     async fn beat(&self, leads_since: Instant) {
-        let limits = self.limits.at(self.round_trip());
+        if self.context.stalls.is_yielding() {
+            return;
+        }
+        let limits = self.limits.at(round_trip(&self.context));
         let answered =
             self.context.raft.data_metrics().borrow_watched().last_quorum_acked.map(|at| at.elapsed());
         let unanswered = answered.unwrap_or_else(|| leads_since.elapsed());
@@ -196,7 +200,7 @@ impl Timer {
         }
         let Some(heard) = self.heard(campaign.begun).await else { return IDLE };
         let alone = leader::voters(&self.context.raft) == BTreeSet::from([*self.context.raft.node_id()]);
-        let limits = self.limits.at(self.round_trip());
+        let limits = self.limits.at(round_trip(&self.context));
         let left = if alone { campaign.only_voter_left() } else { campaign.left(&heard, limits) };
         if !left.is_zero() {
             return left;
@@ -272,6 +276,11 @@ impl Campaign {
     }
 }
 
+/// The time in which a majority of the voters answers this node.
+fn round_trip(context: &Context) -> Duration {
+    majority_answers_in(leader::voters(&context.raft).len(), &context.calls.round_trips())
+}
+
 /// The time in which a majority of this many voters answers, from the round trips to the others, the shortest first. A single
 /// distant voter does not delay the answer.
 fn majority_answers_in(voters: usize, round_trips: &[Duration]) -> Duration {
@@ -288,7 +297,7 @@ fn draw() -> f64 {
     random().random_range(0.0..1.0)
 }
 
-/// Calls the other voters repeatedly. A leader already does so for its reads (`barrier`).
+/// Calls the other voters repeatedly. A leader does so too, because it runs no read rounds while it is stalled.
 async fn measure(context: Context, limits: Limits) {
     let Context { raft, parts } = context;
     let mut reported = false;
@@ -296,7 +305,7 @@ async fn measure(context: Context, limits: Limits) {
         let me = *raft.node_id();
         let others = leader::voters(&raft);
         let voters = others.len();
-        if others.contains(&me) && leader::current(&raft) != Some(me) {
+        if others.contains(&me) {
             let others = others.into_iter().filter(|voter| *voter != me);
             join_all(others.map(|voter| ask(&raft, &parts, voter))).await;
         }

@@ -79,8 +79,13 @@ pub fn seed(seed: u64) {
     RANDOM.set(ChaCha8Rng::seed_from_u64(seed));
 }
 
+/// Waits as long as a disk sync takes.
+pub async fn sync() {
+    tokio::time::sleep(sync_time()).await;
+}
+
 /// The duration of a disk sync: usually short, sometimes long.
-pub fn sync_time() -> Duration {
+fn sync_time() -> Duration {
     let mut random = Random;
     let slow = random.random_ratio(1, 200);
     Duration::from_micros(if slow {

@@ -42,9 +42,10 @@ const INDEX: &str = "\
 dancu node
 
 /metrics  metrics, OpenMetrics text
-/healthz  200 as long as the process answers
+/healthz  200, or 503 with the reason: the node should be restarted
 /readyz   200, or 503 with the reason: linearizable calls
 /readyz/stale  200, or 503 with the reason: BOUNDED_STALE reads
+/readyz/writes  200, or 503 with the reason: writes
 /status   the node's status, JSON
 /.well-known/jwks.json  the public keys of all receipts of the cluster
 ";
@@ -63,6 +64,22 @@ pub trait StatusSource: Send + Sync + 'static {
     /// # Errors
     /// As [`StatusSource::ready`].
     fn serves_stale(&self) -> Result<(), String>;
+
+    /// Whether writes sent to it can succeed.
+    ///
+    /// # Errors
+    /// As [`StatusSource::ready`].
+    fn serves_writes(&self) -> Result<(), String> {
+        self.ready()
+    }
+
+    /// Whether it can continue without a restart.
+    ///
+    /// # Errors
+    /// As [`StatusSource::ready`].
+    fn alive(&self) -> Result<(), String> {
+        Ok(())
+    }
 
     /// The node's status, as shown by `dancu cluster status --json`.
     fn status_json(&self) -> serde_json::Value;
@@ -98,11 +115,15 @@ pub async fn serve(
     let routes = Router::new()
         .route("/", get(|| async { INDEX }))
         .route("/metrics", get(metrics_text))
-        .route("/healthz", get(|| async { "ok\n" }))
+        .route("/healthz", get(health))
         .route("/readyz", get(|State(shared): State<Shared>| async move { probe(shared.source.ready()) }))
         .route(
             "/readyz/stale",
             get(|State(shared): State<Shared>| async move { probe(shared.source.serves_stale()) }),
+        )
+        .route(
+            "/readyz/writes",
+            get(|State(shared): State<Shared>| async move { probe(shared.source.serves_writes()) }),
         )
         .route("/status", get(status))
         .route("/.well-known/jwks.json", get(receipt_keys))
@@ -167,6 +188,13 @@ async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) 
 async fn metrics_text(State(shared): State<Shared>) -> impl IntoResponse {
     shared.metrics.ready.set(u64::from(shared.source.ready().is_ok()));
     ([(CONTENT_TYPE, metrics::CONTENT_TYPE)], shared.metrics.encode())
+}
+
+async fn health(State(shared): State<Shared>) -> (StatusCode, String) {
+    match shared.source.alive() {
+        Ok(()) => (StatusCode::OK, "ok\n".to_owned()),
+        failed => probe(failed),
+    }
 }
 
 fn probe(ready: Result<(), String>) -> (StatusCode, String) {

@@ -27,6 +27,7 @@ use prometheus_client::registry::Registry;
 
 pub use self::calls::{CallKind, CallTotals};
 pub use self::process::cpu_seconds;
+use crate::activity::DiskActivity;
 
 /// A non-negative value that goes up and down.
 pub type Gauge = gauge::Gauge<u64, AtomicU64>;
@@ -95,6 +96,13 @@ pub struct TaskLabels {
     pub task: &'static str,
 }
 
+/// What a node is waiting for: "log_disk", "state_disk", "audit_disk", "commit", "leader" or "inbound".
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct StallLabels {
+    /// The cause.
+    pub cause: &'static str,
+}
+
 /// The long work that reports its progress.
 pub const BACKGROUND: [&str; 3] = ["backup", "snapshot", "statistics"];
 
@@ -108,6 +116,8 @@ macro_rules! metrics {
             registry: Registry,
             /// Totals of calls, for the node's status.
             pub calls: CallTotals,
+            /// The disk operations in progress, for `stalled_seconds`.
+            pub disk: DiskActivity,
             $($(#[doc = $doc])+ pub $field: $type,)+
         }
 
@@ -125,7 +135,7 @@ macro_rules! metrics {
                     registry.register($name, help, $field.clone());
                 )+
                 registry.register_collector(Box::new(process::Process));
-                Self { registry, calls: CallTotals::new(), $($field,)+ }
+                Self { registry, calls: CallTotals::new(), disk: DiskActivity::default(), $($field,)+ }
             }
         }
     };
@@ -179,6 +189,12 @@ metrics! {
     is_leader ("is_leader"): Gauge = Gauge::default();
     /// Times that this node saw the leader change.
     leader_changes_total ("leader_changes"): Counter = Counter::default();
+    /// Seconds for which this node has been stalled, by cause; 0 while it is not. "log_disk", "state_disk", "audit_disk": a disk
+    /// operation does not end. "commit": the leader commits nothing. "leader": no leader answers this node. "inbound": other nodes
+    /// cannot connect to it.
+    stalled_seconds ("stalled_seconds"): Family<StallLabels, SecondsGauge> = Family::default();
+    /// Times that this node, as a stalled leader, let the other voters elect another one.
+    leadership_yields_total ("leadership_yields"): Counter = Counter::default();
     /// On the leader: log entries that each other node lacks.
     lag ("replication_lag_entries"): Family<NodeLabels, Gauge> = Family::default();
 

@@ -149,6 +149,9 @@ fn of_node(node: &NodeStatus) -> Option<Advice> {
         ),
         Trouble::OutOfService => of_reason("out of service", &node.problem),
         Trouble::NotReady => of_reason("not ready: only old data is served there", &node.not_ready),
+        Trouble::DiskStalled | Trouble::Stalled => {
+            of_reason("stalled", node.stall.as_ref().map_or("", |stall| &stall.detail))
+        }
         Trouble::DiskFills(free) => Advice {
             urgency: if free < 5 { Urgency::Now } else { Urgency::Soon },
             text: fill(

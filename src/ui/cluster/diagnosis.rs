@@ -10,7 +10,7 @@
 #[cfg(test)]
 mod tests;
 
-use dancu_proto::cluster::{NodeState, NodeStatus};
+use dancu_proto::cluster::{NodeState, NodeStatus, StallCause};
 
 use crate::language::{fill, tr};
 
@@ -86,17 +86,32 @@ impl Diagnosis {
             );
             return Self::new(Finding::NoWrites, what);
         }
-        if leader_id(nodes).is_none() {
+        let stalled: Vec<_> = voters
+            .iter()
+            .filter(|node| takes_part(node) && cannot_store(node))
+            .map(|node| name(node))
+            .collect();
+        let Some(spare) = (taking_part - stalled.len()).checked_sub(needed) else {
+            let what = fill(
+                "NO WRITES: the disk of {} is stalled, and the other voters are no majority",
+                &[&stalled.join(tr(" and "))],
+            );
+            return Self::new(Finding::NoWrites, what);
+        };
+        let Some(leader) = leader_id(nodes) else {
             let what =
                 "NO WRITES: no node leads. An election takes seconds; if it lasts, the nodes' logs say why";
             return Self::new(Finding::NoWrites, tr(what));
+        };
+        if commits_nothing(nodes, leader) {
+            return Self::new(Finding::NoWrites, tr("NO WRITES: the leader commits nothing: see below"));
         }
         if nodes.iter().any(|node| node.awaits_confirmation) {
             let what = "AGENCIES ARE REFUSED: the register continues from an earlier state. `dancu recover confirm` shows the lost changes, and \
                         lets them in";
             return Self::new(Finding::Trouble, tr(what));
         }
-        degraded(nodes, taking_part - needed, &missing)
+        degraded(nodes, spare, &[missing, stalled].concat())
     }
 }
 
@@ -149,6 +164,10 @@ pub enum Trouble {
     DiskFills(u64),
     /// Its backup fails, is old or incomplete.
     Backup,
+    /// An operation of its disk does not complete.
+    DiskStalled,
+    /// It waits for other nodes, or they cannot connect to it.
+    Stalled,
 }
 
 impl Trouble {
@@ -159,6 +178,8 @@ impl Trouble {
             Self::Emptied => "lost its data folder: see below",
             Self::OutOfService => "is out of service: see below",
             Self::NotReady => "is not ready: see below",
+            Self::DiskStalled => "has a stalled disk: see below",
+            Self::Stalled => "makes no progress: see below",
             Self::Backup => "cannot keep the backup up to date: see below",
             Self::DiskFills(free) => return fill("has {} % of its disk left: make room", &[&free]),
         };
@@ -173,9 +194,29 @@ pub fn trouble(node: &NodeStatus) -> Option<Trouble> {
         NodeState::Unspecified => Some(Trouble::Silent),
         NodeState::Waiting => Some(Trouble::Emptied),
         NodeState::OutOfService => Some(Trouble::OutOfService),
+        _ if cannot_store(node) || stall(node) == Some(StallCause::AuditDisk) => Some(Trouble::DiskStalled),
         _ if !node.not_ready.is_empty() => Some(Trouble::NotReady),
+        _ if node.stall.is_some() => Some(Trouble::Stalled),
         _ if free.is_some_and(|free| free < 10) => free.map(Trouble::DiskFills),
         _ => node.backup.as_ref().filter(|backup| !backup.problem.is_empty()).map(|_| Trouble::Backup),
+    }
+}
+
+fn stall(node: &NodeStatus) -> Option<StallCause> {
+    node.stall.as_ref().map(dancu_proto::cluster::Stall::cause)
+}
+
+/// True for a node that acknowledges no entries because of its disk.
+fn cannot_store(node: &NodeStatus) -> bool {
+    matches!(stall(node), Some(StallCause::LogDisk | StallCause::StateDisk))
+}
+
+/// True if the leader reports that writes do not complete or, if the contacted node does not reach it, its followers do.
+fn commits_nothing(nodes: &[NodeStatus], leader: u64) -> bool {
+    let awaits_commit = |node: &NodeStatus| stall(node) == Some(StallCause::Commit);
+    match nodes.iter().find(|node| id(node) == leader && takes_part(node)) {
+        Some(leader) => cannot_store(leader) || awaits_commit(leader),
+        None => nodes.iter().any(awaits_commit),
     }
 }
 
@@ -190,7 +231,8 @@ pub fn leader_id(nodes: &[NodeStatus]) -> Option<u64> {
         return Some(id(leader));
     }
     let voters = || nodes.iter().filter(|node| node.voter);
-    let follows = |leader: u64| voters().filter(|node| takes_part(node) && node.leader_id == leader).count();
+    let reaching = || voters().filter(|node| takes_part(node) && stall(node) != Some(StallCause::Leader));
+    let follows = |leader: u64| reaching().filter(|node| node.leader_id == leader).count();
     let mut named = voters().map(|node| node.leader_id);
     named.find(|leader| *leader != 0 && follows(*leader) > voters().count() / 2)
 }

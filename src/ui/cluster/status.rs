@@ -87,9 +87,20 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
             NodeState::Waiting => continue,
             _ => node.not_ready.clone(),
         };
+        // A stalled disk is also the reason why a node is not ready.
+        let trouble = if node.stall.as_ref().is_some_and(|stall| stall.detail == trouble) {
+            String::new()
+        } else {
+            trouble
+        };
+        let stall = node
+            .stall
+            .iter()
+            .map(|stall| fill("stalled for {} s: {}", &[&(stall.duration_ms / 1000), &stall.detail]));
         let backup = node.backup.iter().filter(|backup| !backup.problem.is_empty());
         let backup = backup.map(|backup| fill("its backup: {}", &[&backup.problem]));
-        let trouble = Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(backup);
+        let trouble =
+            Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(stall).chain(backup);
         let notices = certificates::notices(node).into_iter().map(|notice| notice.to_string());
         for what in trouble.chain(under_way(node)).chain(notices) {
             let line = folded(&format!("node {} {}: {what}", member.node_id, member.name));

@@ -157,6 +157,7 @@ impl Writer {
             return;
         }
         let before = disk.segments().size();
+        let _writing = self.metrics.disk.audit.begin();
         match disk.append(&frames) {
             Ok(elapsed) => {
                 let size = disk.segments().size();

@@ -1,7 +1,7 @@
 //! Open connections to other members, and calls outside of openraft's interface: read index, forwarded writes, status.
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use dancu_proto::cluster::{Member, NodeStatus};
@@ -23,6 +23,7 @@ use crate::raft::levels::Offers;
 use crate::raft::peer::channel::{self, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
+use crate::raft::stall::LastAnswer;
 
 /// Metadata of a refusal by a node that does not lead: the leader's id, if known.
 pub const LEADER_HINT: &str = "dancu-leader";
@@ -44,6 +45,7 @@ const ADOPT_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct PeerCalls {
     me: Me,
     peers: Mutex<HashMap<(u64, String), Peer>>,
+    last_answers: Mutex<BTreeMap<u64, LastAnswer>>,
     /// The levels that the members offer, from their responses to this node as leader.
     pub offers: Offers,
     /// The voters' clocks, from their responses.
@@ -91,7 +93,13 @@ fn bad_address(error: &tonic::transport::Error) -> Status {
 impl PeerCalls {
     /// For calls by `me`.
     pub fn new(me: Me) -> Self {
-        Self { me, peers: Mutex::default(), offers: Offers::default(), clocks: Clocks::default() }
+        Self {
+            me,
+            peers: Mutex::default(),
+            last_answers: Mutex::default(),
+            offers: Offers::default(),
+            clocks: Clocks::default(),
+        }
     }
 
     /// This node as its peers see it.
@@ -141,6 +149,11 @@ impl PeerCalls {
         known
     }
 
+    /// The last answer of each voter to [`PeerCalls::confirm`].
+    pub(in crate::raft) fn last_answers(&self) -> BTreeMap<u64, LastAnswer> {
+        self.last_answers.lock().clone()
+    }
+
     /// Asks the leader for a confirmed index. The caller sets the time limit; cancelling the request closes its stream.
     ///
     /// # Errors
@@ -175,6 +188,7 @@ impl PeerCalls {
         };
         if let Ok((answer, _)) = &asked {
             self.clocks.note(voter.node_id, answer.clock_ms);
+            self.last_answers.lock().insert(voter.node_id, LastAnswer::new(voter.node_id, answer));
         }
         self.with(voter, |peer| {
             if is_open && asked.is_ok() {

@@ -112,7 +112,8 @@ impl Network {
         if self.parts.may_stand().await {
             return Ok(());
         }
-        let why = "this node lacks an entry that is known to be committed, so it cannot lead";
+        let why =
+            "this node cannot lead: it lacks an entry that is known to be committed, or its disk is stalled";
         Err(RPCError::Unreachable(Unreachable::from_string(why)))
     }
 
@@ -205,6 +206,10 @@ impl NetStreamAppend<TypeConfig> for Network {
                     let Some(first) = input.next().await else {
                         return Ok(Box::pin(futures::stream::empty()) as BoxStream<'s, AppendAnswer>);
                     };
+                    // Retries of a refused or broken stream would act as heartbeats.
+                    if self.parts.stalls.is_yielding() {
+                        return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
+                    }
                     let vote = convert::vote(&first.vote);
                     let outgoing = futures::stream::iter([first]).chain(input);
                     if defect::has(Defect::AckBeforeCommit) {

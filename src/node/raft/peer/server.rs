@@ -167,8 +167,9 @@ impl Peer for PeerService {
     ) -> Result<Response<Self::AppendStream>, Status> {
         let (replica, from) = self.admit_central(&request)?.recognised().await?;
         let receiver = replica.clone();
-        let catching_up = replica.catching_up.clone();
+        let (catching_up, stalls) = (replica.catching_up.clone(), replica.stalls.clone());
         let requests = request.into_inner().inspect_ok(move |request| {
+            stalls.called_by(from);
             if let Some(index) = request.keep_from {
                 catching_up.note_kept_by_leader(index);
             }
@@ -467,8 +468,9 @@ async fn install(replica: &Replica, vote: Vote, received: Offered) -> Result<Sen
     Ok(SendSnapshotResponse { vote: Some(convert::vote(&response.vote)) })
 }
 
-/// Checks what may have changed since a stream was opened.
+/// Notes a request on an open stream, and checks what may have changed since the stream was opened.
 fn still_admitted(replica: &Replica, from: u64) -> Result<(), Status> {
+    replica.stalls.called_by(from);
     replica.in_service().map_err(|error| not_ready(&error))?;
     match leader::is_member(&replica.raft, from) {
         true => Ok(()),

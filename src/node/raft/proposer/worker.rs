@@ -251,6 +251,9 @@ impl Worker {
 
     /// Makes an entry of commands, or of their changes once all members support that.
     async fn make(&mut self, commands: Vec<Command>) -> Result<Made, ProposeError> {
+        if self.context.stalls.is_yielding() {
+            return Err(ProposeError::NotLeader(None));
+        }
         // Without the clocks of a majority this node does not lead, or could not get anything committed.
         let proposed_at_ms = self.context.entry_time().await.ok_or(ProposeError::NotLeader(None))?;
         // An entry that raises the level has no command that nodes of several versions would decide.

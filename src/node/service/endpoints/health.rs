@@ -1,5 +1,5 @@
-//! gRPC health: SERVING while the node is ready, for "" and for each service; and for "stale" while the node answers stale
-//! reads.
+//! gRPC health: SERVING while the node is ready, for "" and for each service; for "stale" while the node answers stale
+//! reads; and for "writes" while writes sent to it can succeed.
 //!
 //! ClusterAdmin is always SERVING: a node that waits for a cluster must be reachable to join one.
 
@@ -23,6 +23,9 @@ const ADMIN: &str = <ClusterAdminServer<Arc<Shared>> as NamedService>::NAME;
 /// The service name whose health says whether BOUNDED_STALE reads are answered.
 const STALE: &str = "stale";
 
+/// The service name whose health says whether writes can succeed.
+const WRITES: &str = "writes";
+
 /// The health service, kept up to date until the server stops.
 pub(super) fn start(shared: &Arc<Shared>) -> HealthServer<impl Health> {
     let (reporter, server) = health_reporter();
@@ -34,7 +37,7 @@ async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {
     reporter.set_service_status(ADMIN, ServingStatus::Serving).await;
     let mut ticks = tokio::time::interval(PERIOD);
     let mut last = None;
-    let mut last_stale = None;
+    let mut last_modes = [None; 2];
     loop {
         let stopping = tokio::select! {
             biased;
@@ -42,10 +45,12 @@ async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {
             _ = ticks.tick() => false,
         };
         let ready = if stopping { Err("the server is stopping".to_owned()) } else { shared.node.readiness() };
-        let stale = !stopping && shared.node.serves_stale().is_ok();
-        if last_stale != Some(stale) {
-            reporter.set_service_status(STALE, serving(stale)).await;
-            last_stale = Some(stale);
+        let modes = [(STALE, shared.node.serves_stale()), (WRITES, shared.node.serves_writes())];
+        let modes = modes.map(|(name, serves)| (name, serving(!stopping && serves.is_ok())));
+        for (position, (name, status)) in modes.into_iter().enumerate() {
+            if last_modes[position].replace(status) != Some(status) {
+                reporter.set_service_status(name, status).await;
+            }
         }
         if last.as_ref() != Some(&ready) {
             match &ready {

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use dancu_proto::store::{LogId, Vote};
+use dancu_runtime::activity::Activity;
 
 use super::mark::{Mark, Promise};
 use super::table::{Batch, Recovered};
@@ -75,7 +76,9 @@ impl IoThread {
 
     /// Runs until the store is closed and the queue is empty, or until the first failure.
     pub(super) fn run(mut self) {
+        let observer = self.observer.clone();
         while let Some(drained) = self.next() {
+            let _writing = observer.activity().map(Activity::begin);
             if let Err(error) = self.write(&drained) {
                 return self.fail(drained, &error);
             }
@@ -99,13 +102,15 @@ impl IoThread {
     #[cfg(test)]
     pub(super) async fn run_simulated(mut self) {
         use crate::testing::simulated;
+        let observer = self.observer.clone();
         loop {
             let Some(drained) = self.next_simulated().await else { break };
-            tokio::time::sleep(simulated::sync_time()).await;
+            let _writing = observer.activity().map(Activity::begin);
+            simulated::sync().await;
             if let Err(error) = self.write(&drained) {
                 return self.fail(drained, &error);
             }
-            tokio::time::sleep(simulated::sync_time()).await;
+            simulated::sync().await;
             self.publish(drained);
         }
         if let Err(error) = self.end() {

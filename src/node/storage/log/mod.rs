@@ -58,6 +58,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bytes::Bytes;
+use dancu_runtime::activity::Activity;
 use tokio::sync::watch;
 
 use self::io_thread::refuse;
@@ -123,6 +124,10 @@ pub trait LogObserver: Send + Sync {
     fn flushed(&self, entries: usize, bytes: usize, took: Duration);
     /// The number of operations taken off the queue at once.
     fn queue_depth(&self, ops: usize);
+    /// Where writes are marked while they are in progress.
+    fn activity(&self) -> Option<&Activity> {
+        None
+    }
 }
 
 /// Ignores everything.

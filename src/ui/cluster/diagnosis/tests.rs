@@ -141,3 +141,34 @@ fn suspicious_removal_is_questioned() {
     let healthy = against(&[Leader, Follower, Follower, Follower, Gone], 2).unwrap();
     assert!(healthy.contains("n2 votes and works, and n5 cannot be reached"), "{healthy}");
 }
+
+#[test]
+fn stalled_cluster_is_never_well() {
+    use StallCause::{AuditDisk, Commit, Inbound, LogDisk, StateDisk};
+    let cases = [
+        ([Some(LogDisk), None, None], Finding::NoWrites, "the leader commits nothing"),
+        ([Some(Commit), None, None], Finding::NoWrites, "the leader commits nothing"),
+        (
+            [Some(Commit), Some(LogDisk), Some(StateDisk)],
+            Finding::NoWrites,
+            "the disk of n2 and n3 is stalled",
+        ),
+        (
+            [None, Some(LogDisk), None],
+            Finding::Trouble,
+            "n2 has a stalled disk: see below. Writes continue; one more",
+        ),
+        ([None, None, Some(AuditDisk)], Finding::Trouble, "n3 has a stalled disk"),
+        ([Some(Inbound), None, None], Finding::Trouble, "n1 makes no progress"),
+        ([None, Some(StallCause::Leader), None], Finding::Trouble, "n2 makes no progress"),
+    ];
+    for (causes, finding, text) in cases {
+        let mut nodes = nodes(&[Leader, Follower, Follower], &[]);
+        for (node, cause) in nodes.iter_mut().zip(causes) {
+            node.stall =
+                cause.map(|cause| dancu_proto::cluster::Stall { cause: cause.into(), ..Default::default() });
+        }
+        let diagnosis = Diagnosis::of(&nodes);
+        assert!(diagnosis.finding == finding && diagnosis.text.contains(text), "{causes:?}: {diagnosis:?}");
+    }
+}

@@ -36,6 +36,12 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("is out of service: see below", "đã ngừng phục vụ: xem bên dưới"),
     ("is not ready: see below", "chưa sẵn sàng: xem bên dưới"),
     ("cannot keep the backup up to date: see below", "không giữ được bản sao lưu cập nhật: xem bên dưới"),
+    ("NO WRITES: the disk of {} is stalled, and the other voters are no majority", "KHÔNG GHI ĐƯỢC: ổ đĩa của {} bị treo, và các nút biểu quyết còn lại không đủ đa số"),
+    ("NO WRITES: the leader commits nothing: see below", "KHÔNG GHI ĐƯỢC: nút chủ không hoàn tất được lần ghi nào: xem bên dưới"),
+    ("has a stalled disk: see below", "có ổ đĩa bị treo: xem bên dưới"),
+    ("makes no progress: see below", "đang bị đình trệ: xem bên dưới"),
+    ("stalled for {} s: {}", "đình trệ {} giây: {}"),
+    ("stalled", "đình trệ"),
     ("its backup: {}", "bản sao lưu của nút: {}"),
     ("has {} % of its disk left: make room", "chỉ còn trống {} % ổ đĩa: hãy giải phóng dung lượng"),
 

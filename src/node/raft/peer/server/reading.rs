@@ -63,7 +63,11 @@ pub(super) fn confirm(
     asked: &ConfirmRequest,
 ) -> Result<ConfirmResponse, Status> {
     still_admitted(replica, from)?;
-    let mut answer = ConfirmResponse { clock_ms: now_ms(), ..ConfirmResponse::default() };
+    let mut answer = ConfirmResponse {
+        clock_ms: now_ms(),
+        waiting_ms: replica.stalls.waiting_ms(),
+        ..ConfirmResponse::default()
+    };
     if let Some(read) = &asked.read {
         let (verdict, alike) = compare(replica, from, read);
         answer.state = replica.agreement.mark_for(&replica.raft, alike);

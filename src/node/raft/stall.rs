@@ -1,0 +1,403 @@
+//! Detects a node that runs but makes no progress, and replaces such a leader.
+//!
+//! Heartbeats show only that a leader's process can send. Four times a second, each node also checks what it is waiting for. A wait that
+//! has not moved for the *limit*, two seconds or the longest election timeout, is a stall.
+//!
+//! | cause | waits for | as the leader |
+//! |---|---|---|
+//! | disk: log, state, audit | one operation, as CockroachDB times them while they are in progress | yields |
+//! | commit | the commit of the next entry in its log; on other nodes, as the leader reports it | yields |
+//! | inbound | calls from a majority of the voters; on other nodes, from the leader | yields |
+//! | leader | an answer of a leader | |
+//!
+//! **Yielding.** The leader sends no heartbeats and accepts no writes or reads for two election timeouts, so the other voters elect a
+//! successor as after a crash. Unlike a transfer, that needs no successor with the whole log, and undoes itself if nobody wins. It affects
+//! only timing, never safety.
+//!
+//! **No flapping.**
+//! - A leader yields only while the other voters are a majority by themselves, answer it, and are not waiting too. So nothing happens if
+//!   all disks are slow, or in a cluster that is overloaded but moves.
+//! - The limit doubles with each yield that no election follows.
+//! - Missing commits do not show that another leader would do better: all links may be slow. So each yield for them doubles their limit,
+//!   for ten minutes.
+//!
+//! Deliberately absent: a probe of an idle disk, whose stall shows at the next write; any reaction to a disk that is slow but completes
+//! each operation within the limit; ending the process, as CockroachDB does after 20 s: `/healthz` leaves that to the supervisor.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::cluster::{Stall, StallCause};
+use dancu_proto::peer::ConfirmResponse;
+use dancu_runtime::metrics::StallLabels;
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::time::{Instant, sleep};
+
+use crate::raft::context::Context;
+use crate::raft::leader;
+
+/// The interval of checks. Each counts as this long, so that a process that was paused does not mistake the pause for a stall.
+const TICK: Duration = Duration::from_millis(250);
+
+/// The shortest limit.
+const LEAST_LIMIT: Duration = Duration::from_secs(2);
+
+/// The most times that a limit doubles.
+const MAX_DOUBLINGS: u32 = 5;
+
+/// How long a yield for missing commits raises their limit.
+const REMEMBERED: Duration = Duration::from_mins(10);
+
+/// A cause with its metric label and its description.
+type Described = (StallCause, &'static str, &'static str);
+
+/// All causes, in the order in which they are reported.
+const CAUSES: [Described; 6] = [
+    (
+        StallCause::LogDisk,
+        "log_disk",
+        "its disk is stalled: a write to the Raft log does not complete. Check the disk of data_dir",
+    ),
+    (
+        StallCause::StateDisk,
+        "state_disk",
+        "its disk is stalled or overloaded: a read or write of the tables does not complete. Check the disk of data_dir",
+    ),
+    (
+        StallCause::AuditDisk,
+        "audit_disk",
+        "its disk is stalled: a write to the audit log does not complete. Check the disk of data_dir",
+    ),
+    (
+        StallCause::Commit,
+        "commit",
+        "the leader commits no writes. Check the disks and logs of the central nodes, and the network between them",
+    ),
+    (
+        StallCause::Leader,
+        "leader",
+        "no leader answers this node, so writes sent to it fail. Check the network to the central nodes",
+    ),
+    (
+        StallCause::Inbound,
+        "inbound",
+        "other nodes cannot connect to its peer port. Check firewalls and peer_advertise",
+    ),
+];
+
+/// The stall of this node, and its contact with others. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Stalls(Arc<Mutex<Shared>>);
+
+#[derive(Default)]
+struct Shared {
+    /// The nodes that have called since the last check.
+    callers: BTreeSet<u64>,
+    stall: Option<Stall>,
+    is_audit_stalled: bool,
+    /// See `ConfirmResponse::waiting_ms`.
+    waiting: Duration,
+    yields_until: Option<Instant>,
+    /// True while the other voters are a working majority without this node.
+    is_dispensable: bool,
+}
+
+impl Stalls {
+    /// Notes a call from another node.
+    pub fn called_by(&self, node: u64) {
+        self.0.lock().callers.insert(node);
+    }
+
+    /// The stall at the last check, if any.
+    pub fn current(&self) -> Option<Stall> {
+        self.0.lock().stall.clone()
+    }
+
+    /// The same, if it is one of this node's disk.
+    pub fn of_disk(&self) -> Option<Stall> {
+        self.0.lock().stall.as_ref().filter(|stall| is_disk(stall.cause())).cloned()
+    }
+
+    /// The reason why no read can be answered: each waits for the audit log, which is stalled.
+    pub fn of_audit(&self) -> Option<String> {
+        let shared = self.0.lock();
+        shared.stall.as_ref().filter(|_| shared.is_audit_stalled).map(|stall| stall.detail.clone())
+    }
+
+    /// The reason to send a client elsewhere at once: this node's disk is stalled, and the others can serve without it.
+    pub fn refusal(&self) -> Option<String> {
+        self.of_disk().filter(|_| self.0.lock().is_dispensable).map(|stall| stall.detail)
+    }
+
+    /// For `ConfirmResponse::waiting_ms`.
+    pub fn waiting_ms(&self) -> u64 {
+        millis(self.0.lock().waiting)
+    }
+
+    /// True while this node, although it leads, lets the others elect a successor.
+    pub fn is_yielding(&self) -> bool {
+        self.0.lock().yields_until.is_some_and(|until| Instant::now() < until)
+    }
+}
+
+fn is_disk(cause: StallCause) -> bool {
+    matches!(cause, StallCause::LogDisk | StallCause::StateDisk | StallCause::AuditDisk)
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// The last answer of a voter to this node's `Confirm`.
+#[derive(Clone, Copy)]
+pub struct LastAnswer {
+    at: Instant,
+    waiting: Duration,
+    /// True if it had voted for itself, as a leader has.
+    has_own_vote: bool,
+}
+
+impl LastAnswer {
+    /// An answer that has just arrived.
+    pub fn new(voter: u64, answer: &ConfirmResponse) -> Self {
+        let has_own_vote = answer.vote.is_some_and(|vote| vote.node_id == voter);
+        Self { at: Instant::now(), waiting: Duration::from_millis(answer.waiting_ms), has_own_vote }
+    }
+}
+
+/// For how long one thing has been awaited.
+#[derive(Clone, Copy, Default)]
+struct Wait {
+    awaited: Option<(u64, u64)>,
+    lasted: Duration,
+}
+
+impl Wait {
+    /// Notes what is awaited at this check, by numbers that change with any progress.
+    fn check(&mut self, awaited: Option<(u64, u64)>) -> Duration {
+        self.lasted =
+            if awaited.is_some() && awaited == self.awaited { self.lasted + TICK } else { Duration::ZERO };
+        self.awaited = awaited;
+        self.lasted
+    }
+}
+
+/// The past yields of this node, which raise the limit for the next one.
+#[derive(Default)]
+struct Backoff {
+    /// The term of the last yield, the number of yields in it, and the end of the last one.
+    last: Option<(u64, u32, Instant)>,
+    /// The times of the yields for missing commits.
+    for_commits: Vec<Instant>,
+}
+
+impl Backoff {
+    fn in_term(&self, term: u64) -> Option<(u32, Instant)> {
+        self.last.filter(|(then, ..)| *then == term).map(|(_, times, ended)| (times, ended))
+    }
+
+    /// True if a leader that has waited so long must yield now.
+    fn is_due(&self, term: u64, cause: StallCause, waited: Duration, limit: Duration) -> bool {
+        let doubled = |times: u32| limit * (1 << times.min(MAX_DOUBLINGS));
+        let recent =
+            self.for_commits.iter().filter(|at| cause == StallCause::Commit && at.elapsed() < REMEMBERED);
+        let may_repeat =
+            self.in_term(term).is_none_or(|(times, ended)| Instant::now() >= ended + doubled(times));
+        may_repeat && waited >= doubled(u32::try_from(recent.count()).unwrap_or(MAX_DOUBLINGS))
+    }
+
+    fn note(&mut self, term: u64, cause: StallCause, until: Instant) {
+        self.last = Some((term, self.in_term(term).map_or(1, |(times, _)| times.saturating_add(1)), until));
+        self.for_commits.retain(|at| at.elapsed() < REMEMBERED);
+        if cause == StallCause::Commit {
+            self.for_commits.push(Instant::now());
+        }
+    }
+}
+
+/// The checks of one node.
+#[derive(Default)]
+struct Monitor {
+    log: Wait,
+    state: Wait,
+    audit: Wait,
+    commit: Wait,
+    leader: Wait,
+    inbound: Wait,
+    /// The nodes that have called during the present inbound wait.
+    callers: BTreeSet<u64>,
+    /// The last answer of the leader at the previous check.
+    leader_answered: Option<Instant>,
+    backoff: Backoff,
+}
+
+/// Checks this node until the task is aborted. `election_timeout` returns the longest one at the present round trips.
+pub async fn monitor(context: Context, election_timeout: impl Fn() -> Duration) {
+    let mut monitor = Monitor::default();
+    loop {
+        sleep(TICK).await;
+        monitor.check(&context, election_timeout());
+    }
+}
+
+/// Wakes a worker of `runtime` now and then; must run on another runtime.
+///
+/// The audit log is synced on a worker. If that one had been polling the sockets and timers, no other worker takes over until a task
+/// arrives, and the node could not report its stalled disk.
+pub async fn wake_workers(runtime: Handle) {
+    loop {
+        sleep(TICK).await;
+        runtime.spawn(async {});
+    }
+}
+
+impl Monitor {
+    fn check(&mut self, context: &Context, election_timeout: Duration) {
+        let (me, limit) = (*context.raft.node_id(), LEAST_LIMIT.max(election_timeout));
+        let (leads, answers) = (leader::current(&context.raft) == Some(me), context.calls.last_answers());
+        // Voters are asked twice a second.
+        let is_working =
+            |answer: &LastAnswer| answer.at.elapsed() < limit / 2 + TICK && answer.waiting < limit / 2;
+        let is_dispensable =
+            leader::is_majority(&context.raft, |voter| answers.get(voter).is_some_and(is_working));
+        self.callers.append(&mut context.stalls.0.lock().callers);
+
+        let [log, state, audit] = self.disk_waits(context);
+        let [commit, leader, inbound] = if leads {
+            self.leader_waits(context, is_dispensable)
+        } else {
+            self.follower_waits(context, &answers)
+        };
+        let waits = CAUSES.into_iter().zip([log, state, audit, commit, leader, inbound]);
+        let stalls: Vec<_> = waits.clone().filter(|(_, waited)| *waited >= limit).collect();
+        for ((_, cause, _), waited) in waits {
+            let seconds = if waited >= limit { waited.as_secs_f64() } else { 0.0 };
+            context.metrics.stalled_seconds.get_or_create(&StallLabels { cause }).set(seconds);
+        }
+
+        let term = leader::term(&context.raft);
+        let due =
+            stalls.iter().find(|((cause, ..), waited)| self.backoff.is_due(term, *cause, *waited, limit));
+        if let Some(((cause, _, detail), _)) = due.filter(|_| leads && is_dispensable) {
+            tracing::warn!("this leader lets the other voters elect another one: {detail}");
+            context.metrics.leadership_yields_total.inc();
+            self.backoff.note(term, *cause, Instant::now() + 2 * election_timeout);
+        }
+        let stall = stalls.first().map(|((cause, _, detail), waited)| Stall {
+            cause: (*cause).into(),
+            duration_ms: millis(*waited),
+            detail: (*detail).to_owned(),
+        });
+        log_change(context.stalls.current().as_ref(), stall.as_ref());
+        let mut shared = context.stalls.0.lock();
+        (shared.stall, shared.is_audit_stalled, shared.is_dispensable) =
+            (stall, audit >= limit, is_dispensable);
+        shared.waiting = log.max(state).max(if leads { commit } else { Duration::ZERO });
+        shared.yields_until = self.backoff.in_term(term).filter(|_| leads).map(|(_, until)| until);
+    }
+
+    /// The waits for the log, the state and the audit log.
+    fn disk_waits(&mut self, context: &Context) -> [Duration; 3] {
+        let (disk, applied) = (&context.metrics.disk, context.applied().unwrap_or_default());
+        // One call may apply many entries.
+        let state = disk.apply.current().or(disk.decide.current()).map(|operation| (operation, applied));
+        [
+            self.log.check(disk.log.current().map(|operation| (operation, 0))),
+            self.state.check(state),
+            self.audit.check(disk.audit.current().map(|operation| (operation, 0))),
+        ]
+    }
+
+    /// The waits of a leader: for a commit, none for a leader, and for calls.
+    fn leader_waits(&mut self, context: &Context, is_dispensable: bool) -> [Duration; 3] {
+        let (me, term) = (*context.raft.node_id(), leader::term(&context.raft));
+        let [last, committed] =
+            [context.log.last(), context.log.committed()].map(|id| id.map_or(0, |id| id.index));
+        // Voters that do not answer either are down or cut off, which is no fault of this node's port.
+        let is_reached = !is_dispensable
+            || leader::is_majority(&context.raft, |voter| *voter == me || self.callers.contains(voter));
+        [
+            self.commit.check((last > committed).then_some((term, committed))),
+            self.leader.check(None),
+            self.inbound_wait(is_reached, me),
+        ]
+    }
+
+    /// The same for other nodes.
+    fn follower_waits(&mut self, context: &Context, answers: &BTreeMap<u64, LastAnswer>) -> [Duration; 3] {
+        let leader = leader::current(&context.raft);
+        let answer = leader.and_then(|leader| answers.get(&leader)).filter(|answer| answer.has_own_vote);
+        let answered = answer.map(|answer| answer.at);
+        let has_answered =
+            std::mem::replace(&mut self.leader_answered, answered) != answered && answered.is_some();
+        // A new member knows no addresses until it has the leader's membership.
+        let can_call = leader::is_member(&context.raft, *context.raft.node_id());
+        let unanswered = self.leader.check((can_call && !has_answered).then_some((0, 0)));
+        let answer = answer.filter(|_| unanswered < LEAST_LIMIT);
+        self.commit.check(None);
+        let is_reached = answer.is_none() || leader.is_some_and(|leader| self.callers.contains(&leader));
+        let commit = answer.map_or(Duration::ZERO, |answer| answer.waiting);
+        [commit, unanswered, self.inbound_wait(is_reached, leader.unwrap_or_default())]
+    }
+
+    fn inbound_wait(&mut self, is_reached: bool, leader: u64) -> Duration {
+        if is_reached {
+            self.callers.clear();
+        }
+        self.inbound.check((!is_reached).then_some((leader, 0)))
+    }
+}
+
+fn log_change(before: Option<&Stall>, now: Option<&Stall>) {
+    match (before, now) {
+        (before, Some(now)) if before.is_none_or(|before| before.cause != now.cause) => {
+            tracing::warn!(waited_ms = now.duration_ms, "this node is stalled: {}", now.detail);
+        }
+        (Some(before), None) => {
+            tracing::info!(waited_ms = before.duration_ms, "this node is no longer stalled");
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    #[test]
+    fn any_progress_restarts_a_wait() {
+        let mut wait = Wait::default();
+        let checks = [None, None, Some(1), Some(1), Some(1), Some(3), Some(3), None];
+        let waited = checks.map(|operation| wait.check(operation.map(|operation| (operation, 0))));
+        assert_eq!(waited, [0, 0, 0, 1, 2, 0, 1, 0].map(|ticks| ticks * TICK));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn yields_without_an_election_become_rarer() {
+        let mut backoff = Backoff::default();
+        let is_due =
+            |backoff: &Backoff, term| backoff.is_due(term, StallCause::LogDisk, LEAST_LIMIT, LEAST_LIMIT);
+        for pause in [2, 4, 8] {
+            assert!(is_due(&backoff, 1));
+            backoff.note(1, StallCause::LogDisk, Instant::now());
+            advance(pause * LEAST_LIMIT - TICK).await;
+            assert!(!is_due(&backoff, 1) && is_due(&backoff, 2));
+            advance(TICK).await;
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn limit_for_commits_doubles_across_terms_and_recovers() {
+        let mut backoff = Backoff::default();
+        backoff.note(1, StallCause::Commit, Instant::now());
+        assert!(!backoff.is_due(3, StallCause::Commit, LEAST_LIMIT, LEAST_LIMIT));
+        assert!(backoff.is_due(3, StallCause::Commit, 2 * LEAST_LIMIT, LEAST_LIMIT));
+        assert!(backoff.is_due(3, StallCause::LogDisk, LEAST_LIMIT, LEAST_LIMIT));
+        advance(REMEMBERED).await;
+        assert!(backoff.is_due(3, StallCause::Commit, LEAST_LIMIT, LEAST_LIMIT));
+    }
+}
