@@ -1,4 +1,4 @@
-//! A disk for each node: ext4 in a file. Its power can be cut, which loses all unsynced data, and it can be full.
+//! A disk for each node: ext4 in a file. Its power can be cut, which loses all unsynced data, and it can be full or hang.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -60,6 +60,15 @@ impl Disks {
         self.mount(disk)
     }
 
+    /// Blocks all writes to a disk until the result is dropped.
+    ///
+    /// # Errors
+    /// When the command fails.
+    pub fn freeze(&self, disk: usize) -> io::Result<Frozen> {
+        run(&format!("fsfreeze --freeze {}", self.mount_point(disk).display()))?;
+        Ok(Frozen(self.mount_point(disk)))
+    }
+
     /// Fills a disk to the last byte, or frees the space again.
     ///
     /// # Errors
@@ -92,6 +101,15 @@ impl Disks {
 
     fn mount_point(&self, disk: usize) -> PathBuf {
         self.folder.join(format!("disk-{disk}"))
+    }
+}
+
+/// A frozen file system. A process that writes to it cannot even be killed, so it is thawed however a run ends.
+pub struct Frozen(PathBuf);
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        let _ = run(&format!("fsfreeze --unfreeze {}", self.0.display()));
     }
 }
 

@@ -17,6 +17,7 @@ pub enum Fault {
     CutInstall,
     Replace,
     Damage,
+    DamageTable,
     Falsify,
     Isolate,
     Split,
@@ -26,12 +27,14 @@ pub enum Fault {
     Flap,
     Slow,
     Hole,
+    Inbound,
     Loss,
     PowerOne,
     PowerAll,
     PowerLog,
     DiskFull,
     SlowDisk,
+    HungDisk,
     FsyncError,
 }
 
@@ -47,13 +50,13 @@ pub enum Needs {
 }
 
 use Fault::{
-    Bounce, CutInstall, Damage, DiskFull, Falsify, Flap, FsyncError, HandOver, Hole, Isolate, KillAll,
-    KillLeader, KillOne, Links, Loss, OneWay, PauseLeader, PauseOne, PowerAll, PowerLog, PowerOne, Replace,
-    Ring, Slow, SlowDisk, Snapshot, Split,
+    Bounce, CutInstall, Damage, DamageTable, DiskFull, Falsify, Flap, FsyncError, HandOver, Hole, HungDisk,
+    Inbound, Isolate, KillAll, KillLeader, KillOne, Links, Loss, OneWay, PauseLeader, PauseOne, PowerAll,
+    PowerLog, PowerOne, Replace, Ring, Slow, SlowDisk, Snapshot, Split,
 };
 
 /// Every fault: its name, its requirements, its effect.
-pub const FAULTS: [(Fault, &str, Needs, &str); 27] = [
+pub const FAULTS: [(Fault, &str, Needs, &str); 30] = [
     (KillLeader, "kill-leader", Needs::Nothing, "the leader is killed (kill -9)"),
     (KillOne, "kill-one", Needs::Nothing, "a node is killed"),
     (KillAll, "kill-all", Needs::Nothing, "all nodes are killed at once"),
@@ -76,6 +79,12 @@ pub const FAULTS: [(Fault, &str, Needs, &str); 27] = [
         "a bit of a provincial node's log flips: it must not start, and is replaced",
     ),
     (
+        DamageTable,
+        "damage-table",
+        Needs::Nothing,
+        "a bit of a node's table file flips: it must leave service, and is replaced",
+    ),
+    (
         Falsify,
         "falsify",
         Needs::Nothing,
@@ -94,6 +103,7 @@ pub const FAULTS: [(Fault, &str, Needs, &str); 27] = [
     (Flap, "flap", Needs::Net, "a node is cut off and back several times a second"),
     (Slow, "slow", Needs::Net, "a node sends at 1 Mbit/s, up to 400 ms late"),
     (Hole, "hole", Needs::Net, "large packets of the leader vanish, small ones pass"),
+    (Inbound, "inbound", Needs::Net, "nothing reaches a node's peer port, but its own connections work"),
     (Loss, "loss", Needs::Net, "a node loses one packet in seven"),
     (PowerOne, "power-one", Needs::Disks, "a node's power is cut: unsynced data is lost"),
     (PowerAll, "power-all", Needs::Disks, "the power of all nodes is cut at once"),
@@ -104,7 +114,8 @@ pub const FAULTS: [(Fault, &str, Needs, &str); 27] = [
         "the power of a log without a node is cut after a vote and within large appends, again and again",
     ),
     (DiskFull, "disk-full", Needs::Disks, "a node's disk is full, then there is room again"),
-    (SlowDisk, "slow-disk", Needs::Disks, "each fsync of the leader takes 150 ms more"),
+    (SlowDisk, "slow-disk", Needs::Disks, "each fsync of a node takes 150 ms more"),
+    (HungDisk, "hung-disk", Needs::Disks, "a node's file system is frozen, then thawed"),
     (
         FsyncError,
         "fsync-error",
@@ -131,7 +142,7 @@ impl Fault {
 
     /// Whether nodes should report an error.
     pub fn is_reported(self) -> bool {
-        matches!(self, PowerOne | PowerAll | DiskFull | FsyncError | Falsify)
+        matches!(self, PowerOne | PowerAll | DiskFull | FsyncError | Falsify | DamageTable)
     }
 
     /// Whether it controls the process of the affected node, so that no other fault may touch that process.
@@ -143,12 +154,15 @@ impl Fault {
     /// Whether the affected process ends.
     pub fn ends_process(self) -> bool {
         matches!(self, KillLeader | KillOne | KillAll | Bounce | Replace | Damage | PowerOne | PowerAll)
-            || matches!(self, DiskFull | FsyncError | CutInstall | Falsify)
+            || matches!(self, DiskFull | FsyncError | CutInstall | Falsify | DamageTable)
     }
 
     /// Whether it has no duration.
     pub fn is_brief(self) -> bool {
-        matches!(self, Bounce | HandOver | Snapshot | CutInstall | Replace | Damage | Falsify | PowerLog)
+        matches!(
+            self,
+            Bounce | HandOver | Snapshot | CutInstall | Replace | Damage | DamageTable | Falsify | PowerLog
+        )
     }
 
     fn row(self) -> (Self, &'static str, Needs, &'static str) {

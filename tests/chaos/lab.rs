@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use dancu::cli::lab::bootstrap;
@@ -14,13 +15,13 @@ use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
 
-use super::disks::Disks;
+use super::disks::{Disks, Frozen};
 use super::fault::Fault;
 use super::install::{self, Step};
 use super::net::{self, Net, Rule};
-use super::power_log;
 use super::strace::Injector;
 use super::watch::Watch;
+use super::{liveness, power_log};
 
 /// The number of voters; the provincial nodes are learners.
 pub const CENTRAL: usize = 3;
@@ -65,6 +66,7 @@ pub struct Active {
     pub since: Instant,
     links: Vec<Link>,
     injector: Option<Injector>,
+    frozen: Option<Frozen>,
     /// Details for the report.
     pub detail: String,
     made: bool,
@@ -135,17 +137,27 @@ impl Lab {
     ) -> Result<Option<Active>, Trouble> {
         let Some(nodes) = self.choose(fault, watch.look().leader(), others, random) else { return Ok(None) };
         let (since, links_of) = (Instant::now(), links);
-        let (links, injector) = (Vec::new(), None);
-        let mut active = Active { fault, nodes, since, links, injector, detail: String::new(), made: true };
+        let (links, injector, frozen) = (Vec::new(), None, None);
+        let mut active =
+            Active { fault, nodes, since, links, injector, frozen, detail: String::new(), made: true };
         match fault {
             Fault::HandOver | Fault::Snapshot => self.ask(&active).await,
             Fault::Replace => drop(self.replace(active.nodes[0], false).await?),
             Fault::CutInstall => self.cut_install(&mut active).await?,
             Fault::Damage => self.damage(active.nodes[0]).await?,
+            Fault::DamageTable => self.spoil(active.nodes[0], None).await?,
             Fault::Falsify => {
                 let wrong = if random.random() { Wrong::Hash } else { Wrong::Uid };
                 active.detail = format!("{wrong:?}");
-                self.falsify(active.nodes[0], wrong).await?;
+                self.spoil(active.nodes[0], Some(wrong)).await?;
+            }
+            Fault::Inbound | Fault::SlowDisk | Fault::HungDisk => {
+                // A former fault may have left a node that still catches up.
+                for node in 0..NODES {
+                    self.cluster.ready(node).await;
+                }
+                self.hit(&mut active)?;
+                active.detail = liveness::judge(&self.cluster, fault, active.nodes[0]).await?;
             }
             Fault::PowerLog => tokio::task::block_in_place(|| power_log::cut(self.disks(), NODES, random))?,
             Fault::Isolate | Fault::Split | Fault::OneWay | Fault::Ring | Fault::Links | Fault::Flap => {
@@ -174,6 +186,7 @@ impl Lab {
                 injector.end()?
             };
         }
+        active.frozen = None;
         self.restore(&active)?;
         if fault.holds() {
             self.held.retain(|node| !active.nodes.contains(node));
@@ -195,12 +208,12 @@ impl Lab {
         };
         let leading = leader.filter(|node| !self.held.contains(node)).map(|node| vec![node]);
         match fault {
-            Fault::KillLeader
-            | Fault::Bounce
-            | Fault::PauseLeader
-            | Fault::Isolate
-            | Fault::Hole
-            | Fault::SlowDisk => leading,
+            Fault::KillLeader | Fault::Bounce | Fault::PauseLeader | Fault::Isolate | Fault::Hole => leading,
+            // Each kind is judged alone, and may overlap with later faults.
+            Fault::Inbound | Fault::SlowDisk | Fault::HungDisk if others => None,
+            Fault::Inbound | Fault::SlowDisk | Fault::HungDisk => {
+                leading.filter(|_| random.random_ratio(2, 3)).or_else(|| any(random))
+            }
             Fault::PowerLog => Some(Vec::new()),
             Fault::KillAll | Fault::PowerAll => self.held.is_empty().then_some(free),
             Fault::Replace | Fault::Damage | Fault::CutInstall => {
@@ -208,7 +221,7 @@ impl Lab {
                 alone.then(|| vec![random.random_range(CENTRAL..NODES)])
             }
             // In half of the cases the leader, which would acknowledge what the others do not have.
-            Fault::Falsify => {
+            Fault::Falsify | Fault::DamageTable => {
                 let node =
                     leader.filter(|_| random.random()).unwrap_or_else(|| random.random_range(0..NODES));
                 (!others && self.held.is_empty()).then(|| vec![node])
@@ -245,6 +258,8 @@ impl Lab {
                 Fault::Slow => self.net().slow(node, true)?,
                 Fault::Loss => self.net().filter(node, &Rule::Loss, true)?,
                 Fault::Hole => self.net().filter(node, &Rule::Hole, true)?,
+                Fault::Inbound => self.block_peer_port(node, true)?,
+                Fault::HungDisk => active.frozen = Some(self.disks().freeze(node)?),
                 Fault::DiskFull => self.disks().fill(node, true)?,
                 Fault::FsyncError => active.injector = Some(self.on_fsync(node, Injector::FAIL)?),
                 Fault::SlowDisk => active.injector = Some(self.on_fsync(node, Injector::DELAY)?),
@@ -262,6 +277,7 @@ impl Lab {
                 Fault::Slow => self.net().slow(node, false)?,
                 Fault::Loss => self.net().filter(node, &Rule::Loss, false)?,
                 Fault::Hole => self.net().filter(node, &Rule::Hole, false)?,
+                Fault::Inbound => self.block_peer_port(node, false)?,
                 Fault::PowerOne | Fault::PowerAll => self.disks().restore(node)?,
                 Fault::DiskFull => {
                     self.disks().fill(node, false)?;
@@ -280,6 +296,12 @@ impl Lab {
             self.serves_again(node, active.fault)?;
         }
         Ok(())
+    }
+
+    fn block_peer_port(&self, node: usize, blocked: bool) -> io::Result<()> {
+        let address: SocketAddr =
+            self.cluster.fleet.nodes[node].peer_address().parse().map_err(io::Error::other)?;
+        self.net().filter(node, &Rule::Port(address.port()), blocked)
     }
 
     /// Waits until a started node serves.
@@ -395,17 +417,28 @@ impl Lab {
         }
     }
 
-    /// Falsifies the state of a stopped node. It must leave service once it runs, and is replaced.
-    async fn falsify(&mut self, node: usize, wrong: Wrong) -> Result<(), Trouble> {
+    /// Falsifies the state of a stopped node or, without `wrong`, damages a table file. It must leave service once it runs, and is
+    /// replaced.
+    async fn spoil(&mut self, node: usize, wrong: Option<Wrong>) -> Result<(), Trouble> {
         let process = self.cluster.node(node);
         // Its whole state is then on disk, and not read from the log again.
         process.stop(TIMEOUT)?;
-        falsify(&process.config().clone(), wrong).await.map_err(Trouble::Harness)?;
+        if let Some(wrong) = wrong {
+            falsify(&process.config().clone(), wrong).await.map_err(Trouble::Harness)?;
+        }
+        let damaged = wrong.is_none().then(|| damage::flip_table(&process.config().data_dir));
         process.start()?;
         let deadline = Instant::now() + TIMEOUT;
         while process.ended()?.is_none() {
+            // A snapshot from the leader has replaced the damaged file.
+            if damaged.as_ref().is_some_and(|file| !file.exists()) {
+                break;
+            }
             if Instant::now() >= deadline {
-                return Err(Trouble::Broken(format!("a node serves with a falsified state: {wrong:?}")));
+                let what = wrong.map_or("a damaged table file".to_owned(), |wrong| {
+                    format!("a falsified state: {wrong:?}")
+                });
+                return Err(Trouble::Broken(format!("a node serves with {what}")));
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }

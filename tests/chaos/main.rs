@@ -8,7 +8,7 @@
 //! net disks  namespaces, disks that can lose power           watch      the leader, and each node's progress
 //! strace     manipulates fsync                               resources  resource usage and leaks
 //! install    the steps of a snapshot's installation          power_log  power cuts of a log alone
-//!                                                            read_rounds  how reads were confirmed
+//! liveness   writes and the status under a gray failure      read_rounds  how reads were confirmed
 //! ```
 //!
 //! The clients and the checkers are shared with the integration tests: `tests/testkit/workload` and `tests/testkit/check`.
@@ -23,6 +23,7 @@ mod disks;
 mod fault;
 mod install;
 mod lab;
+mod liveness;
 mod nemesis;
 mod net;
 mod picture;

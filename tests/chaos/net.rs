@@ -29,6 +29,8 @@ pub enum Rule {
     From(usize),
     /// Drops large packets to other hosts.
     Hole,
+    /// Drops packets from other hosts to this port.
+    Port(u16),
     /// Drops some packets from other hosts.
     Loss,
 }
@@ -65,6 +67,7 @@ impl Net {
         let what = match rule {
             Rule::From(other) => format!("INPUT -s {}", address(*other)),
             Rule::Hole => format!("OUTPUT ! -d {hub} -m length --length {LARGE}:65535"),
+            Rule::Port(port) => format!("INPUT ! -s {hub} -p tcp --dport {port}"),
             Rule::Loss => format!("INPUT ! -s {hub} -m statistic --mode random --probability {LOST}"),
         };
         let (chain, matches) = what.split_once(' ').unwrap_or_default();

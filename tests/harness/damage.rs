@@ -74,13 +74,15 @@ pub fn unmark(data: &Path) {
 }
 
 /// Flips a bit in the first block of the largest table file of the state. The node must have been stopped cleanly, which flushes its
-/// tables.
-pub fn flip_table(data: &Path) {
+/// tables. Returns the file.
+pub fn flip_table(data: &Path) -> PathBuf {
     let entries =
         |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
     let files = entries(data.join("state")).flat_map(entries);
     let tables = files.filter(|path| path.extension().is_some_and(|found| found == "sst"));
-    flip_at(&tables.max_by_key(|path| fs::metadata(path).unwrap().len()).expect("a table file"), 10);
+    let largest = tables.max_by_key(|path| fs::metadata(path).unwrap().len()).expect("a table file");
+    flip_at(&largest, 10);
+    largest
 }
 
 fn flip_at(path: &Path, at: u64) {

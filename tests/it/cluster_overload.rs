@@ -100,6 +100,7 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
     // On a busy machine even this rate may be too high.
     assert!(before.errors.iter().all(|reason| reason == "OVERLOADED"), "{:?}", before.errors);
 
+    let term = cluster.status(0).await.term;
     let watched = tokio::spawn(async move {
         let begun = Instant::now();
         let mut memories = Vec::new();
@@ -131,6 +132,8 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
         under.p99_ms,
         under.refused
     );
+    let elections = cluster.status(0).await.term - term;
+    println!("{operation}: {elections} elections");
     assert!(under.refused > 0, "nothing was refused: that was no overload");
     assert!(under.errors.iter().all(|reason| reason == "OVERLOADED"), "{:?}", under.errors);
     assert!(under.per_second * 4.0 > before.per_second, "little is done but refusing");
@@ -139,6 +142,7 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
         assert!((before.refused as f64) < calls / 100.0, "the rate before was not sustained");
         assert!(under.p50_ms < before.p50_ms * 3.0, "what was taken waits too long");
         assert!(under.p99_ms < before.p99_ms * 3.0, "some of what was taken waits too long");
+        assert_eq!(elections, 0, "overload was taken for a failure of the leader");
         assert!(late < early * 1.1 + 16.0, "memory grows");
     }
     // The cluster recovers: the next call is answered.

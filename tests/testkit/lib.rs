@@ -8,6 +8,7 @@
 //! with the feature `network`:
 //! workload           clients whose history is checked  requests   requests of the API
 //! raw                calls with messages as bytes      s3         an S3 store in this process
+//! liveness           writes and the status during a fault
 //! ```
 
 #![allow(clippy::unwrap_used)]
@@ -16,6 +17,8 @@ pub mod check;
 pub mod events;
 pub mod fixtures;
 pub mod image;
+#[cfg(feature = "network")]
+pub mod liveness;
 pub mod people;
 #[cfg(feature = "network")]
 pub mod raw;

@@ -46,7 +46,7 @@ pub struct Host {
     starts: Cell<u64>,
     /// Whether its folder is an outdated copy, so that its node must go out of service.
     outdated: Cell<bool>,
-    /// The same for a falsified state.
+    /// The same for a falsified state or a damaged table file.
     wrong: Cell<bool>,
     /// Whether its node went out of service.
     left: Cell<bool>,
@@ -153,12 +153,32 @@ impl Cluster {
 
     /// Falsifies the state of a node while it is stopped, and restarts it.
     pub fn falsify(&self, sim: &mut Sim<'_>, host: usize, wrong: Wrong) {
+        self.spoil(sim, host, |state| falsify(state, wrong).expect("the disk works"));
+    }
+
+    /// The same with a flipped bit, at this share of the length of its largest table file.
+    pub fn damage_table(&self, sim: &mut Sim<'_>, host: usize, share: f64) {
+        self.spoil(sim, host, |state| {
+            state.flush().expect("the disk works");
+            let files = state.table_files().expect("the state is usable").into_iter();
+            // The next snapshot would delete a file that only the last one has.
+            let files = files.filter(|path| path.components().any(|part| part.as_os_str() == "state"));
+            let path = files.max_by_key(|path| fs::metadata(path).map_or(0, |file| file.len()));
+            let path = path.expect("a member has applied entries");
+            let mut content = fs::read(&path).expect("the disk works");
+            let at = (content.len() as f64 * share) as usize;
+            content[at] ^= 1;
+            fs::write(path, content).expect("the disk works");
+        });
+    }
+
+    fn spoil(&self, sim: &mut Sim<'_>, host: usize, how: impl FnOnce(&StateStore)) {
         self.crash(sim, host);
         let host = &self.hosts[host];
         let options = StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() };
         let state =
             StateStore::open(&host.config.data_dir, &options, Arc::new(())).expect("the state is usable");
-        falsify(&state, wrong).expect("the disk works");
+        how(&state);
         drop(state);
         host.wrong.set(true);
         sim.bounce(host.name.as_str());
@@ -306,7 +326,8 @@ pub async fn start(
 ) -> Result<Arc<Node>, Box<dyn std::error::Error>> {
     let folder = DataDir::open(&config.data_dir, &config.name)?;
     let address = ([0, 0, 0, 0], PEER_PORT).into();
-    Ok(Node::start_on(config, metrics, folder, address, simulated::incoming(PEER_PORT), None).await?)
+    let peers = simulated::incoming(PEER_PORT, Some(config.name.clone()));
+    Ok(Node::start_on(config, metrics, folder, address, peers, None).await?)
 }
 
 impl Host {
@@ -352,23 +373,29 @@ impl Host {
         let metrics = Arc::new(Metrics::new());
         self.former_metrics.borrow_mut().push(self.metrics.replace(metrics.clone()));
         let limits = self.config.limits.clone();
-        let node = start(self.config.clone(), metrics.clone()).await?;
+        let node = match start(self.config.clone(), metrics.clone()).await {
+            Ok(node) => node,
+            Err(error) => return self.leave(error.to_string()).await,
+        };
         *self.node.borrow_mut() = Arc::downgrade(&node);
         self.nothing_durable_is_lost(&node)?;
-        let clients = simulated::incoming(CLIENT_PORT);
+        let clients = simulated::incoming(CLIENT_PORT, None);
         let served = service::serve_on(node.clone(), clients, None, &limits, metrics, std::future::pending());
         tokio::select! {
             biased;
-            why = node.out_of_service() => {
-                if self.outdated.get() || self.wrong.get() {
-                    self.left.set(true);
-                    // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
-                    std::future::pending::<()>().await;
-                }
-                Err(why.into())
-            }
+            why = node.out_of_service() => self.leave(why).await,
             served = served => Ok(served?),
         }
+    }
+
+    /// Fails the simulation, unless this node had to leave service.
+    async fn leave(&self, why: String) -> turmoil::Result {
+        if self.outdated.get() || self.wrong.get() {
+            self.left.set(true);
+            // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
+            std::future::pending::<()>().await;
+        }
+        Err(why.into())
     }
 
     /// Checks, before any peer is contacted, that all entries synced before the crash still exist.

@@ -6,6 +6,7 @@
 //! cluster     the hosts: each with a node and its folder; crashes and restarts
 //! distance    network latency: within a building, or across a country
 //! nemesis     the schedule of faults, from the seed
+//! gray        a lasting gray failure: writes must resume, and the status must report it
 //! elections   the time without a leader, by latency
 //! latency     the number of round trips of each call
 //! operator    an operator who replaces lost nodes through the API
@@ -33,6 +34,7 @@
 mod cluster;
 mod distance;
 mod elections;
+mod gray;
 mod invariants;
 mod latency;
 mod nemesis;
@@ -54,6 +56,7 @@ use dancu_testkit::check::history::Answer;
 use dancu_testkit::check::judge as judge_record;
 use dancu_testkit::workload::{Told, Workload};
 use distance::Distances;
+use gray::Gray;
 use invariants::Invariants;
 use nemesis::Nemesis;
 use rand::{RngExt as _, SeedableRng as _};
@@ -126,6 +129,8 @@ impl Summary {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Phase {
     Forming,
+    /// One gray failure lasts until it has been judged.
+    Gray,
     Hurting,
     /// Faults are over, and the clients continue until the cluster has recovered.
     Healing,
@@ -155,7 +160,11 @@ fn run(seed: u64) -> Result<(Summary, Told), String> {
     let phase = Rc::new(Cell::new(Phase::Forming));
     let told = Rc::new(RefCell::new(None));
     let orders = operator::Orders::default();
-    sim.client("clients", clients(cluster.clone(), seed, phase.clone(), told.clone(), orders.clone()));
+    let gray = Gray::draw(&cluster, distances.are_far(), &mut random);
+    sim.client(
+        "clients",
+        clients(cluster.clone(), (seed, gray), phase.clone(), told.clone(), orders.clone()),
+    );
 
     let twin = twin::Twin::add(&mut sim);
     let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, random);
@@ -181,7 +190,7 @@ fn run(seed: u64) -> Result<(Summary, Told), String> {
                     phase.set(Phase::Ending);
                 }
             }
-            Phase::Forming | Phase::Ending => {}
+            Phase::Forming | Phase::Gray | Phase::Ending => {}
         }
         if entered.0 != Phase::Hurting && long > TIMEOUT {
             return Err(format!(
@@ -201,15 +210,17 @@ fn run(seed: u64) -> Result<(Summary, Told), String> {
 /// Forms the cluster, lets clients work until the end, and reads everything back.
 async fn clients(
     cluster: Cluster,
-    seed: u64,
+    (seed, gray): (u64, Gray),
     phase: Rc<Cell<Phase>>,
     told: Rc<RefCell<Option<Told>>>,
     orders: operator::Orders,
 ) -> turmoil::Result {
     operator::form(&cluster).await?;
-    phase.set(Phase::Hurting);
+    phase.set(Phase::Gray);
     let workload =
         Workload::start(&cluster.client_addresses(), &dancu_client::Certificates::default(), 1, seed);
+    gray.judge(&cluster).await?;
+    phase.set(Phase::Hurting);
     let working = async {
         while phase.get() != Phase::Ending {
             tokio::time::sleep(Duration::from_millis(20)).await;

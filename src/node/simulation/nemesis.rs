@@ -13,6 +13,7 @@ use super::distance::Distances;
 use super::operator::Orders;
 use super::twin::Twin;
 use crate::storage::state::Wrong;
+use crate::testing::simulated::{Ailment, set_ailment};
 
 /// The most concurrent faults.
 const AT_ONCE: usize = 3;
@@ -47,10 +48,18 @@ pub enum Fault {
     /// The state of a node is falsified, sometimes while another voter is down. The node must acknowledge nothing that the others do
     /// not have, must go out of service, and is replaced.
     Falsify,
+    /// No sync of a node's log ends.
+    HungDisk,
+    /// Each is slow.
+    SlowDisk,
+    /// Connections to a node's peer port carry nothing. Its own connections work.
+    Inbound,
+    /// A bit of a table file flips. The node must go out of service without passing the file on, and is replaced.
+    DamageTable,
 }
 
 /// All of them.
-pub const FAULTS: [Fault; 13] = [
+pub const FAULTS: [Fault; 17] = [
     Fault::Crash,
     Fault::CrashLeader,
     Fault::CrashAll,
@@ -64,6 +73,10 @@ pub const FAULTS: [Fault; 13] = [
     Fault::PutBack,
     Fault::Twin,
     Fault::Falsify,
+    Fault::HungDisk,
+    Fault::SlowDisk,
+    Fault::Inbound,
+    Fault::DamageTable,
 ];
 
 impl Fault {
@@ -83,6 +96,10 @@ impl Fault {
             Self::PutBack => "put-back",
             Self::Twin => "twin",
             Self::Falsify => "falsify",
+            Self::HungDisk => "hung-disk",
+            Self::SlowDisk => "slow-disk",
+            Self::Inbound => "inbound",
+            Self::DamageTable => "damage-table",
         }
     }
 }
@@ -92,6 +109,7 @@ enum Undo {
     Restart(Vec<usize>),
     Links(Vec<(usize, usize)>),
     Latency(usize),
+    Cure(usize, Ailment),
     /// By the operator.
     Replaced(usize),
     /// The copy ends by itself.
@@ -105,6 +123,8 @@ enum Image {
     Kept(usize, Duration),
     /// Restored, or falsified; with the id of the node, which must go out of service.
     PutBack(usize, u64),
+    /// With a damaged table file; with the id of the node.
+    Damaged(usize, u64),
 }
 
 /// An active fault, and its end.
@@ -248,7 +268,40 @@ impl Nemesis {
             Fault::PutBack => self.keep(sim, now),
             Fault::Twin => self.copy(sim),
             Fault::Falsify => self.falsify(sim),
+            Fault::HungDisk => self.ail(Ailment::HungDisk),
+            Fault::SlowDisk => {
+                let delay = Duration::from_millis(self.random.random_range(50..1500));
+                self.ail(Ailment::SlowDisk(delay))
+            }
+            Fault::Inbound => self.ail(Ailment::Inbound),
+            Fault::DamageTable => {
+                let (host, id) = self.victim()?;
+                self.cluster.damage_table(sim, host, self.random.random());
+                self.image = Some(Image::Damaged(host, id));
+                Some(Undo::Restart(Vec::new()))
+            }
         }
+    }
+
+    /// In half of the cases the leader, where a fault does most harm.
+    fn leader_or_any(&mut self) -> Option<usize> {
+        if self.random.random() { self.cluster.leader() } else { Some(self.any()) }
+    }
+
+    fn ail(&mut self, ailment: Ailment) -> Option<Undo> {
+        let host = self.leader_or_any()?;
+        set_ailment(self.name(host), ailment, true);
+        Some(Undo::Cure(host, ailment))
+    }
+
+    /// A host whose node may be lost, and the id of that node; `None` unless all others are well.
+    fn victim(&mut self) -> Option<(usize, u64)> {
+        let is_calm = self.active.is_empty() && self.orders.is_empty() && self.image.is_none();
+        if !is_calm || self.twin.is_there() || !self.cluster.is_whole() || self.cluster.changes_voters() {
+            return None;
+        }
+        let host = self.leader_or_any()?;
+        Some((host, self.cluster.hosts()[host].node()?.replica().ok()?.identity.node_id))
     }
 
     fn two(&mut self) -> Option<(usize, usize)> {
@@ -314,12 +367,7 @@ impl Nemesis {
     /// Falsifies the state of a node while the others are well, except for one voter at times: with that one down, only two may be left,
     /// and no majority can tell which of them is wrong.
     fn falsify(&mut self, sim: &mut Sim<'_>) -> Option<Undo> {
-        let is_calm = self.active.is_empty() && self.orders.is_empty() && self.image.is_none();
-        if !is_calm || self.twin.is_there() || !self.cluster.is_whole() || self.cluster.changes_voters() {
-            return None;
-        }
-        let host = if self.random.random() { self.cluster.leader()? } else { self.any() };
-        let id = self.cluster.hosts()[host].node()?.replica().ok()?.identity.node_id;
+        let (host, id) = self.victim()?;
         let down = if self.random.random() { self.any() } else { host };
         let wrong = if self.random.random() { Wrong::Hash } else { Wrong::Uid };
         self.cluster.falsify(sim, host, wrong);
@@ -342,8 +390,10 @@ impl Nemesis {
                 }
                 true
             }
-            Some(Image::PutBack(host, id)) => {
-                if self.cluster.hosts()[host].has_left() {
+            Some(image @ (Image::PutBack(host, id) | Image::Damaged(host, id))) => {
+                // A check of the damaged file may outlive the snapshot that replaces it.
+                let may_leave = || matches!(image, Image::Damaged(..)) && self.cluster.hosts()[host].mends();
+                if self.cluster.hosts()[host].has_left() || may_leave() {
                     self.image = None;
                     let undo = self.start_anew(sim, host, id);
                     self.active.push(Active { undo, until: now });
@@ -384,6 +434,7 @@ impl Nemesis {
                 }
             }
             Undo::Latency(host) => self.distances.restore(sim, &self.cluster, host),
+            Undo::Cure(host, ailment) => set_ailment(self.name(host), ailment, false),
             Undo::Twin => {
                 if !self.twin.has_gone(sim) {
                     self.active.push(Active { undo: Undo::Twin, until: now + Duration::from_millis(100) });

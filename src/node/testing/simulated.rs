@@ -2,11 +2,13 @@
 //! duration of the log's disk syncs, and openraft's random numbers. Everything else is the code of a real node.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
+use std::path::Path;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use dancu_runtime::machine::Simulation;
@@ -27,6 +29,10 @@ thread_local! {
     static RANDOM: RefCell<ChaCha8Rng> = RefCell::new(ChaCha8Rng::from_rng(&mut system()));
     /// Whether blocking work runs at once on this thread, outside of a simulation too.
     static INLINE: Cell<bool> = const { Cell::new(false) };
+    /// The present ailments, by the name of their host.
+    static AILMENTS: RefCell<BTreeSet<(String, Ailment)>> = RefCell::default();
+    /// The tasks that wait for the end of one.
+    static BLOCKED: RefCell<Vec<Waker>> = RefCell::default();
 }
 
 /// While it lives, blocking work of this thread runs at once, so that a seeded test always takes the same steps.
@@ -79,9 +85,45 @@ pub fn seed(seed: u64) {
     RANDOM.set(ChaCha8Rng::seed_from_u64(seed));
 }
 
-/// Waits as long as a disk sync takes.
-pub async fn sync() {
-    tokio::time::sleep(sync_time()).await;
+/// A fault of a host that its node survives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Ailment {
+    /// No sync of its log ends.
+    HungDisk,
+    /// Each takes this much longer.
+    SlowDisk(Duration),
+    /// Nothing arrives on connections to its peer port. Its own connections work.
+    Inbound,
+}
+
+/// Begins or ends an ailment of a host.
+pub fn set_ailment(host: &str, ailment: Ailment, is_on: bool) {
+    AILMENTS.with_borrow_mut(|all| {
+        let one = (host.to_owned(), ailment);
+        if is_on { all.insert(one) } else { all.remove(&one) }
+    });
+    BLOCKED.take().into_iter().for_each(Waker::wake);
+}
+
+fn ailments(host: &str) -> Vec<Ailment> {
+    AILMENTS.with_borrow(|all| all.iter().filter(|(of, _)| of == host).map(|(_, ailment)| *ailment).collect())
+}
+
+/// Pending while the host has this ailment.
+fn poll_without(host: &str, ailment: Ailment, context: &Context<'_>) -> Poll<()> {
+    if !ailments(host).contains(&ailment) {
+        return Poll::Ready(());
+    }
+    BLOCKED.with_borrow_mut(|blocked| blocked.push(context.waker().clone()));
+    Poll::Pending
+}
+
+/// Waits as long as a sync of the log in this folder takes. A host's data folder has the name of the host.
+pub async fn sync(log: &Path) {
+    let host = log.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+    let delay = |ailment| if let Ailment::SlowDisk(delay) = ailment { delay } else { Duration::ZERO };
+    tokio::time::sleep(sync_time() + ailments(&host).into_iter().map(delay).sum::<Duration>()).await;
+    poll_fn(|context| poll_without(&host, Ailment::HungDisk, context)).await;
 }
 
 /// The duration of a disk sync: usually short, sometimes long.
@@ -95,22 +137,22 @@ fn sync_time() -> Duration {
     })
 }
 
-/// A connection over the simulated network.
-pub struct Stream(turmoil::net::TcpStream);
+/// A connection over the simulated network, and the host whose [`Ailment::Inbound`] affects it.
+pub struct Stream(turmoil::net::TcpStream, Option<String>);
 
 impl Stream {
     async fn connect(address: &str) -> io::Result<Self> {
-        turmoil::net::TcpStream::connect(address).await.map(Self)
+        turmoil::net::TcpStream::connect(address).await.map(|stream| Self(stream, None))
     }
 }
 
-/// The incoming connections at a port of this host.
-pub fn incoming(port: u16) -> impl futures::Stream<Item = io::Result<Stream>> {
+/// The incoming connections at a port of this host. `peers_of` names the host if this is its peer port.
+pub fn incoming(port: u16, peers_of: Option<String>) -> impl futures::Stream<Item = io::Result<Stream>> {
     futures::TryFutureExt::try_flatten_stream(async move {
         let listener = turmoil::net::TcpListener::bind(("0.0.0.0", port)).await?;
-        Ok(futures::stream::try_unfold(listener, |listener| async move {
+        Ok(futures::stream::try_unfold((listener, peers_of), |(listener, peers_of)| async move {
             let (stream, _) = listener.accept().await?;
-            Ok(Some((Stream(stream), listener)))
+            Ok(Some((Stream(stream, peers_of.clone()), (listener, peers_of))))
         }))
     })
 }
@@ -136,6 +178,9 @@ impl AsyncRead for Stream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if let Some(host) = &self.1 {
+            ready!(poll_without(host, Ailment::Inbound, context));
+        }
         Pin::new(&mut self.0).poll_read(context, buffer)
     }
 }

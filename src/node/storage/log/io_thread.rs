@@ -106,11 +106,11 @@ impl IoThread {
         loop {
             let Some(drained) = self.next_simulated().await else { break };
             let _writing = observer.activity().map(Activity::begin);
-            simulated::sync().await;
+            simulated::sync(self.shared.table.path()).await;
             if let Err(error) = self.write(&drained) {
                 return self.fail(drained, &error);
             }
-            simulated::sync().await;
+            simulated::sync(self.shared.table.path()).await;
             self.publish(drained);
         }
         if let Err(error) = self.end() {

@@ -140,6 +140,12 @@ impl Table {
         row.map(|value| self.open_row(&key, &value).map(|entry| entry.id)).transpose()
     }
 
+    /// Its folder.
+    #[cfg(test)]
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
     /// Its table files.
     pub(super) fn files(&self) -> Result<Vec<PathBuf>, StorageError> {
         crate::storage::files::tables_of(&self.db)
