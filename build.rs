@@ -34,7 +34,8 @@ const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = Path::new("../../proto");
-    println!("cargo:rerun-if-changed={}", root.display());
+    // Not the whole directory: an edit of its README would compile every crate again.
+    println!("cargo:rerun-if-changed={}", root.join("dancu").display());
     let mut files = Vec::new();
     collect(root, &mut files)?;
     files.sort();
