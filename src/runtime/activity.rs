@@ -2,6 +2,36 @@
 //! learns of an operation only at its end.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+/// The table reads of each thread of this process.
+static READERS: Mutex<Vec<Weak<Activity>>> = Mutex::new(Vec::new());
+
+thread_local! {
+    /// One for each thread, so that readers share no counter.
+    static READER: Arc<Activity> = {
+        let (reader, mut all) = (Arc::default(), READERS.lock());
+        all.retain(|other| other.strong_count() > 0);
+        all.push(Arc::downgrade(&reader));
+        reader
+    };
+}
+
+/// Marks a read of a table, on any thread. Calls must not be nested.
+pub fn reading<T>(read: impl FnOnce() -> T) -> T {
+    READER.with(|reader| {
+        let _reading = reader.begin();
+        read()
+    })
+}
+
+/// The reads in progress in this process, each identified by its thread and its operation.
+pub fn reads() -> Vec<(usize, u64)> {
+    let current = |reader: &Weak<Activity>| Some((reader.as_ptr().addr(), reader.upgrade()?.current()?));
+    READERS.lock().iter().filter_map(current).collect()
+}
 
 /// The operations of a node that wait for its disk.
 #[derive(Debug, Default)]
@@ -10,8 +40,6 @@ pub struct DiskActivity {
     pub log: Activity,
     /// Applying entries to the state, or freezing it for a snapshot.
     pub apply: Activity,
-    /// Reading the state to decide writes, on the leader.
-    pub decide: Activity,
     /// Writing and syncing the audit log.
     pub audit: Activity,
 }
@@ -27,9 +55,9 @@ impl Activity {
         Operation(self)
     }
 
-    /// A number that identifies the operation in progress, if any.
+    /// The number of the operation in progress, if any. Operations are numbered consecutively.
     pub fn current(&self) -> Option<u64> {
-        Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
+        Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1).map(|count| count / 2)
     }
 }
 
@@ -40,5 +68,16 @@ pub struct Operation<'a>(&'a Activity);
 impl Drop for Operation<'_> {
     fn drop(&mut self) {
         self.0.0.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn read_is_listed_only_while_it_is_in_progress() {
+        assert_eq!([reading(reads).len(), reads().len()], [1, 0]);
+        assert_ne!(reading(reads), reading(reads));
     }
 }

@@ -25,8 +25,8 @@ use crate::raft::node::Node;
 /// The minimum grace period.
 const LEAST_GRACE: Duration = Duration::from_secs(10);
 
-/// After a disk stall of this many milliseconds, a node should be restarted or moved. CockroachDB ends its process after the same time.
-const FATAL_STALL_MS: u64 = 20_000;
+/// After a disk operation has hung for this long, a node should be restarted or moved. CockroachDB ends its process after the same time.
+const FATAL_STALL: Duration = Duration::from_secs(20);
 
 /// The grace period without a leader.
 fn grace(config: &RaftConfig) -> Duration {
@@ -69,6 +69,9 @@ impl Node {
     /// As [`Node::readiness`].
     pub fn serves_writes(&self) -> Result<(), String> {
         self.readiness()?;
+        if self.policies().is_ok_and(|policies| policies.awaits_confirmation()) {
+            return Err("agencies are refused until `dancu recover confirm`".to_owned());
+        }
         let stall = self.replica().ok().and_then(|replica| replica.stalls.current());
         stall.map_or(Ok(()), |stall| Err(stall.detail))
     }
@@ -78,9 +81,8 @@ impl Node {
     /// # Errors
     /// As [`Node::readiness`].
     pub fn liveness(&self) -> Result<(), String> {
-        self.disk_stall()
-            .filter(|stall| stall.duration_ms >= FATAL_STALL_MS)
-            .map_or(Ok(()), |stall| Err(stall.detail))
+        let is_hung = self.replica().is_ok_and(|replica| replica.stalls.hung_for() >= FATAL_STALL);
+        self.disk_stall().filter(|_| is_hung).map_or(Ok(()), |stall| Err(stall.detail))
     }
 
     fn disk_stall(&self) -> Option<Stall> {

@@ -5,7 +5,7 @@
 //!
 //! | cause | waits for | as the leader |
 //! |---|---|---|
-//! | disk: log, state, audit | one operation, as CockroachDB times them while they are in progress | yields |
+//! | disk: log, state, audit | one operation, timed while in progress as in CockroachDB; or slow log writes in a row | yields |
 //! | commit | the commit of the next entry in its log; on other nodes, as the leader reports it | yields |
 //! | inbound | calls from a majority of the voters; on other nodes, from the leader | yields |
 //! | leader | an answer of a leader | |
@@ -21,8 +21,8 @@
 //! - Missing commits do not show that another leader would do better: all links may be slow. So each yield for them doubles their limit,
 //!   for ten minutes.
 //!
-//! Deliberately absent: a probe of an idle disk, whose stall shows at the next write; any reaction to a disk that is slow but completes
-//! each operation within the limit; ending the process, as CockroachDB does after 20 s: `/healthz` leaves that to the supervisor.
+//! Deliberately absent: a probe of an idle disk, whose stall shows at the next write; any reaction to a disk whose writes
+//! take less than [`SLOW`]; ending the process, as CockroachDB does after 20 s: `/healthz` leaves that to the supervisor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,6 +30,7 @@ use std::time::Duration;
 
 use dancu_proto::cluster::{Stall, StallCause};
 use dancu_proto::peer::ConfirmResponse;
+use dancu_runtime::activity;
 use dancu_runtime::metrics::StallLabels;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -43,6 +44,9 @@ const TICK: Duration = Duration::from_millis(250);
 
 /// The shortest limit.
 const LEAST_LIMIT: Duration = Duration::from_secs(2);
+
+/// A write that was seen in progress for this long is slow. Writes of 750 ms always are.
+const SLOW: Duration = Duration::from_millis(500);
 
 /// The most times that a limit doubles.
 const MAX_DOUBLINGS: u32 = 5;
@@ -58,7 +62,7 @@ const CAUSES: [Described; 6] = [
     (
         StallCause::LogDisk,
         "log_disk",
-        "its disk is stalled: a write to the Raft log does not complete. Check the disk of data_dir",
+        "its disk is stalled: writes to the Raft log hang or are very slow. Check the disk of data_dir",
     ),
     (
         StallCause::StateDisk,
@@ -68,7 +72,7 @@ const CAUSES: [Described; 6] = [
     (
         StallCause::AuditDisk,
         "audit_disk",
-        "its disk is stalled: a write to the audit log does not complete. Check the disk of data_dir",
+        "its disk is stalled: writes to the audit log hang or are very slow. Check the disk of data_dir",
     ),
     (
         StallCause::Commit,
@@ -99,6 +103,8 @@ struct Shared {
     is_audit_stalled: bool,
     /// See `ConfirmResponse::waiting_ms`.
     waiting: Duration,
+    /// The longest single disk operation in progress.
+    hung_for: Duration,
     yields_until: Option<Instant>,
     /// True while the other voters are a working majority without this node.
     is_dispensable: bool,
@@ -129,6 +135,11 @@ impl Stalls {
     /// The reason to send a client elsewhere at once: this node's disk is stalled, and the others can serve without it.
     pub fn refusal(&self) -> Option<String> {
         self.of_disk().filter(|_| self.0.lock().is_dispensable).map(|stall| stall.detail)
+    }
+
+    /// The duration of the longest disk operation in progress.
+    pub fn hung_for(&self) -> Duration {
+        self.0.lock().hung_for
     }
 
     /// For `ConfirmResponse::waiting_ms`.
@@ -184,6 +195,23 @@ impl Wait {
     }
 }
 
+/// The wait for a log, whose writes follow each other. Slow writes in a row count as one wait.
+#[derive(Clone, Copy, Default)]
+struct LogWait {
+    write: Wait,
+    lasted: Duration,
+}
+
+impl LogWait {
+    fn check(&mut self, write: Option<u64>) -> Duration {
+        let follows_slow_write =
+            self.write.lasted >= SLOW && write == self.write.awaited.map(|(before, _)| before + 1);
+        let continues = !self.write.check(write.map(|write| (write, 0))).is_zero() || follows_slow_write;
+        self.lasted = if continues { self.lasted + TICK } else { Duration::ZERO };
+        self.lasted
+    }
+}
+
 /// The past yields of this node, which raise the limit for the next one.
 #[derive(Default)]
 struct Backoff {
@@ -220,9 +248,11 @@ impl Backoff {
 /// The checks of one node.
 #[derive(Default)]
 struct Monitor {
-    log: Wait,
+    log: LogWait,
     state: Wait,
-    audit: Wait,
+    /// For how long each read in progress has lasted.
+    reads: BTreeMap<(usize, u64), Duration>,
+    audit: LogWait,
     commit: Wait,
     leader: Wait,
     inbound: Wait,
@@ -295,6 +325,7 @@ impl Monitor {
         (shared.stall, shared.is_audit_stalled, shared.is_dispensable) =
             (stall, audit >= limit, is_dispensable);
         shared.waiting = log.max(state).max(if leads { commit } else { Duration::ZERO });
+        shared.hung_for = self.log.write.lasted.max(self.audit.write.lasted).max(state);
         shared.yields_until = self.backoff.in_term(term).filter(|_| leads).map(|(_, until)| until);
     }
 
@@ -302,12 +333,11 @@ impl Monitor {
     fn disk_waits(&mut self, context: &Context) -> [Duration; 3] {
         let (disk, applied) = (&context.metrics.disk, context.applied().unwrap_or_default());
         // One call may apply many entries.
-        let state = disk.apply.current().or(disk.decide.current()).map(|operation| (operation, applied));
-        [
-            self.log.check(disk.log.current().map(|operation| (operation, 0))),
-            self.state.check(state),
-            self.audit.check(disk.audit.current().map(|operation| (operation, 0))),
-        ]
+        let applying = self.state.check(disk.apply.current().map(|operation| (operation, applied)));
+        let lasted = |read| (read, self.reads.get(&read).map_or(Duration::ZERO, |lasted| *lasted + TICK));
+        self.reads = activity::reads().into_iter().map(lasted).collect();
+        let state = self.reads.values().copied().fold(applying, Duration::max);
+        [self.log.check(disk.log.current()), state, self.audit.check(disk.audit.current())]
     }
 
     /// The waits of a leader: for a commit, none for a leader, and for calls.
@@ -399,5 +429,14 @@ mod tests {
         assert!(backoff.is_due(3, StallCause::LogDisk, LEAST_LIMIT, LEAST_LIMIT));
         advance(REMEMBERED).await;
         assert!(backoff.is_due(3, StallCause::Commit, LEAST_LIMIT, LEAST_LIMIT));
+    }
+
+    #[test]
+    fn slow_writes_in_a_row_are_one_wait() {
+        let waited = |checks_per_write: u64| {
+            let mut wait = LogWait::default();
+            (0..20).map(|check| wait.check(Some(check / checks_per_write))).max()
+        };
+        assert_eq!([1, 2, 3].map(waited), [0, 1, 19].map(|ticks| Some(ticks * TICK)));
     }
 }

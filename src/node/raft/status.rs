@@ -174,7 +174,8 @@ pub fn publish(replica: &Replica) {
     let lacks = |matched: &Option<LogId>| last.saturating_sub(matched.map_or(0, |log_id| log_id.index));
     let lags: Vec<(u64, u64)> =
         raft.replication.iter().flatten().map(|(id, matched)| (*id, lacks(matched))).collect();
-    let leads = raft.current_leader == Some(replica.identity.node_id);
+    // A node with a stalled disk cannot store its successor's vote, and so still considers itself the leader.
+    let leads = raft.current_leader == Some(replica.identity.node_id) && replica.stalls.refusal().is_none();
     metrics.set_raft(raft.current_term, leads, &lags);
     let age = replica.barrier.age();
     metrics.staleness_bound_seconds.set(age.map_or(f64::INFINITY, |age| age.as_secs_f64()));

@@ -24,6 +24,9 @@ use crate::testing::simulated::{Ailment, set_ailment};
 /// election with split votes.
 const LIMITS: [Duration; 2] = [Duration::from_secs(8), Duration::from_secs(20)];
 
+/// A delay of syncs that counts as a stall, although each write of the log, with its two syncs, stays within the limit.
+const CRAWL: Duration = Duration::from_millis(700);
+
 /// A gray failure.
 #[derive(Clone, Copy, Debug)]
 pub struct Gray {
@@ -79,7 +82,7 @@ impl Gray {
             (Victim::Followers, _) => {
                 status_reports(&all, self.limit, |nodes| finding(nodes) == Finding::NoWrites).await
             }
-            (_, Ailment::SlowDisk(_)) => writes_resume(&all, self.limit).await.map(drop),
+            (_, Ailment::SlowDisk(delay)) if delay < CRAWL => writes_resume(&all, self.limit).await.map(drop),
             _ => {
                 let reported = status_reports(&all, self.limit, |nodes| finding(nodes) != Finding::Well);
                 futures::future::try_join(writes_resume(&healthy, self.limit), reported).await.map(drop)
@@ -119,7 +122,7 @@ fn simulate(round_trip: Duration, test: impl AsyncFnOnce(&Cluster) -> Result<(),
 
 #[test]
 fn stalled_leader_is_replaced_within_five_seconds() {
-    for ailment in [Ailment::HungDisk, Ailment::Inbound] {
+    for ailment in [Ailment::HungDisk, Ailment::Inbound, Ailment::SlowDisk(CRAWL)] {
         let gray = Gray { ailment, victim: Victim::Leader, limit: Duration::from_secs(5) };
         simulate(Duration::from_millis(2), async move |cluster| gray.judge(cluster).await);
     }
@@ -156,8 +159,8 @@ fn restarted_province_that_stays_behind_answers_stale_reads() {
     }
     let province = cluster.hosts().len() - 1;
     cluster.crash(&mut sim, province);
-    // A write to its log takes 1.4 s: longer than a read round, and shorter than a stall.
-    set_ailment(&cluster.hosts()[province].name, Ailment::SlowDisk(Duration::from_millis(700)), true);
+    // A write to its log takes 1.4 s: longer than a read round.
+    set_ailment(&cluster.hosts()[province].name, Ailment::SlowDisk(CRAWL), true);
     cluster.restart(&mut sim, province);
     let latest = sim.elapsed() + Duration::from_secs(15);
     while cluster.hosts()[province].node().is_none_or(|node| node.serves_stale().is_err()) {

@@ -231,10 +231,14 @@ pub fn leader_id(nodes: &[NodeStatus]) -> Option<u64> {
         return Some(id(leader));
     }
     let voters = || nodes.iter().filter(|node| node.voter);
-    let reaching = || voters().filter(|node| takes_part(node) && stall(node) != Some(StallCause::Leader));
-    let follows = |leader: u64| reaching().filter(|node| node.leader_id == leader).count();
+    let followers = |leader: u64| voters().filter(move |node| takes_part(node) && node.leader_id == leader);
+    // Followers keep naming a leader that has gone until they elect another one.
+    let leads = |leader: u64| {
+        followers(leader).count() > voters().count() / 2
+            && followers(leader).any(|node| stall(node) != Some(StallCause::Leader))
+    };
     let mut named = voters().map(|node| node.leader_id);
-    named.find(|leader| *leader != 0 && follows(*leader) > voters().count() / 2)
+    named.find(|leader| *leader != 0 && leads(*leader))
 }
 
 /// Whether the cluster is probably in an election: most voters are reachable, but none leads. The state may soon

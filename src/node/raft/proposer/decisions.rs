@@ -104,7 +104,6 @@ impl Decisions {
         at_once: bool,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ProposeError> {
-        let _deciding = self.context.metrics.disk.decide.begin();
         if at_once {
             return Ok(work());
         }

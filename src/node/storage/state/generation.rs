@@ -12,6 +12,7 @@ use std::sync::{Arc, Weak};
 use dancu_domain::command::Alias;
 use dancu_domain::policy::Policies;
 use dancu_proto::store::{Applied, PolicyRow, policy_row};
+use dancu_runtime::activity::reading;
 use parking_lot::RwLock;
 use quick_cache::sync::Cache;
 use rocksdb::{
@@ -317,7 +318,7 @@ impl Generation {
     }
 
     fn look_up(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
-        let stored = self.db.get_pinned_cf_opt(self.table(table), key, &self.lookups);
+        let stored = reading(|| self.db.get_pinned_cf_opt(self.table(table), key, &self.lookups));
         let Some(stored) = stored.map_err(StorageError::rocks("read", self.path()))? else { return Ok(None) };
         let opened = match self.opened(table, key, &stored)? {
             Cow::Owned(opened) => Some(opened),
@@ -381,8 +382,8 @@ impl Generation {
         options: ReadOptions,
     ) -> impl Iterator<Item = RawRow> + use<'a> {
         let start = IteratorMode::From(from, direction);
-        let rows = self.db.iterator_cf_opt(self.table(table), options, start);
-        rows.map(move |row| {
+        let mut rows = reading(|| self.db.iterator_cf_opt(self.table(table), options, start));
+        std::iter::from_fn(move || reading(|| rows.next())).map(move |row| {
             let (key, stored) = row.map_err(StorageError::rocks("read", self.path()))?;
             let opened = match self.opened(table, &key, &stored)? {
                 Cow::Owned(opened) => Some(opened.into_boxed_slice()),

@@ -172,3 +172,14 @@ fn stalled_cluster_is_never_well() {
         assert!(diagnosis.finding == finding && diagnosis.text.contains(text), "{causes:?}: {diagnosis:?}");
     }
 }
+
+#[test]
+fn unreachable_leader_leads_while_a_follower_reaches_it() {
+    let mut nodes = nodes(&[Follower, Follower, Gone], &[]);
+    nodes[..2].iter_mut().for_each(|node| node.leader_id = 3);
+    for (position, finding) in [(0, Finding::Trouble), (1, Finding::NoWrites)] {
+        nodes[position].stall =
+            Some(dancu_proto::cluster::Stall { cause: StallCause::Leader.into(), ..Default::default() });
+        assert_eq!(Diagnosis::of(&nodes).finding, finding);
+    }
+}
