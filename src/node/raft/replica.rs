@@ -138,6 +138,7 @@ impl Replica {
         let incarnations = machine::blocking(move || Incarnations::open(&folder, &cluster_id)).await;
         let acquaintances = Arc::new(Acquaintances::new(incarnations.map_err(StorageError::from)??));
         let (log, state) = stores::open(config, &metrics).await?;
+        scrub::check_known_damage(config, &log, &state).await?;
         let archiving = Archiving::new(config, &identity, log.purged().map_or(0, |id| id.index + 1))?;
         let lineage = Arc::new(lineage::read(&config.data_dir)?);
         let signer = stores::signer(&identity, &lineage);
@@ -196,7 +197,7 @@ impl Replica {
         retention::start(self, config.history.retention_ms);
         trimming::start(self, config);
         archiving::start(self);
-        scrub::start(self, config.storage.scrub_mb_per_second);
+        scrub::start(self, config);
         voter_change::start(self);
         levels::start(self);
         audit_sync::start(self, &config.audit);

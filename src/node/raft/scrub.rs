@@ -5,12 +5,13 @@
 
 use std::fs::File;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_runtime::background;
-use dancu_runtime::machine::now_ms;
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::{self, now_ms};
 use dancu_runtime::metrics::Metrics;
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep_until};
@@ -18,7 +19,9 @@ use tokio::time::{Instant, sleep_until};
 use crate::raft::replica::{Replica, after};
 use crate::raft::timers;
 use crate::storage::error::StorageError;
-use crate::storage::verify::TableCheck;
+use crate::storage::log::LogStore;
+use crate::storage::state::StateStore;
+use crate::storage::verify::{self, TableCheck};
 
 /// The time from the start of a node to its first pass.
 const FIRST: Duration = Duration::from_secs(5);
@@ -27,7 +30,8 @@ const FIRST: Duration = Duration::from_secs(5);
 const INTERVAL: Duration = Duration::from_mins(1);
 
 /// Starts the task, unless the rate is 0. It ends with the replica.
-pub fn start(replica: &Arc<Replica>, mb_per_second: u32) {
+pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
+    let (mb_per_second, data) = (config.storage.scrub_mb_per_second, config.data_dir.clone());
     if mb_per_second == 0 {
         return;
     }
@@ -40,10 +44,8 @@ pub fn start(replica: &Arc<Replica>, mb_per_second: u32) {
             let (log, state) = (replica.log.clone(), replica.state.clone());
             drop(replica);
             let scrubbed = async {
-                let files = background::run(move || {
-                    Ok::<_, StorageError>([log.table_files()?, state.table_files()?].concat())
-                });
-                pass(files.await??, per_mb, &metrics).await
+                let files = background::run(move || table_files(&log, &state));
+                pass(&data, files.await??, per_mb, &metrics).await
             };
             if let Err(error) = scrubbed.await {
                 return fault.declare(error.to_string());
@@ -53,35 +55,59 @@ pub fn start(replica: &Arc<Replica>, mb_per_second: u32) {
     }));
 }
 
-/// Verifies these files, taking `per_mb` for each MiB.
-async fn pass(mut files: Vec<PathBuf>, per_mb: Duration, metrics: &Metrics) -> Result<(), StorageError> {
+/// Fails if a file that was found damaged before this start still is.
+pub async fn check_known_damage(
+    config: &NodeConfig,
+    log: &LogStore,
+    state: &StateStore,
+) -> Result<(), StorageError> {
+    let (data, log, state) = (config.data_dir.clone(), log.clone(), state.clone());
+    machine::blocking(move || verify::check_remembered(&data, &table_files(&log, &state)?)).await?
+}
+
+fn table_files(log: &LogStore, state: &StateStore) -> Result<Vec<PathBuf>, StorageError> {
+    Ok([log.table_files()?, state.table_files()?].concat())
+}
+
+/// Verifies these files of a data folder, taking `per_mb` for each MiB.
+async fn pass(
+    data: &Path,
+    mut files: Vec<PathBuf>,
+    per_mb: Duration,
+    metrics: &Metrics,
+) -> Result<(), StorageError> {
     let first = timers::random().random_range(0..=files.len());
     files.rotate_left(first);
     let mut is_complete = true;
     for path in files {
-        let opened = background::run(move || File::open(&path).map(|file| TableCheck::begin(file, &path)));
-        let mut check = match opened.await? {
-            Ok(check) => check?,
-            // A compaction or a newer snapshot has replaced it.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            // Such as too many open files, which says nothing about the disk.
-            Err(error) => {
-                tracing::warn!(%error, "the scrub skips a table file that it cannot open");
-                is_complete = false;
-                continue;
-            }
-        };
-        loop {
-            let begun = Instant::now();
-            let verified;
-            (verified, check) = background::run(move || (check.advance(), check)).await?;
-            let Some(bytes) = verified? else { break };
-            metrics.scrubbed_bytes_total.inc_by(bytes);
-            sleep_until(begun + per_mb * u32::try_from(bytes >> 10).unwrap_or(u32::MAX) / 1024).await;
-        }
+        let verified = scrub(path.clone(), per_mb, metrics).await;
+        is_complete &= verified.inspect_err(|error| verify::remember(data, &path, error))?;
     }
     if is_complete {
         metrics.scrub_completed_seconds.set(now_ms() / 1000);
     }
     Ok(())
+}
+
+/// Verifies one file. False if it was skipped although it exists.
+async fn scrub(path: PathBuf, per_mb: Duration, metrics: &Metrics) -> Result<bool, StorageError> {
+    let opened = background::run(move || File::open(&path).map(|file| TableCheck::begin(file, &path)));
+    let mut check = match opened.await? {
+        Ok(check) => check?,
+        // A compaction or a newer snapshot has replaced it.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
+        // Such as too many open files, which says nothing about the disk.
+        Err(error) => {
+            tracing::warn!(%error, "the scrub skips a table file that it cannot open");
+            return Ok(false);
+        }
+    };
+    loop {
+        let begun = Instant::now();
+        let verified;
+        (verified, check) = background::run(move || (check.advance(), check)).await?;
+        let Some(bytes) = verified? else { return Ok(true) };
+        metrics.scrubbed_bytes_total.inc_by(bytes);
+        sleep_until(begun + per_mb * u32::try_from(bytes >> 10).unwrap_or(u32::MAX) / 1024).await;
+    }
 }

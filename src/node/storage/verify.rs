@@ -25,6 +25,9 @@ use twox_hash::XxHash3_64;
 use super::error::StorageError;
 use super::files;
 
+/// The file of a data folder with the name of a table file that was found damaged.
+const DAMAGED: &str = "damaged";
+
 const FOOTER: usize = 53;
 const TRAILER: usize = 5;
 
@@ -57,6 +60,32 @@ pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), Stora
             return Ok((check.table.footer_offset + FOOTER as u64, check.crc32.finalize()));
         }
     }
+}
+
+/// Notes in a data folder that the table file at `path` is damaged, if `error` says so, for [`check_remembered`].
+pub fn remember(data: &Path, path: &Path, error: &StorageError) {
+    let name = path.file_name().unwrap_or_default().as_encoded_bytes();
+    if matches!(error, StorageError::Corrupt { .. })
+        && let Err(error) = files::write_atomically(&data.join(DAMAGED), name)
+    {
+        tracing::warn!(%error, "the damage was not noted: after a restart, this node serves until it finds it again");
+    }
+}
+
+/// Verifies those of `tables` that have the remembered name, so that a restart does not put a damaged node back into service. Forgets
+/// the name if they are sound or gone.
+///
+/// # Errors
+/// `Corrupt`, and disk failures.
+pub fn check_remembered(data: &Path, tables: &[PathBuf]) -> Result<(), StorageError> {
+    let note = data.join(DAMAGED);
+    let Some(name) = files::read_if_there(&note)? else { return Ok(()) };
+    for path in
+        tables.iter().filter(|path| path.file_name().is_some_and(|own| own.as_encoded_bytes() == name))
+    {
+        checksum(path, &mut Pace::urgent())?;
+    }
+    std::fs::remove_file(&note).map_err(StorageError::io("remove", &note))
 }
 
 /// The position of a block, without its trailer.

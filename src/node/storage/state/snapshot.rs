@@ -201,7 +201,8 @@ impl Frozen {
             let file = match is_table(&name).then(of_table).flatten() {
                 Some(file) => SnapshotFile { name, ..file },
                 None => {
-                    let (size, crc32) = verify::checksum(&path, &mut Pace::default())?;
+                    let (size, crc32) = verify::checksum(&path, &mut Pace::default())
+                        .inspect_err(|error| verify::remember(&self.store.0.folder, &path, error))?;
                     SnapshotFile { name, size, crc32 }
                 }
             };

@@ -72,6 +72,11 @@ fn damaged_file_does_not_enter_a_snapshot() {
     let error = disk.store.freeze().unwrap().finish().unwrap_err();
     assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
     assert!(disk.store.snapshot().is_none());
+    // The next start checks that file, until it is sound.
+    let at_start = || verify::check_remembered(disk.folder.path(), &disk.store.table_files().unwrap());
+    assert!(at_start().is_err() && at_start().is_err());
+    flip(&largest(&disk), 100);
+    at_start().unwrap();
 }
 
 /// An earlier version took its checksums after the damage.
