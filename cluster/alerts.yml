@@ -199,6 +199,13 @@ groups:
           summary: "The backup by {{ $labels.instance }} has a gap: some instants of the last day cannot be restored"
           description: Log entries were purged before they were archived. Check the connection to the backup, or raise raft.catch_up_mb on that node.
 
+      - alert: DancuBackupDrillFailed
+        expr: dancu_backup_drill_failed == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "The last drill of the backup by {{ $labels.instance }} failed"
+          description: dancu backup status has the reason. The node writes a new base; run the drill again after that.
+
       # The first base of a large register takes hours, and longer on a slow line.
       - alert: DancuBackupIncomplete
         expr: dancu_backup_incomplete == 1

@@ -56,6 +56,7 @@ tests:
       - {series: 'dancu_recovery_unconfirmed{job="dancu",instance="a"}', values: '1x400'}
       - {series: 'dancu_backup_newest_seconds{job="dancu",instance="a"}', values: '1x400'}
       - {series: 'dancu_backup_gaps_total{job="dancu",instance="a"}', values: '0+1x400'}
+      - {series: 'dancu_backup_drill_failed{job="dancu",instance="a"}', values: '1x400'}
       - {series: 'dancu_nodes_left_behind_total{job="dancu",instance="a"}', values: '0+1x400'}
       - {series: 'dancu_overloaded_total{job="dancu",instance="a"}', values: '0+100x400'}
       - {series: 'dancu_grpc_requests_total{job="dancu",instance="a",code="OK"}', values: '0+1000x400'}
@@ -68,6 +69,7 @@ tests:
           - {labels: '{alertname="DancuAgenciesRefused"}', value: 1}
           - {labels: '{alertname="DancuAuditClosed"}', value: 1}
           - {labels: '{alertname="DancuBackupBehind"}', value: 1}
+          - {labels: '{alertname="DancuBackupDrillFailed"}', value: 1}
           - {labels: '{alertname="DancuBackupGap"}', value: 1}
           - {labels: '{alertname="DancuCertificateNearlyEnded"}', value: 1}
           - {labels: '{alertname="DancuClocksDiffer"}', value: 1}

@@ -185,7 +185,10 @@ impl Archive {
     pub async fn catalog(&self) -> Result<Catalog, BackupError> {
         // Before the segments: what it names must be among them.
         let newest = self.readable_newest().await?.map(|newest| (newest.index, newest.at_ms));
-        Ok(Catalog::new(&self.place.list("base").await?, &self.place.list("log").await?, newest))
+        let bases = self.place.list("base").await?;
+        // A crash of the store's machine may leave empty files.
+        let segments = self.place.sizes("log").await?.into_iter().filter(|(_, size)| *size > 0);
+        Ok(Catalog::new(&bases, &segments.map(|(name, _)| name).collect::<Vec<_>>(), newest))
     }
 
     /// What it holds, without the bases whose files have gone or were cut.

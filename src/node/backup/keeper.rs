@@ -4,7 +4,7 @@
 //! ```text
 //! log    [..........................][.][.][.][.]  <- a segment every few seconds
 //!         merged, from the node's log              -> one segment from 360 small ones; those go when the next ones are merged
-//! base   due every week, and at once while the newest entries cannot be restored
+//! base   due every week, and at once while the newest entries cannot be restored or after a failed drill
 //! ```
 //!
 //! | question | answered by |
@@ -29,8 +29,8 @@ use super::keys::PublicKey;
 use super::place::Place;
 use super::pruning::Unused;
 
-/// How often it is looked whether all objects are still there.
-const SURVEY: Duration = Duration::from_hours(24);
+/// How often the archive is checked for missing objects and for a failed drill.
+const SURVEY: Duration = Duration::from_mins(2);
 
 /// The pause after a failed base, which doubles up to the second one.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(1));
@@ -99,6 +99,8 @@ pub struct Keeper {
     owner: Owner,
     tail: Tail,
     surveyed: Instant,
+    /// The entry up to which the last drill restored, if it failed.
+    failed_drill: Option<u64>,
     /// The first entry not archived yet.
     next: u64,
     gaps: u64,
@@ -124,12 +126,13 @@ impl Keeper {
     pub async fn open(place: &Place, owner: Owner, first: u64) -> Result<Self, BackupError> {
         let archive = Archive::of(place, &owner.cluster_id, &owner.key);
         let catalog = archive.survey().await?.catalog;
-        let (tail, now) = (catalog.tail(), Instant::now());
+        let (tail, now, failed_drill) = (catalog.tail(), Instant::now(), failed_drill(&archive).await?);
         Ok(Self {
             archive,
             owner,
             tail,
             surveyed: now,
+            failed_drill,
             next: tail.next().unwrap_or(first),
             gaps: 0,
             newest_ms: catalog.newest.map_or(0, |(_, at_ms)| at_ms),
@@ -229,6 +232,7 @@ impl Keeper {
         // Without its disk the archive would look empty.
         self.archive.place().check_mounted().await?;
         self.tail = self.archive.survey().await?.catalog.tail();
+        self.failed_drill = failed_drill(&self.archive).await?;
         self.surveyed = Instant::now();
         Ok(())
     }
@@ -289,7 +293,9 @@ impl Keeper {
     /// Whether a base is due that has the state `end`, or a later one.
     pub fn is_base_due(&self, end: &Applied) -> bool {
         let may_begin = self.writing.is_none() && Instant::now() >= self.failed.again;
-        may_begin && self.tail.is_base_due(point(end), self.owner.base_every_ms)
+        // A drill that failed on the newest base makes the next one due at once.
+        let is_suspect = self.failed_drill >= self.tail.base().map(|base| base.index);
+        may_begin && self.tail.is_base_due(point(end), if is_suspect { 0 } else { self.owner.base_every_ms })
     }
 
     /// Whether a snapshot after this entry would be a new base.
@@ -351,6 +357,11 @@ impl Keeper {
         self.tail.is_covered()
     }
 
+    /// Whether the last drill failed.
+    pub fn has_failed_drill(&self) -> bool {
+        self.failed_drill.is_some()
+    }
+
     /// What the archive lacks, in words; empty when there is nothing.
     pub fn problem(&self) -> String {
         let Failed { times, error, .. } = &self.failed;
@@ -358,6 +369,9 @@ impl Keeper {
             return format!(
                 "the whole state could not be written to the backup, {times} times in a row: {error}"
             );
+        }
+        if self.has_failed_drill() {
+            return "its last drill failed: `dancu backup status` says why. Run the drill again once it shows a newer base".to_owned();
         }
         if self.is_complete() {
             return String::new();
@@ -367,6 +381,10 @@ impl Keeper {
             "the newest changes cannot be restored before the whole state is in the backup: {written} % are there"
         )
     }
+}
+
+async fn failed_drill(archive: &Archive) -> Result<Option<u64>, BackupError> {
+    Ok(archive.last_drill().await?.filter(|drill| !drill.passed).map(|drill| drill.index))
 }
 
 /// Deletes what nobody needs after a new base. A key that may not delete is a usual guard: the base is complete all the same.

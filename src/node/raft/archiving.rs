@@ -238,6 +238,7 @@ async fn step(
         }
     }
     metrics.backup_incomplete.set(u64::from(!keeper.is_complete()));
+    metrics.backup_drill_failed.set(u64::from(keeper.has_failed_drill()));
     Ok(keeper.problem())
 }
 

@@ -285,6 +285,8 @@ metrics! {
     backup_failures_total ("backup_failures"): Counter = Counter::default();
     /// 1 while the newest changes in the backup cannot be restored, because no complete base covers them.
     backup_incomplete ("backup_incomplete"): Gauge = Gauge::default();
+    /// 1 while the last drill of the backup that this node writes has failed.
+    backup_drill_failed ("backup_drill_failed"): Gauge = Gauge::default();
     /// Bases written to the backup.
     backup_bases_total ("backup_bases"): Counter = Counter::default();
 

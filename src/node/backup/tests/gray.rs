@@ -80,3 +80,35 @@ async fn failing_backup_deletes_what_is_outdated() {
     assert!(archive.place().list("files").await.unwrap().len() < files);
     assert_eq!(restored(&Source::find(&place, key, None).await.unwrap()).await.unwrap(), states[199].1);
 }
+
+#[tokio::test]
+async fn failed_drill_is_reported_and_makes_a_base_due() {
+    let (place, key) = (in_memory(), key());
+    let (_folder, states) = archived(13, &place, &key.public()).await;
+    let owner = owner(&key, 0);
+    let source = Source::find(&place, key, None).await.unwrap();
+    let end = Applied {
+        log_id: Some(LogId { index: 200, ..LogId::default() }),
+        time_ms: 1 << 30,
+        ..Applied::default()
+    };
+    let seen = async || {
+        let keeper = Keeper::open(&place, owner.clone(), 0).await.unwrap();
+        (keeper.problem().contains("drill failed"), keeper.is_base_due(&end))
+    };
+    assert_eq!(seen().await, (false, false));
+    let other = Expected { index: states[170].0.index, sha256: String::new(), chain_hash: String::new() };
+    drill(&source, tempfile::tempdir().unwrap().path(), &other, |_| ()).await.unwrap();
+    assert_eq!(seen().await, (true, true));
+}
+
+#[tokio::test]
+async fn empty_segment_counts_as_missing() {
+    let (place, key) = (in_memory(), key());
+    let _archived = archived(13, &place, &key.public()).await;
+    let archive = Archive::of(&place, CLUSTER, &key.public());
+    let last = archive.place().list("log").await.unwrap().pop().unwrap();
+    archive.place().put(&format!("log/{last}"), Vec::new()).await.unwrap();
+    let complaints = archive.survey().await.unwrap().complaints(0, u64::MAX);
+    assert!(matches!(complaints[..], [Complaint::EndMissing(_)]), "{complaints:?}");
+}
