@@ -2,6 +2,8 @@
 # Functions shared by the scripts in this folder. Sourced, not run. Changes to the root of the project.
 
 set -euo pipefail
+# Otherwise a failure within $(...) goes unnoticed.
+shopt -s inherit_errexit
 script=$(realpath "$0")
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -34,6 +36,17 @@ die() {
 # From here on cargo compiles and links the bundled RocksDB, even if scripts/setup chose the prebuilt one. Setting RUSTFLAGS
 # overrides the rpath in .cargo/prebuilt-rocksdb.toml.
 use_bundled_rocksdb() { export ROCKSDB_COMPILE=1 RUSTFLAGS=${RUSTFLAGS:-}; }
+
+# Unpacks a git revision into the empty directory $2, which must be outside this tree: cargo would merge the two configurations.
+# The files get the present time, so that cargo does not take them for those of an earlier build.
+unpack_revision() { git archive "$1" | tar --extract --touch --directory "$2"; }
+
+# Runs cargo in the unpacked revision $1 with this tree's RocksDB: the prebuilt library, or the cached objects.
+cargo_in() {
+    local prebuilt=$PWD/.cargo/prebuilt-rocksdb.toml options=()
+    [ ! -e "$prebuilt" ] || options=(--config "$prebuilt")
+    CXX=$PWD/scripts/compiler/clang++ env --chdir "$1" cargo "${options[@]}" "${@:2}"
+}
 
 # The comment at the top of the script is its help text.
 help_and_exit() {
