@@ -143,11 +143,16 @@ pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
         }
     });
     futures::future::join_all(fetching).await;
-    for node_id in audit.archive().nodes().unwrap_or_default() {
-        if let Ok(Some(segments)) = audit.segments_of(node_id) {
-            replica.metrics.audit_carried.get_or_create(&NodeLabels { node: node_id }).set(segments.size());
+    let (audit, metrics) = (audit.clone(), replica.metrics.clone());
+    // Not on a worker of the runtime: a copy stays locked while its disk hangs.
+    let publishing = machine::blocking(move || {
+        for node_id in audit.archive().nodes().unwrap_or_default() {
+            if let Ok(Some(segments)) = audit.segments_of(node_id) {
+                metrics.audit_carried.get_or_create(&NodeLabels { node: node_id }).set(segments.size());
+            }
         }
-    }
+    });
+    drop(publishing.await);
 }
 
 /// Why a log was not fetched.
