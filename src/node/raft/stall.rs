@@ -5,7 +5,7 @@
 //!
 //! | cause | waits for | as the leader |
 //! |---|---|---|
-//! | disk: log, state, audit | one operation, timed while in progress as in CockroachDB; or slow log writes in a row | yields |
+//! | disk: log, state, audit | one operation, timed while in progress as in CockroachDB; or slow log writes in a row while the other voters are fast | yields |
 //! | commit | the commit of the next entry in its log; on other nodes, as the leader reports it | yields |
 //! | inbound | calls from a majority of the voters; on other nodes, from the leader | yields |
 //! | leader | an answer of a leader | |
@@ -15,7 +15,7 @@
 //! only timing, never safety.
 //!
 //! **No flapping.**
-//! - A leader yields only while the other voters are a majority by themselves, answer it, and are not waiting too. So nothing happens if
+//! - A leader yields only while the other voters are a majority by themselves, answer it, and have not been waiting too. So nothing happens if
 //!   all disks are slow, or in a cluster that is overloaded but moves.
 //! - The limit doubles with each yield that no election follows.
 //! - Missing commits do not show that another leader would do better: all links may be slow. So each yield for them doubles their limit,
@@ -256,6 +256,9 @@ struct Monitor {
     commit: Wait,
     leader: Wait,
     inbound: Wait,
+    /// For how long the other voters have been a working majority, and a fast one.
+    others_work: Wait,
+    others_are_fast: Wait,
     /// The nodes that have called during the present inbound wait.
     callers: BTreeSet<u64>,
     /// The last answer of the leader at the previous check.
@@ -288,13 +291,19 @@ impl Monitor {
         let (me, limit) = (*context.raft.node_id(), LEAST_LIMIT.max(election_timeout));
         let (leads, answers) = (leader::current(&context.raft) == Some(me), context.calls.last_answers());
         // Voters are asked twice a second.
-        let is_working =
-            |answer: &LastAnswer| answer.at.elapsed() < limit / 2 + TICK && answer.waiting < limit / 2;
-        let is_dispensable =
-            leader::is_majority(&context.raft, |voter| answers.get(voter).is_some_and(is_working));
+        let recent = |voter: &u64| answers.get(voter).filter(|answer| answer.at.elapsed() < limit / 2 + TICK);
+        let wait_less_than = |most| {
+            leader::is_majority(&context.raft, |voter| {
+                recent(voter).is_some_and(|answer| answer.waiting < most)
+            })
+        };
+        let is_dispensable = wait_less_than(limit / 2);
+        // Voters that have only just recovered may not have caught up yet.
+        let others_work = self.others_work.check(is_dispensable.then_some((0, 0))) >= limit / 2;
+        let others_are_fast = self.others_are_fast.check(wait_less_than(TICK).then_some((0, 0))) >= limit;
         self.callers.append(&mut context.stalls.0.lock().callers);
 
-        let [log, state, audit] = self.disk_waits(context);
+        let [log, state, audit] = self.disk_waits(context, others_are_fast);
         let [commit, leader, inbound] = if leads {
             self.leader_waits(context, is_dispensable)
         } else {
@@ -310,7 +319,7 @@ impl Monitor {
         let term = leader::term(&context.raft);
         let due =
             stalls.iter().find(|((cause, ..), waited)| self.backoff.is_due(term, *cause, *waited, limit));
-        if let Some(((cause, _, detail), _)) = due.filter(|_| leads && is_dispensable) {
+        if let Some(((cause, _, detail), _)) = due.filter(|_| leads && others_work) {
             tracing::warn!("this leader lets the other voters elect another one: {detail}");
             context.metrics.leadership_yields_total.inc();
             self.backoff.note(term, *cause, Instant::now() + 2 * election_timeout);
@@ -330,14 +339,19 @@ impl Monitor {
     }
 
     /// The waits for the log, the state and the audit log.
-    fn disk_waits(&mut self, context: &Context) -> [Duration; 3] {
+    fn disk_waits(&mut self, context: &Context, others_are_fast: bool) -> [Duration; 3] {
         let (disk, applied) = (&context.metrics.disk, context.applied().unwrap_or_default());
         // One call may apply many entries.
         let applying = self.state.check(disk.apply.current().map(|operation| (operation, applied)));
         let lasted = |read| (read, self.reads.get(&read).map_or(Duration::ZERO, |lasted| *lasted + TICK));
         self.reads = activity::reads().into_iter().map(lasted).collect();
         let state = self.reads.values().copied().fold(applying, Duration::max);
-        [self.log.check(disk.log.current()), state, self.audit.check(disk.audit.current())]
+        // If all disks are slow, calls are slow everywhere: leaving this node out would help nobody.
+        let waited = |wait: &mut LogWait, write| {
+            let in_a_row = wait.check(write);
+            if others_are_fast { in_a_row } else { wait.write.lasted }
+        };
+        [waited(&mut self.log, disk.log.current()), state, waited(&mut self.audit, disk.audit.current())]
     }
 
     /// The waits of a leader: for a commit, none for a leader, and for calls.

@@ -168,3 +168,20 @@ fn restarted_province_that_stays_behind_answers_stale_reads() {
         assert!(sim.elapsed() < latest, "{}", cluster.describe());
     }
 }
+
+#[test]
+fn crawling_disks_everywhere_are_no_stall() {
+    simulate(Duration::from_millis(2), async |cluster| {
+        let slow = Ailment::SlowDisk(CRAWL / 2);
+        cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, true));
+        for _ in 0..100 {
+            sleep(Duration::from_millis(250)).await;
+            for node in cluster.hosts().iter().filter_map(super::cluster::Host::node) {
+                assert_eq!(node.replica().unwrap().stalls.of_disk(), None);
+            }
+        }
+        cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, false));
+        assert_eq!(cluster.total(|metrics| &metrics.leadership_yields_total), 0);
+        Ok(())
+    });
+}
