@@ -153,35 +153,40 @@ impl Cluster {
 
     /// Falsifies the state of a node while it is stopped, and restarts it.
     pub fn falsify(&self, sim: &mut Sim<'_>, host: usize, wrong: Wrong) {
-        self.spoil(sim, host, |state| falsify(state, wrong).expect("the disk works"));
-    }
-
-    /// The same with a flipped bit, at this share of the length of its largest table file.
-    pub fn damage_table(&self, sim: &mut Sim<'_>, host: usize, share: f64) {
-        self.spoil(sim, host, |state| {
-            state.flush().expect("the disk works");
-            let files = state.table_files().expect("the state is usable").into_iter();
-            // The next snapshot would delete a file that only the last one has.
-            let files = files.filter(|path| path.components().any(|part| part.as_os_str() == "state"));
-            let path = files.max_by_key(|path| fs::metadata(path).map_or(0, |file| file.len()));
-            let path = path.expect("a member has applied entries");
-            let mut content = fs::read(&path).expect("the disk works");
-            let at = (content.len() as f64 * share) as usize;
-            content[at] ^= 1;
-            fs::write(path, content).expect("the disk works");
-        });
-    }
-
-    fn spoil(&self, sim: &mut Sim<'_>, host: usize, how: impl FnOnce(&StateStore)) {
         self.crash(sim, host);
         let host = &self.hosts[host];
         let options = StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() };
         let state =
             StateStore::open(&host.config.data_dir, &options, Arc::new(())).expect("the state is usable");
-        how(&state);
+        falsify(&state, wrong).expect("the disk works");
         drop(state);
         host.wrong.set(true);
         sim.bounce(host.name.as_str());
+    }
+
+    /// Flips a bit at this share of the length of a node's largest table file while it is stopped, and restarts it. False if it has none.
+    ///
+    /// The state is not opened for that: outside a host RocksDB compacts on real threads, and could delete the file.
+    pub fn damage_table(&self, sim: &mut Sim<'_>, host: usize, share: f64) -> bool {
+        self.crash(sim, host);
+        let host = &self.hosts[host];
+        let entries = |folder| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let generations: Vec<_> =
+            entries(host.config.data_dir.join("state")).filter(|path| path.is_dir()).collect();
+        // During an installation there are two, and the next start deletes one of them.
+        let files = generations.iter().filter(|_| generations.len() == 1).cloned().flat_map(entries);
+        let tables = files.filter(|path| path.extension().is_some_and(|found| found == "sst"));
+        let largest =
+            tables.max_by_key(|path| (fs::metadata(path).map_or(0, |file| file.len()), path.clone()));
+        if let Some(path) = &largest {
+            let mut content = fs::read(path).expect("the disk works");
+            let at = (content.len() as f64 * share) as usize;
+            content[at] ^= 1;
+            fs::write(path, content).expect("the disk works");
+            host.wrong.set(true);
+        }
+        sim.bounce(host.name.as_str());
+        largest.is_some()
     }
 
     /// The configuration of a node, for a copy of it.

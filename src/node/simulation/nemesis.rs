@@ -276,7 +276,7 @@ impl Nemesis {
             Fault::Inbound => self.ail(Ailment::Inbound),
             Fault::DamageTable => {
                 let (host, id) = self.victim()?;
-                self.cluster.damage_table(sim, host, self.random.random());
+                self.cluster.damage_table(sim, host, self.random.random()).then_some(())?;
                 self.image = Some(Image::Damaged(host, id));
                 Some(Undo::Restart(Vec::new()))
             }
