@@ -10,7 +10,7 @@
 //! acknowledge writes that the others do not have. So a leader answers reads and writes only while a majority of the voters, itself
 //! included, has its state.
 //!
-//! **Limit.** The hash covers what was written, not what lies on the disk. A wrong record is found when it is next changed: voters that
+//! **Limit.** The hash covers what was written, not what is on disk. A wrong record is found when it is next changed: voters that
 //! have another one do not acknowledge that entry. If the leader's is wrong, it commits nothing and is replaced (`stall`). Once the entry is
 //! committed it takes effect only where the record matches, so the hashes part, and the majority decides.
 //!

@@ -69,7 +69,7 @@ fn table_files(log: &LogStore, state: &StateStore) -> Result<Vec<PathBuf>, Stora
     Ok([log.table_files()?, state.table_files()?].concat())
 }
 
-/// Verifies these files of a data folder, taking `per_mb` for each MiB.
+/// Verifies these files of a data directory, taking `per_mb` for each MiB.
 async fn pass(
     data: &Path,
     mut files: Vec<PathBuf>,
