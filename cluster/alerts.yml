@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: The leader changed {{ $value | humanize }} times within an hour
 
-      # `dancu cluster status` warns at the same limit.
+      # `dancu cluster status` warns at the same limit, unless storage.low_disk_percent is set.
       - alert: DancuDiskFills
         expr: dancu_disk_free_bytes / dancu_disk_size_bytes < 0.1
         for: 15m

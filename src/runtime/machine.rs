@@ -81,6 +81,13 @@ pub struct DiskSpace {
     pub size: u64,
 }
 
+impl DiskSpace {
+    /// Whether less than `percent` of the disk is free. False for a disk of size 0, which has not been measured.
+    pub fn is_below(&self, percent: u32) -> bool {
+        u128::from(self.free) * 100 < u128::from(self.size) * u128::from(percent)
+    }
+}
+
 /// The space on the disk of a folder.
 ///
 /// # Errors

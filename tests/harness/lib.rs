@@ -195,8 +195,10 @@ impl Cluster {
         fleet.settings.raft.election_timeout_min_ms = 500;
         fleet.settings.raft.election_timeout_max_ms = 1000;
         if program == Place::default().program {
-            // A difference is an ERROR in the log. Earlier versions have no such setting.
+            // Earlier versions do not have these settings. A decision mismatch is an ERROR in the log.
             fleet.settings.raft.check_every_entries = 3;
+            // The status of a test cluster must not depend on how full the disk of the host is.
+            fleet.settings.storage.low_disk_percent = 0;
         }
         let certified = certify();
         fleet.secure(certified.issuer.clone());

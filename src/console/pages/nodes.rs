@@ -8,7 +8,7 @@ use axum::response::Response;
 use axum::routing::get;
 use dancu_proto::cluster::{CertificateStatus, Member, NodeRole, NodeState, NodeStatus, RoundTrip};
 use dancu_runtime::machine::now_ms;
-use dancu_ui::cluster::{Upgrade, advice, id, lag, name, state_word, trouble, under_way};
+use dancu_ui::cluster::{Upgrade, advice, id, is_disk_low, lag, name, state_word, trouble, under_way};
 use dancu_ui::json::word;
 use dancu_ui::language::{fill, tr};
 use dancu_ui::output::{binary, grouped};
@@ -117,7 +117,7 @@ fn state(node: &NodeStatus) -> Markup {
 fn disk(node: &NodeStatus) -> Markup {
     let used = node.disk_size_bytes.saturating_sub(node.disk_free_bytes);
     let Some(percent) = (used * 100).checked_div(node.disk_size_bytes) else { return html! { "–" } };
-    let class = if percent > 90 { "used bad" } else { "used" };
+    let class = if is_disk_low(node) { "used bad" } else { "used" };
     html! {
         span.share {
             svg viewBox="0 0 50 8" width="50" height="8" aria-hidden="true" {

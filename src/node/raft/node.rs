@@ -170,7 +170,7 @@ impl Node {
                 tracing::info!(peer_address = %node.member.peer_address, "waiting for a cluster: form one or add this node to one");
             }
         }
-        node.room.start(node.config.data_dir.clone(), node.metrics.clone(), node.peers_end.clone());
+        node.room.start(&node.config, node.metrics.clone(), node.peers_end.clone());
         if let Some(tls) = &node.tls {
             tls.watch(Circle::Peers, node.metrics.clone(), node.peers_end.clone());
         }

@@ -1,11 +1,12 @@
 //! Disk usage of a node's data folder and free space on its disk, measured periodically for status, metrics and log.
 
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
+use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::{self, DiskSpace, disk_space};
 use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
@@ -14,9 +15,6 @@ use tokio_util::sync::CancellationToken;
 /// The interval of measurements, at first and later. A new node's folder grows at once; no disk fills up within the later
 /// interval.
 const PERIODS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-
-/// At least one part in this many of the disk should be free; less causes a warning.
-const WANTED_FREE: u64 = 10;
 
 /// A measurement.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -30,10 +28,6 @@ pub struct Room {
 impl Room {
     fn of(folder: &Path) -> io::Result<Self> {
         Ok(Self { data: taken(folder)?, disk: disk_space(folder)? })
-    }
-
-    fn is_scarce(&self) -> bool {
-        self.disk.free < self.disk.size / WANTED_FREE
     }
 }
 
@@ -61,11 +55,12 @@ impl Measured {
         *self.0.lock()
     }
 
-    /// Measures `folder` until `end`.
-    pub fn start(self: &Arc<Self>, folder: PathBuf, metrics: Arc<Metrics>, end: CancellationToken) {
+    /// Measures the data directory until `end`.
+    pub fn start(self: &Arc<Self>, config: &NodeConfig, metrics: Arc<Metrics>, end: CancellationToken) {
+        let (folder, low_percent) = (config.data_dir.clone(), config.storage.low_disk_percent);
         let measured = self.clone();
         tokio::spawn(end.run_until_cancelled_owned(async move {
-            let (mut was_scarce, mut pause) = (None, PERIODS.0);
+            let (mut was_low, mut pause) = (None, PERIODS.0);
             loop {
                 let looked_at = folder.clone();
                 if let Ok(Ok(room)) = machine::blocking(move || Room::of(&looked_at)).await {
@@ -73,9 +68,9 @@ impl Measured {
                     metrics.data_bytes.set(room.data);
                     metrics.disk_free_bytes.set(room.disk.free);
                     metrics.disk_size_bytes.set(room.disk.size);
-                    if was_scarce != Some(room.is_scarce()) {
-                        log_room(&room);
-                        was_scarce = Some(room.is_scarce());
+                    let is_low = room.disk.is_below(low_percent);
+                    if was_low.replace(is_low) != Some(is_low) {
+                        log_room(&room, low_percent);
                     }
                 }
                 tokio::time::sleep(pause).await;
@@ -86,15 +81,15 @@ impl Measured {
 }
 
 /// Logs the measurement at the start, and whenever free space becomes scarce or sufficient.
-fn log_room(room: &Room) {
+fn log_room(room: &Room, low_percent: u32) {
     let mib = |bytes: u64| bytes >> 20;
     let (data_mib, free_mib, disk_mib) = (mib(room.data), mib(room.disk.free), mib(room.disk.size));
-    if room.is_scarce() {
+    if room.disk.is_below(low_percent) {
         tracing::warn!(
             data_mib,
             free_mib,
             disk_mib,
-            "less than a tenth of the disk is free: a node with a full disk leaves service. Free some space, or add a larger disk"
+            "less than {low_percent} % of the disk is free: a node with a full disk leaves service. Free some space, or add a larger disk"
         );
     } else {
         tracing::info!(data_mib, free_mib, disk_mib, "free space on the disk of the data folder");
@@ -115,12 +110,5 @@ mod tests {
         assert!(room.data >= before + 100_000, "{room:?}");
         assert!(room.disk.size >= room.disk.free && room.disk.size > 0, "{room:?}");
         assert!(Room::of(&folder.path().join("absent")).is_err());
-    }
-
-    #[test]
-    fn less_than_a_tenth_free_is_scarce() {
-        let room = |free| Room { data: 5, disk: DiskSpace { free, size: 1000 } };
-        assert!(room(99).is_scarce() && !room(100).is_scarce());
-        assert!(!Room::default().is_scarce(), "nothing was measured yet");
     }
 }

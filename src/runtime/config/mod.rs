@@ -142,7 +142,7 @@ documented! {
         /// Consensus and writes.
         #[serde(default)]
         pub raft: RaftConfig,
-        /// Memory for the databases.
+        /// Memory and disk space for the databases.
         #[serde(default)]
         pub storage: StorageConfig,
         /// Encryption of this node's disk. Without a key, values are stored unencrypted.
@@ -218,7 +218,7 @@ sections! {
         raise_level_after_ms: u64 = 3_600_000 => 0..=365 * 86_400_000,
     }
 
-    /// Memory for the databases.
+    /// Memory and disk space for the databases.
     storage: StorageConfig {
         /// Cache of blocks read from disk, in MiB. A quarter of the memory is a good value for a dedicated machine.
         /// Default: 256.
@@ -231,6 +231,9 @@ sections! {
         /// Rate at which all table files are read in the background to find damage, in MiB per second; 0 turns that off.
         /// The default covers 100 GiB in seven hours. Default: 4.
         scrub_mb_per_second: u32 = 4 => 0..=1 << 16,
+        /// The log, `dancu cluster status` and the console report low disk space when less than this percentage of the data
+        /// directory's disk is free; 0 turns the warning off. Default: 10.
+        low_disk_percent: u32 = 10 => 0..=99,
     }
 
     /// Encryption of this node's disk. Without a key, values are stored unencrypted.

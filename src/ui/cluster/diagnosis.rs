@@ -11,6 +11,8 @@
 mod tests;
 
 use dancu_proto::cluster::{NodeState, NodeStatus, StallCause};
+use dancu_runtime::config::StorageConfig;
+use dancu_runtime::machine::DiskSpace;
 
 use crate::language::{fill, tr};
 
@@ -187,6 +189,12 @@ impl Trouble {
     }
 }
 
+/// Whether a node has less free disk space than its setting `storage.low_disk_percent` requires.
+pub fn is_disk_low(node: &NodeStatus) -> bool {
+    let percent = node.low_disk_percent.unwrap_or(StorageConfig::default().low_disk_percent);
+    DiskSpace { free: node.disk_free_bytes, size: node.disk_size_bytes }.is_below(percent)
+}
+
 /// The problem of a node, if it has one.
 pub fn trouble(node: &NodeStatus) -> Option<Trouble> {
     let free = (node.disk_free_bytes * 100).checked_div(node.disk_size_bytes);
@@ -197,7 +205,7 @@ pub fn trouble(node: &NodeStatus) -> Option<Trouble> {
         _ if cannot_store(node) || stall(node) == Some(StallCause::AuditDisk) => Some(Trouble::DiskStalled),
         _ if !node.not_ready.is_empty() => Some(Trouble::NotReady),
         _ if node.stall.is_some() => Some(Trouble::Stalled),
-        _ if free.is_some_and(|free| free < 10) => free.map(Trouble::DiskFills),
+        _ if is_disk_low(node) => free.map(Trouble::DiskFills),
         _ => node.backup.as_ref().filter(|backup| !backup.problem.is_empty()).map(|_| Trouble::Backup),
     }
 }

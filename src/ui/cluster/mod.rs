@@ -7,7 +7,7 @@ pub mod status;
 pub mod upgrade;
 
 pub use advice::{Advice, Place, Urgency, advice};
-pub use diagnosis::{Diagnosis, Finding, id, is_electing, leader_id, name, trouble};
+pub use diagnosis::{Diagnosis, Finding, id, is_disk_low, is_electing, leader_id, name, trouble};
 pub use status::{lag, node_json, state_word, status_text, under_way};
 pub use upgrade::Upgrade;
 

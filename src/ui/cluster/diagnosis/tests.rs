@@ -105,6 +105,18 @@ fn leader_unreachable_from_the_contacted_node_counts() {
 }
 
 #[test]
+fn low_disk_space_follows_the_setting_of_the_node() {
+    let finding = |free, low_disk_percent| {
+        let node = nodes(&[Leader], &[]).remove(0);
+        let node = NodeStatus { disk_size_bytes: 1000, disk_free_bytes: free, low_disk_percent, ..node };
+        Diagnosis::of_node(&node).finding
+    };
+    assert_eq!([finding(99, None), finding(100, None)], [Finding::Trouble, Finding::Well]);
+    assert_eq!([finding(249, Some(25)), finding(250, Some(25))], [Finding::Trouble, Finding::Well]);
+    assert_eq!(finding(0, Some(0)), Finding::Well);
+}
+
+#[test]
 fn answering_node_may_have_a_problem() {
     let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
     (cluster[1].disk_size_bytes, cluster[1].disk_free_bytes) = (1000, 100);
