@@ -30,7 +30,7 @@ calls! {
     /// Lists the procedures and their fields.
     ///
     /// # Errors
-    /// Only when no endpoint answers within the deadline.
+    /// Only when no endpoint responds within the deadline.
     ask attribute_sets() -> Vec<AttributeSet> =
         list_attribute_sets(ListAttributeSetsRequest {}).map(|answer| answer.sets);
 

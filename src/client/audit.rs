@@ -1,4 +1,4 @@
-//! Calls on the audit trail, over connections with an auditor's certificate, and an agency's to disclose accesses.
+//! Audit trail calls. They use the auditor's certificate, except for [`Client::disclose_accesses`], which an agency calls.
 
 use dancu_proto::registry::audit_client::AuditClient;
 use dancu_proto::registry::{
@@ -14,7 +14,8 @@ use super::{Client, ClientError};
 calls! {
     registry::audit_client::AuditClient;
 
-    /// One page of the accesses to a person, newest first, after the token `page`. Only central nodes have them.
+    /// Returns one page of the accesses to a person, newest first, continuing from the page token `page`. Only central nodes
+    /// serve this call.
     ///
     /// # Errors
     /// `CLUSTER_STATE` at a provincial node; as [`Client::read`].
@@ -26,35 +27,37 @@ calls! {
     ) -> AccessHistoryResponse =
         access_history(AccessHistoryRequest { key: Some(key), limit, page, options: Some(options) });
 
-    /// One page of the accesses to the person for whom the agency asks, newest first, after the token `page`.
+    /// Returns one page of the accesses to a person on whose behalf the agency asks, newest first, continuing from the page token
+    /// `page`.
     ///
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`; as [`Client::access_history`].
     read disclose_accesses(key: PersonKey, limit: u32, page: bytes::Bytes) -> DiscloseAccessesResponse =
         disclose_accesses(DiscloseAccessesRequest { key: Some(key), limit, page });
 
-    /// One page of the accesses that match a query, newest first. The context of the request is filled in.
+    /// Returns one page of the accesses that match a query, newest first. The client fills in the request's context.
     ///
     /// # Errors
     /// As [`Client::access_history`].
     audit query_accesses(request: QueryAccessesRequest) -> QueryAccessesResponse =
         query(QueryAccessesRequest { ..request });
 
-    /// The newest checkpoint of a node's log; 0 means the answering node.
+    /// Returns the latest checkpoint of a node's audit log. A `node_id` of 0 means the responding node.
     ///
     /// # Errors
-    /// `ACCESS_UNKNOWN` when it has none.
+    /// `ACCESS_UNKNOWN` if the log has no checkpoint.
     audit checkpoint(node_id: u64) -> Checkpoint =
         get_checkpoint(GetCheckpointRequest { node_id }).map(|answer| answer.checkpoint.unwrap_or_default());
 
-    /// A record of a node's log, with its inclusion proof. The caller must verify the proof.
+    /// Returns a record of a node's audit log with its inclusion proof. The caller must verify the proof.
     ///
     /// # Errors
-    /// `ACCESS_UNKNOWN` if the answering node does not have it, or no checkpoint covers it yet.
+    /// `ACCESS_UNKNOWN` if the responding node does not have the record, or no checkpoint covers it yet.
     audit prove_inclusion(node_id: u64, position: u64) -> ProveInclusionResponse =
         prove_inclusion(ProveInclusionRequest { node_id, position });
 
-    /// The consistency proof that a node's log extends the log of an earlier size. The caller must verify the proof.
+    /// Returns a consistency proof that a node's audit log extends its first `earlier_size` records. The caller must verify the
+    /// proof.
     ///
     /// # Errors
     /// As [`Client::prove_inclusion`].
@@ -63,8 +66,9 @@ calls! {
 }
 
 impl Client {
-    /// The context of an auditor, who acts for no agency. A plaintext listener does not distinguish callers.
-    fn auditor(&self) -> RequestContext {
+    /// The request context for an auditor, who does not act for an agency. Without TLS the agency id is kept, because a plaintext
+    /// listener does not distinguish callers.
+    fn auditor_context(&self) -> RequestContext {
         let mut context = self.context();
         if !self.options.certificates.is_empty() {
             context.agency_id.clear();
@@ -72,7 +76,8 @@ impl Client {
         context
     }
 
-    /// Streams a node's log from a position on, from one node. If the stream breaks, the caller must start another one.
+    /// Streams a node's audit log, starting at position `from`. There is no failover: if the stream breaks, the caller must open
+    /// a new one.
     ///
     /// # Errors
     /// As [`Client::prove_inclusion`].
@@ -81,7 +86,7 @@ impl Client {
         node_id: u64,
         from: u64,
     ) -> Result<Streaming<ExportAccessesResponse>, ClientError> {
-        let request = ExportAccessesRequest { context: Some(self.auditor()), node_id, from };
+        let request = ExportAccessesRequest { context: Some(self.auditor_context()), node_id, from };
         let send = send!(self, AuditClient.export);
         self.call(|target| &target.auditors, Kind::LongRead, request, send).await
     }

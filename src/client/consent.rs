@@ -1,4 +1,4 @@
-//! Calls on the consents of people.
+//! Calls that grant, withdraw, check and list a person's consents.
 
 use dancu_proto::registry::{ConsentRecord, ConsentResponse, PersonKey};
 
@@ -15,7 +15,7 @@ calls! {
     write grant_consent(key: PersonKey, consent: ConsentRecord) -> ConsentResponse =
         grant(GrantConsentRequest { key: Some(key), consent: Some(consent) });
 
-    /// Withdraws a consent. After the answer, no node accepts it any more.
+    /// Withdraws a consent. Once the call has returned, no node accepts the consent any more.
     ///
     /// # Errors
     /// `CONSENT_UNKNOWN`, or an unknown outcome.
@@ -25,13 +25,13 @@ calls! {
     /// Returns whether a consent is valid.
     ///
     /// # Errors
-    /// `CONSENT_UNKNOWN`; when no endpoint answers within the deadline.
+    /// `CONSENT_UNKNOWN`; when no endpoint responds within the deadline.
     read check_consent(consent_id: String) -> ConsentResponse = check(CheckConsentRequest { consent_id });
 
-    /// All consents of a person.
+    /// Lists all consents of a person.
     ///
     /// # Errors
-    /// `OPERATION_NOT_PERMITTED`, `PERSON_NOT_FOUND`; when no endpoint answers within the deadline.
+    /// `OPERATION_NOT_PERMITTED`, `PERSON_NOT_FOUND`; when no endpoint responds within the deadline.
     read list_consents(key: PersonKey) -> Vec<ConsentRecord> =
         list(ListConsentsRequest { key: Some(key) }).map(|answer| answer.consents);
 }

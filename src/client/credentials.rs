@@ -1,4 +1,4 @@
-//! Calls on credentials, and on electronic identity accounts.
+//! Calls that manage credentials and electronic identity accounts.
 
 use dancu_proto::registry::{
     Credential, CredentialKey, EidLevel, PartialDate, PersonKey, ReadCredentialsResponse, ReadEidResponse,
@@ -9,7 +9,7 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    /// Credentials: cards, licences and certificates.
+    /// Credentials: cards, licenses and certificates.
     registry::credentials_client::CredentialsClient;
 
     /// Adds a credential to a person.
@@ -61,7 +61,7 @@ calls! {
     /// The electronic identity account.
     registry::eid_account_client::EidAccountClient;
 
-    /// Opens the account or changes its level. The person's age on the day `on` counts.
+    /// Opens the account or changes its level. Age requirements are checked against the person's age on the date `on`.
     ///
     /// # Errors
     /// `EID_LOCKED`, `EVENT_CONFLICT` without the card or the age that the level needs, `PERSON_INACTIVE`, `PERSON_NOT_FOUND`,

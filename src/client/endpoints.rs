@@ -1,8 +1,8 @@
-//! The endpoints of a client: one lazily connected channel for each node, the one that answered last, and the leader.
+//! Endpoint selection: holds lazily connected channels to each node, and tracks the node that responded last and the leader.
 //!
-//! Any node accepts a write, but one that does not lead forwards it, and its answer names the leader. Later writes go there at
-//! once, if it is one of the endpoints, because to forward them takes processor time and a round trip. A leader that this client
-//! cannot reach, unlike the nodes, is left alone until another node leads.
+//! Any node accepts a write. A follower or learner forwards it to the leader and returns the leader's address with the response.
+//! If that address is one of the endpoints, the client sends later writes there directly, because forwarding costs CPU time and a
+//! round trip. If the nodes can reach the leader but this client cannot, the client stops trying it until the leader changes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -18,48 +18,47 @@ use tonic::transport::{Channel, Endpoint};
 use super::retry::Kind;
 use super::{Certificates, ClientError};
 
-/// Time limit for opening a TCP connection.
+/// Timeout for opening a TCP connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Interval of probes on an idle connection.
+/// Interval between keepalive pings on an idle connection.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
-/// The connection is closed if a probe is not answered within this time, so that a dead link is detected before the
-/// next call.
+/// The connection is closed if a ping is not acknowledged within this time, so that a dead link is detected before the next call.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The index of no node.
+/// Sentinel index that means "no node".
 const NONE: usize = usize::MAX;
 
-/// One node.
+/// One endpoint and its channels, one for each client certificate.
 #[derive(Debug, Clone)]
 pub(super) struct Target {
     /// `host:port`.
     pub address: String,
-    /// Its connection for calls on people.
+    /// The channel for registry calls.
     pub channel: Channel,
-    /// Its connection for calls on the cluster.
+    /// The channel for cluster administration calls.
     pub operators: Channel,
-    /// Its connection for calls on the audit trail.
+    /// The channel for audit trail calls.
     pub auditors: Channel,
-    /// Its index in the list.
+    /// The position of this target in `Endpoints::targets`.
     index: usize,
 }
 
-/// All nodes, and the indexes of some.
+/// All known endpoints, and the state that decides which one gets the next call.
 #[derive(Debug)]
 pub(super) struct Endpoints {
     targets: RwLock<Vec<Target>>,
-    /// The one that answered last.
+    /// Index of the endpoint that responded last.
     current: AtomicUsize,
-    /// The leader, if an answer named it.
+    /// Index of the leader, if a response has reported it.
     leader: AtomicUsize,
-    /// A leader that did not answer.
+    /// Index of a leader that did not respond to this client.
     unreachable_leader: AtomicUsize,
     was_reached: AtomicBool,
     certificates: Certificates,
 }
 
 impl Endpoints {
-    /// One target per address, in the given order.
+    /// Creates one target per address, in the given order.
     pub fn new(addresses: Vec<String>, certificates: Certificates) -> Result<Self, ClientError> {
         if addresses.is_empty() {
             return Err(ClientError::invalid(
@@ -81,7 +80,7 @@ impl Endpoints {
         Ok(endpoints)
     }
 
-    /// Adds a node unless it is known. True if it was new.
+    /// Adds an endpoint unless it is already known. Returns whether it was new.
     pub fn add(&self, address: &str) -> Result<bool, ClientError> {
         let address = bare(address);
         let Certificates { agency, operator, auditor } = &self.certificates;
@@ -100,16 +99,16 @@ impl Endpoints {
         Ok(true)
     }
 
-    /// The node for a call: the leader for a write, if it is known, else the current one.
+    /// Picks the endpoint for a call: the leader for a write, if it is known, and otherwise the current endpoint.
     pub fn choose(&self, kind: Kind) -> Target {
         let targets = self.targets.read();
         let leader = targets.get(self.leader.load(Ordering::Relaxed)).filter(|_| kind == Kind::Write);
         leader.unwrap_or_else(|| &targets[self.current.load(Ordering::Relaxed) % targets.len()]).clone()
     }
 
-    /// Moves on to the next node after `failed` refused a call, or did not even answer, for all clones. Does nothing if another
-    /// call has already moved on.
-    pub fn leave(&self, failed: &Target, answered: bool) {
+    /// Fails over to the next endpoint after `failed` refused a call or did not respond. This affects all clones of the client.
+    /// Does nothing if another call has already failed over.
+    pub fn fail_over(&self, failed: &Target, answered: bool) {
         let (failed, next) = (failed.index, (failed.index + 1) % self.len());
         let _ = self.current.compare_exchange(failed, next, Ordering::Relaxed, Ordering::Relaxed);
         let led = self.leader.compare_exchange(failed, NONE, Ordering::Relaxed, Ordering::Relaxed).is_ok();
@@ -118,7 +117,7 @@ impl Endpoints {
         }
     }
 
-    /// Notes the leader that the answer to a write names. It names none if the answering node leads.
+    /// Records the leader address from the response to a write. The address is absent if the responding node is the leader.
     pub fn learn_leader(&self, answer: &MetadataMap) {
         let leader = match answer.get(LEADER_ADDRESS).and_then(|address| address.to_str().ok()) {
             Some(address) => self.targets.read().iter().position(|known| known.address == address),
@@ -131,15 +130,15 @@ impl Endpoints {
         }
     }
 
-    /// Notes that a node has answered.
-    pub fn reached(&self) {
-        // Written only once, because all calls would contend for the cache line otherwise.
+    /// Records that a node has responded.
+    pub fn mark_reached(&self) {
+        // Write the flag only once; otherwise all calls would contend for its cache line.
         if !self.was_reached() {
             self.was_reached.store(true, Ordering::Relaxed);
         }
     }
 
-    /// Whether any node has answered yet.
+    /// Whether any node has responded yet.
     pub fn was_reached(&self) -> bool {
         self.was_reached.load(Ordering::Relaxed)
     }
@@ -149,7 +148,7 @@ impl Endpoints {
         self.targets.read().len()
     }
 
-    /// Their addresses, starting with the current one.
+    /// The addresses of all endpoints, starting with the current one.
     pub fn addresses(&self) -> Vec<String> {
         let targets = self.targets.read();
         let mut addresses: Vec<String> = targets.iter().map(|target| target.address.clone()).collect();
@@ -158,7 +157,8 @@ impl Endpoints {
     }
 }
 
-/// An address as people write or copy it: ` https://host:port/`. Whether the connection has TLS depends on the certificates.
+/// Reduces an address as users type or paste it, such as ` https://host:port/`, to `host:port`. The scheme is ignored: the
+/// certificates decide whether the connection uses TLS.
 pub fn bare(address: &str) -> &str {
     let address = address.trim();
     let (scheme, rest) = address.split_once("://").unwrap_or(("", address));
@@ -166,8 +166,8 @@ pub fn bare(address: &str) -> &str {
     if is_web { rest.trim_end_matches('/') } else { address.trim_end_matches('/') }
 }
 
-/// A connection to a node at `host:port`, with TLS if `tls` is given, and with this client's settings. The first call
-/// opens it. For callers that need single calls without retries.
+/// Creates a channel to the node at `host:port` with this client's transport settings, using TLS if `tls` is given. The channel
+/// connects on first use. Intended for callers that need single calls without retries.
 ///
 /// # Errors
 /// `FIELD_INVALID` when the address is not `host:port`.
@@ -178,7 +178,7 @@ pub fn channel(address: &str, tls: Option<&Arc<Tls>>) -> Result<Channel, ClientE
     let has_port = address
         .rsplit_once(':')
         .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-    // Anything else would be taken for a host: "ftp://node:7001" for the host "ftp".
+    // Reject anything else, which would be parsed as a host name: "ftp://node:7001" would connect to the host "ftp".
     if !has_port || address.contains(['/', '@', ' ']) {
         return Err(malformed(()));
     }
@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_understood_as_people_write_them() {
+    fn scheme_and_whitespace_are_stripped_from_addresses() {
         for written in [
             "node:7001",
             " node:7001",

@@ -1,4 +1,4 @@
-//! The error of a failed call: the reason, the possible effect of a write, and what to do next.
+//! [`ClientError`]: why a call failed, whether a write may have been applied, and what to do next.
 
 use std::collections::HashMap;
 use std::error::Error as _;
@@ -14,11 +14,11 @@ use tonic_types::StatusExt;
 pub enum Outcome {
     /// Nothing was applied.
     NotApplied,
-    /// It may have been applied, or may still be. Repeat it with the same request id to get its answer.
+    /// The write may have been applied, or may still be. Retry it with the same request id to get its result.
     Unknown,
 }
 
-/// A failed call. Its text says what happened, what is safe and what to do next; it never contains personal data.
+/// A failed call. The message says what happened, what is safe and what to do next; it never contains personal data.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{message}")]
 pub struct ClientError {
@@ -32,7 +32,7 @@ pub struct ClientError {
 }
 
 impl ClientError {
-    /// The registry's reason; `Unspecified` if no node gave one, because none was reached or the peer is not dancu.
+    /// The registry's error reason. `Unspecified` if no node returned one, because none was reached or the server is not dancu.
     pub fn reason(&self) -> ErrorReason {
         self.reason
     }
@@ -42,17 +42,17 @@ impl ClientError {
         self.code
     }
 
-    /// The message alone.
+    /// The error message.
     pub fn message(&self) -> &str {
         &self.message
     }
 
-    /// The invalid field as a dotted path; empty if there is no single one.
+    /// The invalid field as a dotted path; empty if the error is not about a single field.
     pub fn field(&self) -> &str {
         &self.field
     }
 
-    /// The time after which the server wants the call to be repeated, if it named one.
+    /// How long the server asked the client to wait before retrying, if it did.
     pub fn retry_after(&self) -> Option<Duration> {
         self.retry_after
     }
@@ -62,7 +62,7 @@ impl ClientError {
         self.outcome
     }
 
-    /// True when a write may have been applied although it failed: repeat it with the same request id.
+    /// Whether a write may have been applied although the call failed. If so, retry it with the same request id.
     pub fn is_unknown(&self) -> bool {
         self.outcome == Outcome::Unknown
     }
@@ -72,7 +72,7 @@ impl ClientError {
         self.metadata.get("current_record_revision")?.parse().ok()
     }
 
-    /// `DOUBTFUL`: signs that the write is a mistake. If it is right, repeat it with these in
+    /// `DOUBTFUL`: the plausibility warnings. If the write is correct, send it again with these warnings in
     /// `RequestContext::confirmed` and a new request id.
     pub fn doubts(&self) -> Vec<Doubt> {
         let named = self.metadata.get("doubts").into_iter().flat_map(|names| names.split(','));
@@ -89,18 +89,18 @@ impl ClientError {
         self.metadata.get("until_ms")?.parse().ok()
     }
 
-    /// `REVISION_LOST`: the last revision that the new cluster has from the earlier one.
+    /// `REVISION_LOST`: the last revision that the new cluster inherited from the earlier one.
     pub fn last_revision(&self) -> Option<u64> {
         self.metadata.get("last_revision")?.parse().ok()
     }
 
-    /// The registry's revision of a negative answer: a read that found no person, or a rejected write.
+    /// The registry revision at which a read found no person or a write was rejected.
     pub fn revision(&self) -> Option<u64> {
         self.metadata.get("revision")?.parse().ok()
     }
 
-    /// An error that did not come from a node.
-    fn own(reason: ErrorReason, code: Code, message: String) -> Self {
+    /// An error that originates in the client, not in a node.
+    fn local(reason: ErrorReason, code: Code, message: String) -> Self {
         Self {
             reason,
             code,
@@ -112,15 +112,15 @@ impl ClientError {
         }
     }
 
-    /// An argument that this client rejected without sending a call.
+    /// An invalid argument, which the client rejects without sending a request.
     pub(super) fn invalid(field: &str, message: &str) -> Self {
         let error =
-            Self::own(ErrorReason::FieldInvalid, Code::InvalidArgument, format!("{field}: {message}"));
+            Self::local(ErrorReason::FieldInvalid, Code::InvalidArgument, format!("{field}: {message}"));
         Self { field: field.to_owned(), ..error }
     }
 
-    /// The error in a node's answer.
-    pub(super) fn answered(status: &Status) -> Self {
+    /// Converts the gRPC status of a failed attempt.
+    pub(super) fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == "dancu");
         let field = details
@@ -140,11 +140,11 @@ impl ClientError {
 
     /// No endpoint can be reached, and another attempt would not help.
     pub(super) fn unreachable(message: String, unknown: bool) -> Self {
-        let error = Self::own(ErrorReason::Unspecified, Code::Unavailable, message);
-        if unknown { error.in_doubt() } else { error }
+        let error = Self::local(ErrorReason::Unspecified, Code::Unavailable, message);
+        if unknown { error.after_unknown_attempt() } else { error }
     }
 
-    /// All attempts failed; this is the error of the last one.
+    /// Turns the last attempt's error into the call's error when the deadline leaves no time for another attempt.
     pub(super) fn exhausted(mut self, tried: &[String], deadline: Duration, unknown: bool) -> Self {
         let tried = tried.join(", ");
         let next = if unknown {
@@ -161,8 +161,8 @@ impl ClientError {
         self
     }
 
-    /// The last attempt was refused before the node checked whether an earlier one had been applied.
-    pub(super) fn in_doubt(mut self) -> Self {
+    /// Marks the outcome as unknown: the last attempt was refused before a node checked whether an earlier one had been applied.
+    pub(super) fn after_unknown_attempt(mut self) -> Self {
         self.outcome = Outcome::Unknown;
         self.message = format!(
             "{}. An earlier attempt of this write may have been applied: repeat it with the same request id, that gives its answer",
@@ -171,8 +171,8 @@ impl ClientError {
         self
     }
 
-    /// The connection broke during a call that must not be repeated.
-    pub(super) fn once(mut self) -> Self {
+    /// Marks the outcome as unknown: the response to a call that must not be retried was lost.
+    pub(super) fn not_retryable(mut self) -> Self {
         self.outcome = Outcome::Unknown;
         self.message = format!(
             "{}. It is not known whether this took effect: look at the cluster's status before repeating it.",
@@ -182,7 +182,7 @@ impl ClientError {
     }
 }
 
-/// The message of a status, with its causes if it was created on this machine: "transport error" alone is no help.
+/// The message of a status, followed by its causes if it was created locally: "transport error" alone does not help anyone.
 fn with_causes(status: &Status) -> String {
     let mut text = status.message().to_owned();
     let mut cause = status.source();

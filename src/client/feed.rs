@@ -1,4 +1,4 @@
-//! Follows a feed: receives messages from any node, each continuing after the previous one.
+//! Change feeds: following a feed with failover between nodes ([`FeedSession`]), and the operator's calls that manage feeds.
 
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::{
@@ -7,14 +7,14 @@ use dancu_proto::registry::{
 use tonic::{Status, Streaming};
 
 use super::endpoints::Target;
-use super::retry::{Attempts, Kind, hung};
+use super::retry::{Attempts, Kind, timed_out};
 use super::{Client, ClientError};
 
-/// Time limit for a message, in attempt time-outs: normally there is one every second, but a page of a snapshot may
-/// take longer.
-const ATTEMPTS: u32 = 3;
+/// How long to wait for a message, as a multiple of the attempt timeout. A message normally arrives every second, but a page of a
+/// snapshot may take longer.
+const MESSAGE_TIMEOUT_FACTOR: u32 = 3;
 
-/// A followed feed. After a connection breaks, it continues at the next node, after the last returned message.
+/// A subscription to a feed. If the connection breaks, the session resumes at the next node, after the last message it returned.
 #[derive(Debug)]
 pub struct FeedSession {
     client: Client,
@@ -23,7 +23,8 @@ pub struct FeedSession {
 }
 
 impl Client {
-    /// Follows a feed of this client's agency: from the cursor of the last message that was stored, or from a snapshot.
+    /// Follows a feed of this client's agency, from the cursor of the last message that the caller stored, or from a snapshot if
+    /// there is no cursor.
     pub fn follow(&self, feed: &str, cursor: Option<FeedCursor>) -> FeedSession {
         let request = FollowRequest { context: Some(self.context()), feed: feed.to_owned(), cursor };
         FeedSession { client: self.clone(), request, stream: None }
@@ -33,10 +34,11 @@ impl Client {
 calls! {
     registry::change_feed_client::ChangeFeedClient;
 
-    /// Puts a feed under its name.
+    /// Creates a feed, or replaces the feed with the same name.
     ///
     /// # Errors
-    /// `FIELD_INVALID`; the refusals of the agency's licence; `CLUSTER_STATE` while the cluster is being upgraded.
+    /// `FIELD_INVALID`; an authorization error if the agency's permissions do not cover the feed; `CLUSTER_STATE` while the
+    /// cluster is being upgraded.
     put put_feed(feed: Feed) -> PutPolicyResponse = put_feed(PutFeedRequest { feed: Some(feed) });
 
     /// Deletes a feed. Deleting a missing one succeeds.
@@ -46,19 +48,19 @@ calls! {
     put delete_feed(name: &str) -> PutPolicyResponse =
         delete_feed(DeleteFeedRequest { name: name.to_owned() });
 
-    /// All feeds, with the streams that follow them at the answering node.
+    /// Lists all feeds, with the consumers that are connected to the responding node.
     ///
     /// # Errors
-    /// When no endpoint answers within the deadline.
+    /// When no endpoint responds within the deadline.
     inspect list_feeds() -> ListFeedsResponse = list_feeds(ListFeedsRequest {});
 }
 
 impl FeedSession {
-    /// Waits for the next message: people and changes in order, or an empty message after a second without changes.
-    /// Store its items and its cursor in one transaction.
+    /// Waits for the next message: people and changes in order, or an empty message after a second without changes. Store the
+    /// message's items and its cursor in one transaction.
     ///
     /// # Errors
-    /// A rejection by the server, for example `AGENCY_SUSPENDED`; or no endpoint answered within the client's deadline.
+    /// A rejection by the server, for example `AGENCY_SUSPENDED`; or no endpoint responded within the client's deadline.
     /// The session stays usable.
     pub async fn next(&mut self) -> Result<FollowResponse, ClientError> {
         let mut attempts = Attempts::new(Kind::Read, self.client.options.deadline);
@@ -69,7 +71,7 @@ impl FeedSession {
             };
             let status = match self.attempt(&target, &attempts).await {
                 Ok(message) => {
-                    self.client.endpoints.reached();
+                    self.client.endpoints.mark_reached();
                     self.request.cursor.clone_from(&message.cursor);
                     return Ok(message);
                 }
@@ -77,13 +79,13 @@ impl FeedSession {
             };
             self.stream = None;
             let client = self.client.clone();
-            tokio::time::sleep(client.after(&mut attempts, &target, &status).await?).await;
+            tokio::time::sleep(client.retry_delay(&mut attempts, &target, &status).await?).await;
         }
     }
 
     async fn attempt(&mut self, target: &Target, attempts: &Attempts) -> Result<FollowResponse, Status> {
         let client = &self.client;
-        let timeout = attempts.remaining().min(client.options.attempt_timeout * ATTEMPTS);
+        let timeout = attempts.remaining().min(client.options.attempt_timeout * MESSAGE_TIMEOUT_FACTOR);
         let open = send!(client, ChangeFeedClient.follow);
         let message = async {
             if self.stream.is_none() {
@@ -94,7 +96,7 @@ impl FeedSession {
         };
         match tokio::time::timeout(timeout, message).await {
             Ok(message) => message?.ok_or_else(|| Status::unavailable("the node ended the feed")),
-            Err(_) => Err(hung(target, timeout)),
+            Err(_) => Err(timed_out(target, timeout)),
         }
     }
 }

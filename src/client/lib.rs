@@ -1,40 +1,42 @@
-//! The typed client: one object for any number of nodes, every call retried safely until its deadline.
+//! The typed client for a dancu cluster. One [`Client`] talks to any number of nodes and safely retries each call until its
+//! deadline.
 //!
-//! This crate owns failover and retries. It must not know the rules of the register or a node's internals, so that a service can
-//! use it without RocksDB.
+//! This crate owns failover and retries. It must not depend on the registry's rules or on a node's internals, so that a service
+//! can use it without RocksDB.
 //!
 //! ```text
-//! Client ─ call ─> attempt at the endpoint that answered last
-//!                    │ answer, or a rejection ───────────────> the caller
-//!                    │ refused, hung, no quorum, node fault
-//!                    └> next endpoint, same request id ─> ...  until the deadline, or until no endpoint can be reached for good
+//! Client ─ call ─> attempt at the endpoint that responded last
+//!                    │ response or rejection ─────────────────> the caller
+//!                    │ refused, timed out, no quorum, node fault
+//!                    └> next endpoint, same request id ─> ...  until the deadline, or until all endpoints fail permanently
 //! ```
 //!
-//! * **Any node accepts any call.** The client stays with the endpoint that answered last, and moves on if that one fails. Nodes
-//!   forward writes to the leader, and name it: then the client sends its writes there.
-//! * **Retries are safe.** A write has a request id. The registry applies each (agency, request id) at most once, and
-//!   answers repetitions with the first reply. Reads have no effect. So both are repeated with the same id if an answer
-//!   is lost. Changes of the cluster's members ([`Client::init`], [`Client::add_node`], ...) have no such id, and are
-//!   repeated only if they certainly never left this machine.
-//! * **A write has three outcomes:** applied; not applied; and *unknown*, if the deadline passed after the write may
-//!   have reached a node ([`ClientError::is_unknown`]). To resolve an unknown outcome, repeat the write with the same
-//!   context: because of its request id, it returns the answer of the first attempt.
-//! * **A hanging node costs one attempt.** An attempt has the time limit [`ClientOptions::attempt_timeout`] instead of
-//!   the whole deadline, and sends it to the server.
+//! * **Any node accepts any call.** The client keeps using the endpoint that responded last, and fails over if that endpoint
+//!   fails. Nodes forward writes to the leader and return its address, after which the client sends writes to the leader
+//!   directly.
+//! * **Retries are safe.** Every write has a request id. The registry applies each (agency, request id) pair at most once, and
+//!   returns the first response for any retry. Reads have no effect. The client therefore retries both, with the same id, if a
+//!   response is lost. Membership changes ([`Client::init`], [`Client::add_node`], ...) have no request id, and are retried only
+//!   if they certainly were not carried out.
+//! * **A write has three outcomes:** applied; not applied; and *unknown*, if the deadline passed after the write may have reached
+//!   a node ([`ClientError::is_unknown`]). To resolve an unknown outcome, retry the write with the same context: the request id
+//!   makes it return the result of the first attempt.
+//! * **A hung node costs one attempt.** Each attempt is limited by [`ClientOptions::attempt_timeout`] rather than by the whole
+//!   deadline. The client also sends this timeout to the server.
+//! * **Authentication.** Nodes require the certificates in [`ClientOptions::certificates`]: an agency's for registry calls, an
+//!   operator's for cluster administration, and an auditor's for the audit trail. A node must present a certificate for the host
+//!   name of its endpoint.
+//! * **Cluster identity.** Each call carries the id of the cluster that responded last. A node of a cluster that was abandoned in
+//!   a recovery refuses such a call, and the client fails over. A request for a revision that was lost with the abandoned cluster
+//!   is rejected with `REVISION_LOST`.
 //!
-//! * **Authentication.** Nodes require the certificates in [`ClientOptions::certificates`]: an agency's for calls on
-//!   people, an operator's for the cluster, an auditor's for the audit trail. A node must present a certificate for the
-//!   host of its endpoint.
-//!
-//! * **Cluster identity.** Calls name the cluster that answered last. A node of an abandoned cluster refuses such a
-//!   call, and the client moves on. A revision that was lost with an abandoned cluster is rejected as `REVISION_LOST`.
-//!
-//! Deliberately absent: hedged requests, and a cache of answers.
+//! Deliberately absent: hedged requests and a response cache.
 
-// Other programs use it. The code behind it documents what its names do not say.
+// Other programs use this crate, so every public item is documented. Private items are documented where their names do not
+// suffice.
 #![warn(missing_docs)]
 
-/// Creates the future of one attempt: a stub for the channel, and its method.
+/// Builds the closure that sends one attempt: it creates a gRPC stub on the given channel and calls the method.
 macro_rules! send {
     ($self:ident, $($stub:ident)::+ . $method:ident) => {{
         let limit = $self.options.max_message_bytes;
@@ -46,18 +48,18 @@ macro_rules! send {
     }};
 }
 
-/// Makes functions of [`Client`] from a table of a service's methods, whose requests are messages of its package. The kind of a
-/// function says who calls, and whether the call is repeated after a lost answer:
+/// Generates [`Client`] methods from a table of a service's RPCs. The request messages must be in the service's package. Each
+/// entry starts with a kind, which selects the channel and the request context, and says whether to retry after a lost response:
 ///
-/// | kind | connection | context of the request | repeated |
+/// | kind | channel | request context | retried |
 /// |---|---|---|---|
-/// | `read` | an agency's | the client's | yes |
-/// | `write` | an agency's | the function's first argument, `context` | yes, with its request id |
-/// | `ask` | an agency's | none | yes |
-/// | `audit` | an auditor's | the client's | yes |
-/// | `inspect` | an operator's | none | yes |
-/// | `put` | an operator's | none | yes, which changes nothing |
-/// | `operate` | an operator's | none | no |
+/// | `read` | agency | from the client's options | yes |
+/// | `write` | agency | the method's first argument, `context` | yes, with the same request id |
+/// | `ask` | agency | none | yes |
+/// | `audit` | auditor | from the client's options | yes |
+/// | `inspect` | operator | none | yes |
+/// | `put` | operator | none | yes, because it is idempotent |
+/// | `operate` | operator | none | no |
 macro_rules! calls {
     (
         $(#[$about:meta])*
@@ -79,12 +81,12 @@ macro_rules! calls {
     };
 }
 
-/// One function: see [`calls!`]. Each kind is its context, given or made, the connection, and the effect of repeating it.
+/// Generates one method for [`calls!`]. Each kind expands to `[context argument] [method that builds the context] channel Kind`.
 macro_rules! function {
     (read $($rest:tt)*) => { function! { [] [context] channel Read; $($rest)* } };
     (write $($rest:tt)*) => { function! { [context] [] channel Write; $($rest)* } };
     (ask $($rest:tt)*) => { function! { [] [] channel Read; $($rest)* } };
-    (audit $($rest:tt)*) => { function! { [] [auditor] auditors Read; $($rest)* } };
+    (audit $($rest:tt)*) => { function! { [] [auditor_context] auditors Read; $($rest)* } };
     (inspect $($rest:tt)*) => { function! { [] [] operators Read; $($rest)* } };
     (put $($rest:tt)*) => { function! { [] [] operators Write; $($rest)* } };
     (operate $($rest:tt)*) => { function! { [] [] operators Once; $($rest)* } };
@@ -151,20 +153,20 @@ use lineage::KnownCluster;
 /// The client certificates. Without any, the client uses plaintext, which only test nodes on the same machine accept.
 #[derive(Debug, Clone, Default)]
 pub struct Certificates {
-    /// For calls on people.
+    /// For registry calls.
     pub agency: Option<Arc<Tls>>,
-    /// For calls on the cluster.
+    /// For cluster administration calls.
     pub operator: Option<Arc<Tls>>,
-    /// For calls on the audit trail.
+    /// For audit trail calls.
     pub auditor: Option<Arc<Tls>>,
 }
 
 impl Certificates {
-    /// The certificate of an agency or an operator, from a folder made by `dancu certs issue`. New connections use
-    /// changed files.
+    /// Loads an agency's or operator's certificate from a directory created by `dancu certs issue`. If the files change, new
+    /// connections use the new contents.
     ///
     /// # Errors
-    /// The unusable file, with the reason and the remedy.
+    /// If a file is unusable. The error gives the file, the reason and the remedy.
     pub fn load(folder: &Path) -> Result<Arc<Tls>, TlsError> {
         Tls::load(folder, None).map(Arc::new)
     }
@@ -174,7 +176,7 @@ impl Certificates {
         self.agency.is_none() && self.operator.is_none() && self.auditor.is_none()
     }
 
-    /// The agency in the certificate.
+    /// The agency id in the agency certificate, if there is one.
     pub fn agency_id(&self) -> Option<&str> {
         match self.agency.as_ref()?.holder() {
             Principal::Agency(id) => Some(id),
@@ -186,20 +188,20 @@ impl Certificates {
 /// The options of a client.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
-    /// Time limit of a call, including retries. Default: 10 s.
+    /// Deadline of a call, including retries. Default: 10 s.
     pub deadline: Duration,
-    /// Time limit of one attempt, after which the next endpoint is tried. Default: 2 s.
+    /// Timeout of one attempt, after which the next endpoint is tried. Default: 2 s.
     pub attempt_timeout: Duration,
-    /// The largest answer that is read, in bytes. Default: 16 MiB.
+    /// Maximum size of a request or response, in bytes. Default: 16 MiB.
     pub max_message_bytes: usize,
-    /// The most chunks of an import without an answer. Default: 4, the number that a server processes at once.
+    /// Maximum number of import chunks in flight. Default: 4, the number that a server processes concurrently.
     pub import_window: usize,
-    /// The most requests of a verification stream without an answer. Default: 64, the number that a server processes at
-    /// once.
+    /// Maximum number of requests in flight on a verification stream. Default: 64, the number that a server processes
+    /// concurrently.
     pub verify_window: usize,
     /// The client certificates. Default: none.
     pub certificates: Certificates,
-    /// The calling agency, which must be that of the certificate. Required for writes. Default: empty.
+    /// The calling agency, which must match the certificate. Required for writes. Default: empty.
     pub agency_id: String,
     /// The officer on whose behalf the calls are made. Default: empty.
     pub officer_id: String,
@@ -241,8 +243,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client of the nodes at these client addresses (`host:port`). The first call connects, so this succeeds even if
-    /// no node runs. Must be called within a tokio runtime.
+    /// Creates a client for the nodes at these client addresses (`host:port`). It connects on the first call, so this succeeds
+    /// even if no node is running. Must be called within a tokio runtime.
     ///
     /// # Errors
     /// `FIELD_INVALID` when there is no endpoint or one is not `host:port`.
@@ -251,8 +253,8 @@ impl Client {
         Ok(Self { endpoints: Arc::new(endpoints), options: Arc::new(options), cluster: Arc::default() })
     }
 
-    /// This client for calls with other options: another purpose, officer or time limit. Endpoints, certificates and connections are
-    /// shared, so those of `options` have no effect.
+    /// Returns a client with different options, such as another purpose, officer or deadline. It shares this client's endpoints,
+    /// certificates and connections, so the certificates in `options` do not change how it connects.
     pub fn with_options(&self, options: ClientOptions) -> Self {
         Self { options: Arc::new(options), ..self.clone() }
     }
@@ -262,13 +264,13 @@ impl Client {
         &self.options
     }
 
-    /// The endpoints of this client, the one that answered last first.
+    /// The endpoints of this client, starting with the one that responded last.
     pub fn endpoints(&self) -> Vec<String> {
         self.endpoints.addresses()
     }
 
-    /// The context of a new request: from the options, with a fresh request id. Keep it to repeat a write with an
-    /// unknown outcome.
+    /// Builds the context of a new request from the options, with a fresh request id. Keep the context to retry a write whose
+    /// outcome is unknown.
     pub fn context(&self) -> RequestContext {
         RequestContext {
             request_id: request_id(),

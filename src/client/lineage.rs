@@ -1,28 +1,30 @@
-//! The cluster that answered last. Each call names it, so that a node of another history refuses instead of answering.
+//! Tracks the id of the cluster that responded last. Every call carries this id, so that a node with a different history refuses
+//! the call instead of serving it.
 //!
-//! An old majority that returns after a recovery still acts as the cluster. A client that knows the new cluster is refused there
-//! (`OTHER_CLUSTER`) and asks the next endpoint. A client of the old cluster is served by the new one, and remembers that one.
+//! A recovery starts a new cluster. If a majority of the old cluster comes back afterwards, it still acts as a working cluster.
+//! It refuses a client that has seen the new cluster (`OTHER_CLUSTER`), and that client tries its next endpoint. The new cluster
+//! does serve a client that has only seen the old one, and that client then remembers the new id.
 
 use dancu_proto::CLUSTER_ID;
 use parking_lot::RwLock;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 
-/// What a client knows of it; clones of the client share it.
+/// The last cluster id that a client has seen. Clones of the client share it.
 #[derive(Debug, Default)]
 pub(super) struct KnownCluster(RwLock<Option<MetadataValue<Ascii>>>);
 
 impl KnownCluster {
-    /// Names the cluster in a call.
-    pub fn name(&self, call: &mut MetadataMap) {
+    /// Adds the cluster id to a request's metadata.
+    pub fn attach(&self, call: &mut MetadataMap) {
         if let Some(id) = &*self.0.read() {
             call.insert(CLUSTER_ID, id.clone());
         }
     }
 
-    /// Notes the cluster of an answer. Earlier versions do not name theirs.
+    /// Records the cluster id from a response. Nodes of earlier releases do not send one.
     pub fn learn(&self, answer: &MetadataMap) {
         let Some(id) = answer.get(CLUSTER_ID) else { return };
-        // Written once for each cluster: all calls would wait for each other otherwise.
+        // Take the write lock only when the id changes; otherwise all calls would serialize on it.
         if self.0.read().as_ref() != Some(id) {
             *self.0.write() = Some(id.clone());
         }
@@ -34,11 +36,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn last_cluster_is_named_in_calls() {
+    fn requests_carry_the_last_cluster_id() {
         let known = KnownCluster::default();
         let named = || {
             let mut call = MetadataMap::new();
-            known.name(&mut call);
+            known.attach(&mut call);
             call.get(CLUSTER_ID).map(|id| id.to_str().unwrap().to_owned())
         };
         assert_eq!(named(), None);

@@ -1,12 +1,10 @@
-//! Obstacles between a client and a node, and when they end a call early.
+//! Classifies failures to connect to a node, and decides when they end a call before its deadline.
 //!
-//! | obstacle | the call |
-//! |---|---|
-//! | permanent: a rejected certificate, a wrong port, an unknown host | ends once every endpoint has such an obstacle |
-//! | connection refused | continues until its deadline, because nodes restart; only for [`TIMEOUT`] if the client has not reached any node yet |
+//! * A permanent failure (a rejected certificate, a wrong port, an unknown host) ends the call as soon as every endpoint has one.
+//! * A refused connection is retried until the deadline, because nodes restart. If the client has never reached a node, it is
+//!   retried only for [`FIRST_CONNECT_GRACE`].
 //!
-//! All other failures, such as a hanging node or a broken connection, are temporary, and are retried until the
-//! deadline.
+//! All other failures, such as a hung node or a broken connection, are transient and are retried until the deadline.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -20,22 +18,22 @@ use tonic::Status;
 use super::Client;
 use super::endpoints::Target;
 
-/// Time for a node to restart, if the client has never reached a node and so does not know whether one exists.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(3);
+/// How long to wait for a node to restart if the client has never reached one, and so does not know whether the cluster exists.
+pub(super) const FIRST_CONNECT_GRACE: Duration = Duration::from_secs(3);
 
-/// An obstacle between the client and one endpoint.
+/// A failure to connect to one endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Obstacle {
-    /// Whether it lasts until an operator changes something.
+pub(super) struct ConnectFailure {
+    /// Whether the failure persists until an operator changes something.
     pub lasts: bool,
-    /// Its description, with the remedy.
+    /// A description of the failure, with the remedy.
     pub why: String,
 }
 
-impl Obstacle {
-    /// The obstacle in a status that was created on this machine, if there is one. `reached` means that the client has
-    /// reached a node before: then an unknown name may be that of a restarting node.
-    fn behind(status: &Status, reached: bool) -> Option<Self> {
+impl ConnectFailure {
+    /// Extracts the connect failure, if any, from a locally created status. `reached` means that the client has reached a node
+    /// before; an unknown host name is then not permanent, because it may belong to a node that is restarting.
+    fn from_status(status: &Status, reached: bool) -> Option<Self> {
         if let Some(refusal) = cause::<Refusal>(status) {
             return Some(Self::lasting(refusal));
         }
@@ -61,10 +59,10 @@ impl Obstacle {
 }
 
 impl Client {
-    /// The obstacle of an attempt; `None` if the node was reached, or may be reachable soon.
-    pub(super) async fn obstacle(&self, target: &Target, status: &Status) -> Option<Obstacle> {
-        let found = Obstacle::behind(status, self.endpoints.was_reached());
-        // Without TLS, a listener that expects TLS looks like a broken connection.
+    /// The connect failure of an attempt; `None` if the node was reached or may be reachable soon.
+    pub(super) async fn obstacle(&self, target: &Target, status: &Status) -> Option<ConnectFailure> {
+        let found = ConnectFailure::from_status(status, self.endpoints.was_reached());
+        // To a plaintext client, a listener that expects TLS looks like a broken connection.
         let broke = status.source().is_some() && cause::<tonic::ConnectError>(status).is_none();
         if found.is_some() || !broke || !self.options.certificates.is_empty() {
             return found;
@@ -73,42 +71,43 @@ impl Client {
             Spoken::Tls => Refusal::NoCertificate,
             Spoken::Http1 => Refusal::HttpListener,
         };
-        Some(Obstacle::lasting(&refusal))
+        Some(ConnectFailure::lasting(&refusal))
     }
 }
 
-/// The latest obstacle at each endpoint of a call.
+/// The latest connect failure at each endpoint, for one call.
 #[derive(Debug, Default)]
-pub(super) struct Obstacles(BTreeMap<String, Obstacle>);
+pub(super) struct ConnectFailures(BTreeMap<String, ConnectFailure>);
 
-impl Obstacles {
-    /// Records the obstacle of an attempt at this address, or that there was none.
-    pub fn note(&mut self, address: &str, obstacle: Option<Obstacle>) {
+impl ConnectFailures {
+    /// Records the connect failure of an attempt at this address, or clears it if the attempt had none.
+    pub fn record(&mut self, address: &str, obstacle: Option<ConnectFailure>) {
         match obstacle {
             Some(obstacle) => drop(self.0.insert(address.to_owned(), obstacle)),
             None => drop(self.0.remove(address)),
         }
     }
 
-    /// Whether a call that has waited this long should end. A client that has `reached` a node before knows that the
-    /// cluster exists, and waits.
-    pub fn are_final(&self, endpoints: usize, waited: Duration, reached: bool) -> bool {
-        let all = |lasting: fn(&Obstacle) -> bool| self.0.len() >= endpoints && self.0.values().all(lasting);
-        all(|one| one.lasts) || (!reached && waited >= TIMEOUT && all(|_| true))
+    /// Whether a call that has waited this long should give up. A client that has `reached` a node before knows that the cluster
+    /// exists, and gives up only on permanent failures.
+    pub fn should_give_up(&self, endpoints: usize, waited: Duration, reached: bool) -> bool {
+        let all =
+            |lasting: fn(&ConnectFailure) -> bool| self.0.len() >= endpoints && self.0.values().all(lasting);
+        all(|one| one.lasts) || (!reached && waited >= FIRST_CONNECT_GRACE && all(|_| true))
     }
 
-    /// The error text of a call that ends because of these: each obstacle once, after its endpoints.
-    pub fn told(&self) -> String {
+    /// The error message of a call that gives up: each distinct failure once, preceded by the endpoints that had it.
+    pub fn message(&self) -> String {
         let mut by_text: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (address, obstacle) in &self.0 {
             by_text.entry(&obstacle.why).or_default().push(address);
         }
-        let told = by_text.iter().map(|(why, addresses)| format!("{}: {why}", addresses.join(", ")));
-        told.collect::<Vec<_>>().join(". ")
+        let message = by_text.iter().map(|(why, addresses)| format!("{}: {why}", addresses.join(", ")));
+        message.collect::<Vec<_>>().join(". ")
     }
 }
 
-/// The first cause of this type in a status that was created on this machine.
+/// The first error of type `E` in the source chain of a locally created status.
 pub(super) fn cause<E: Error + 'static>(status: &Status) -> Option<&E> {
     let mut cause = status.source();
     while let Some(error) = cause {
@@ -124,24 +123,24 @@ pub(super) fn cause<E: Error + 'static>(status: &Status) -> Option<&E> {
 mod tests {
     use super::*;
 
-    fn obstacle(lasts: bool) -> Option<Obstacle> {
-        Some(Obstacle { lasts, why: format!("lasts: {lasts}") })
+    fn obstacle(lasts: bool) -> Option<ConnectFailure> {
+        Some(ConnectFailure { lasts, why: format!("lasts: {lasts}") })
     }
 
     #[test]
     fn a_call_ends_when_no_endpoint_can_be_reached() {
-        let mut met = Obstacles::default();
-        let late = TIMEOUT;
-        met.note("a", obstacle(true));
-        assert!(!met.are_final(2, late, false), "the other endpoint was not asked yet");
-        met.note("b", obstacle(true));
-        assert!(met.are_final(2, Duration::ZERO, true), "it lasts at both");
-        met.note("b", obstacle(false));
-        assert!(!met.are_final(2, Duration::ZERO, false), "a node may be restarting");
-        assert!(met.are_final(2, late, false));
-        assert!(!met.are_final(2, late, true), "a client that knows the cluster waits for it");
-        assert_eq!(met.told(), "b: lasts: false. a: lasts: true");
-        met.note("b", None);
-        assert!(!met.are_final(2, late, false), "it was reached");
+        let mut failures = ConnectFailures::default();
+        let late = FIRST_CONNECT_GRACE;
+        failures.record("a", obstacle(true));
+        assert!(!failures.should_give_up(2, late, false), "the other endpoint was not asked yet");
+        failures.record("b", obstacle(true));
+        assert!(failures.should_give_up(2, Duration::ZERO, true), "it lasts at both");
+        failures.record("b", obstacle(false));
+        assert!(!failures.should_give_up(2, Duration::ZERO, false), "a node may be restarting");
+        assert!(failures.should_give_up(2, late, false));
+        assert!(!failures.should_give_up(2, late, true), "a client that knows the cluster waits for it");
+        assert_eq!(failures.message(), "b: lasts: false. a: lasts: true");
+        failures.record("b", None);
+        assert!(!failures.should_give_up(2, late, false), "it was reached");
     }
 }

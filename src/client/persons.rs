@@ -1,4 +1,4 @@
-//! Calls on people: writes, reads and searches.
+//! Calls that write, read and search person records.
 
 use dancu_proto::registry::{
     Atomicity, BatchReadPersonsResponse, CommitBatchResponse, CreatePerson, Event, FindPersonsRequest,
@@ -10,8 +10,8 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    /// Writes. [`Client::context`] creates the context of a new write. To repeat a write with an unknown outcome, use its
-    /// old context.
+    /// Writes. [`Client::context`] creates the context for a new write. To retry a write whose outcome is unknown, reuse its
+    /// context.
     registry::population_registry_client::PopulationRegistryClient;
 
     /// Adds a person.
@@ -39,12 +39,12 @@ calls! {
     /// Applies a life event atomically to all people concerned.
     ///
     /// # Errors
-    /// `EVENT_CONFLICT` if it contradicts the register, `PERSON_INACTIVE`, `PERSON_NOT_FOUND`, `AMBIGUOUS_KEY`,
+    /// `EVENT_CONFLICT` if it contradicts the registry, `PERSON_INACTIVE`, `PERSON_NOT_FOUND`, `AMBIGUOUS_KEY`,
     /// `IDENTIFIER_TAKEN`, `ID_SPACE_EXHAUSTED`, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write commit_event(event: Event) -> WriteResponse =
         commit_event(CommitEventRequest { event: Some(event) });
 
-    /// Takes a record out of use, or puts it back into use.
+    /// Deactivates or reactivates a record.
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND`, `PERSON_INACTIVE` for a record that was merged, any reason of `INVALID_ARGUMENT`, or an
@@ -68,7 +68,7 @@ calls! {
     /// even if writes were rejected: check each outcome.
     ///
     /// # Errors
-    /// All or nothing: the reason of the rejected write. Any reason of `INVALID_ARGUMENT`, or an unknown outcome.
+    /// With all-or-nothing atomicity, the reason of the rejected write. Any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write commit_batch(writes: Vec<Write>, atomicity: Atomicity) -> CommitBatchResponse =
         commit_batch(CommitBatchRequest { writes, atomicity: atomicity.into() });
 }
@@ -81,7 +81,7 @@ calls! {
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND`, `AMBIGUOUS_KEY`, `REVISION_FUTURE`, `REVISION_COMPACTED`, any reason of
-    /// `INVALID_ARGUMENT`, or no answer within the deadline.
+    /// `INVALID_ARGUMENT`, or no response within the deadline.
     read read(key: PersonKey, options: ReadOptions) -> ReadPersonResponse =
         read_person(ReadPersonRequest { key: Some(key), options: Some(options) });
 
@@ -110,11 +110,11 @@ calls! {
             before_revision,
         });
 
-    /// Finds people by name, one page at a time. For the next page, repeat the request with `page` set to the
-    /// `next_page` of the answer, until that is empty. All pages have the same revision.
+    /// Finds people by name, one page at a time. To get the next page, send the request again with `page` set to the response's
+    /// `next_page`, until that is empty. All pages are read at the same revision.
     ///
     /// # Errors
-    /// As [`Client::read`], and `FIELD_INVALID` for a page of another search.
+    /// As [`Client::read`], and `FIELD_INVALID` for a page token from a different search.
     read find(request: FindPersonsRequest) -> FindPersonsResponse =
         find_persons(FindPersonsRequest { ..request });
 }

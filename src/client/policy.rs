@@ -1,7 +1,6 @@
-//! Calls on access control, for operators; agencies can have decisions explained.
+//! Access control calls. They are for operators, except that an agency can request an explanation of its own authorization.
 //!
-//! A policy is written as a whole under its name, so writing it again changes nothing: these calls are repeated like
-//! reads.
+//! A policy is always written as a whole under its name, so these writes are idempotent and the client retries them like reads.
 
 use dancu_proto::registry::{
     AccessPolicy, Agency, ApplyPoliciesRequest, ExplainRequest, ExplainResponse, LiftGuessesRequest,
@@ -14,28 +13,28 @@ use super::{Client, ClientError};
 calls! {
     registry::policy_client::PolicyClient;
 
-    /// Adds an agency, or changes its licence.
+    /// Adds an agency, or changes its permissions.
     ///
     /// # Errors
     /// `FIELD_INVALID` with the invalid field; `METHOD_NOT_PERMITTED` without an administrator's certificate.
     put put_agency(agency: Agency) -> PutPolicyResponse =
         put_agency(PutAgencyRequest { agency: Some(agency) });
 
-    /// Puts a procedure.
+    /// Creates or replaces a procedure.
     ///
     /// # Errors
     /// As [`Client::put_agency`].
     put put_procedure(procedure: Procedure) -> PutPolicyResponse =
         put_procedure(PutProcedureRequest { procedure: Some(procedure) });
 
-    /// Puts a policy.
+    /// Creates or replaces a policy.
     ///
     /// # Errors
     /// As [`Client::put_agency`].
     put put_policy(policy: AccessPolicy) -> PutPolicyResponse =
         put_policy(PutPolicyRequest { policy: Some(policy) });
 
-    /// Puts and deletes several items atomically.
+    /// Writes and deletes several items atomically.
     ///
     /// # Errors
     /// As [`Client::put_agency`]; `CLUSTER_STATE` while the cluster is being upgraded.
@@ -49,7 +48,7 @@ calls! {
     put suspend_agency(request: SuspendAgencyRequest) -> PutPolicyResponse =
         suspend_agency(SuspendAgencyRequest { ..request });
 
-    /// Resets the wrong claims of an agency about a person, so that it may verify them again.
+    /// Resets an agency's failed verification attempts for a person, so that the agency may verify that person again.
     ///
     /// # Errors
     /// As [`Client::put_agency`]; `CLUSTER_STATE` while the cluster is being upgraded.
@@ -59,18 +58,18 @@ calls! {
     /// Reads all agencies, procedures and policies.
     ///
     /// # Errors
-    /// `METHOD_NOT_PERMITTED` without an operator's certificate; when no endpoint answers within the deadline.
+    /// `METHOD_NOT_PERMITTED` without an operator's certificate; when no endpoint responds within the deadline.
     inspect read_policies() -> ReadPoliciesResponse = read_policies(ReadPoliciesRequest {});
 
-    /// Explains whether a call of this client's own agency would pass.
+    /// Explains whether a call by this client's own agency would be authorized.
     ///
     /// # Errors
-    /// `AGENCY_MISMATCH` when the context names another one; when no endpoint answers within the deadline.
+    /// `AGENCY_MISMATCH` when the context specifies another agency; when no endpoint responds within the deadline.
     ask explain(request: ExplainRequest) -> ExplainResponse = explain(ExplainRequest { ..request });
 
-    /// The same for any agency, named in the context. Only for operators.
+    /// Like [`Client::explain`], for any agency specified in the context. Only for operators.
     ///
     /// # Errors
-    /// When no endpoint answers within the deadline.
+    /// When no endpoint responds within the deadline.
     inspect explain_of(request: ExplainRequest) -> ExplainResponse = explain(ExplainRequest { ..request });
 }

@@ -1,4 +1,4 @@
-//! Retries of a call: decides which failures are retried, where, and when.
+//! The retry loop: decides which failures are retried, at which endpoint, and after what backoff.
 
 use std::future::Future;
 use std::time::Duration;
@@ -11,38 +11,38 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::endpoints::Target;
-use super::obstacle::{Obstacle, Obstacles, cause};
+use super::obstacle::{ConnectFailure, ConnectFailures, cause};
 use super::{Client, ClientError};
 
-/// The upper limit of the first pause. It is doubled after each round over all endpoints.
-const FIRST_PAUSE: Duration = Duration::from_millis(25);
-/// The upper limit of all pauses.
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// Upper bound of the first backoff. It doubles after each pass over all endpoints.
+const INITIAL_BACKOFF: Duration = Duration::from_millis(25);
+/// Upper bound of any backoff.
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A shorter attempt is not worthwhile, because it would probably end with an unknown outcome.
-const SHORTEST_ATTEMPT: Duration = Duration::from_millis(20);
+const MIN_ATTEMPT_TIME: Duration = Duration::from_millis(20);
 
-/// The effect of repeating a call.
+/// The kind of a call, which determines whether it is safe to retry and how long an attempt may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A read: no effect.
+    /// A read, which has no effect.
     Read,
-    /// A write with a request id: it returns the first answer again.
+    /// A write with a request id. A retry returns the first response again.
     Write,
-    /// A read of a node's whole state: each attempt is expensive, so it gets the whole deadline.
+    /// A read of a node's whole state. An attempt is expensive, so it gets the whole deadline.
     LongRead,
-    /// A change of the cluster, which might happen twice. It is repeated only if it certainly was not sent.
+    /// A cluster change that is not idempotent. It is retried only if it certainly was not carried out.
     Once,
 }
 
-/// The failure of an attempt.
+/// How an attempt failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Failure {
-    /// It never reached a node, or a node refused it before doing anything.
+    /// The request never reached a node, or a node refused it before doing anything.
     NotDone,
-    /// The answer was lost, or the node did not know the outcome.
+    /// The response was lost, or the node did not know the outcome.
     Lost,
-    /// The error is final: another attempt would return the same.
+    /// Another attempt would return the same error.
     Final,
 }
 
@@ -51,10 +51,10 @@ impl Failure {
     pub fn of(kind: Kind, status: &Status, error: &ClientError) -> Self {
         match error.reason() {
             ErrorReason::Overloaded => return Self::NotDone,
-            // A node that is behind may not know yet that the recovery was confirmed.
+            // A lagging node may not know yet that the recovery was confirmed.
             ErrorReason::RecoveryUnconfirmed | ErrorReason::OtherCluster => return Self::NotDone,
-            // For an operator's call, a node reports this before it acts. But it may have forwarded a write before it
-            // stopped.
+            // For an operator's call, a node returns this error before it acts. A write, however, may have been forwarded before
+            // the node stopped.
             ErrorReason::NotReady if kind == Kind::Once => return Self::NotDone,
             ErrorReason::Unspecified => {}
             ErrorReason::NoQuorum
@@ -95,28 +95,28 @@ fn never_connected(status: &Status) -> bool {
     cause::<tonic::ConnectError>(status).is_some()
 }
 
-/// Counts the attempts of a call, and determines the pauses.
+/// The retry state of one call: counts the attempts and computes the backoff.
 #[derive(Debug)]
 pub(super) struct Attempts {
     kind: Kind,
     begun: Instant,
     allowed: Duration,
     count: u32,
-    asked: Vec<String>,
-    obstacles: Obstacles,
+    tried: Vec<String>,
+    connect_failures: ConnectFailures,
     maybe_done: bool,
 }
 
 impl Attempts {
-    /// A call with this time limit.
+    /// Starts a call that may take `allowed` in total.
     pub fn new(kind: Kind, allowed: Duration) -> Self {
         Self {
             kind,
             begun: Instant::now(),
             allowed,
             count: 0,
-            asked: Vec::new(),
-            obstacles: Obstacles::default(),
+            tried: Vec::new(),
+            connect_failures: ConnectFailures::default(),
             maybe_done: false,
         }
     }
@@ -126,12 +126,12 @@ impl Attempts {
         self.allowed.saturating_sub(self.begun.elapsed())
     }
 
-    /// Takes time out of the account.
-    pub fn excuse(&mut self, spent: Duration) {
+    /// Extends the deadline, so that `spent` does not count against it.
+    pub fn extend_deadline(&mut self, spent: Duration) {
         self.begun += spent;
     }
 
-    /// Records a failed attempt, moves on to the next endpoint, and returns the pause before the next attempt.
+    /// Records a failed attempt, fails over to the next endpoint, and returns the backoff before the next attempt.
     ///
     /// # Errors
     /// The error of the call, if another attempt would not help or there is no time for it.
@@ -140,35 +140,39 @@ impl Attempts {
         client: &Client,
         target: &Target,
         failure: Failure,
-        (error, obstacle): (ClientError, Option<Obstacle>),
+        (error, obstacle): (ClientError, Option<ConnectFailure>),
     ) -> Result<Duration, ClientError> {
         if failure == Failure::Final {
-            return Err(self.refused(error));
+            return Err(self.rejected(error));
         }
         if !failure.may_retry(self.kind) {
-            return Err(error.once());
+            return Err(error.not_retryable());
         }
         self.count += 1;
         self.maybe_done |= failure == Failure::Lost;
-        if !self.asked.contains(&target.address) {
-            self.asked.push(target.address.clone());
+        if !self.tried.contains(&target.address) {
+            self.tried.push(target.address.clone());
         }
-        self.obstacles.note(&target.address, obstacle);
+        self.connect_failures.record(&target.address, obstacle);
         let endpoints = &client.endpoints;
-        endpoints.leave(target, error.reason() != ErrorReason::Unspecified);
+        endpoints.fail_over(target, error.reason() != ErrorReason::Unspecified);
         let unknown = self.maybe_done && matches!(self.kind, Kind::Write | Kind::Once);
-        if self.obstacles.are_final(endpoints.len(), self.begun.elapsed(), endpoints.was_reached()) {
-            return Err(ClientError::unreachable(self.obstacles.told(), unknown));
+        if self.connect_failures.should_give_up(
+            endpoints.len(),
+            self.begun.elapsed(),
+            endpoints.was_reached(),
+        ) {
+            return Err(ClientError::unreachable(self.connect_failures.message(), unknown));
         }
         let pause = self.pause(endpoints.len(), &error);
-        if pause + SHORTEST_ATTEMPT < self.remaining() {
+        if pause + MIN_ATTEMPT_TIME < self.remaining() {
             return Ok(pause);
         }
-        Err(error.exhausted(&self.asked, self.allowed, unknown))
+        Err(error.exhausted(&self.tried, self.allowed, unknown))
     }
 
-    /// There is no pause before an endpoint that was not tried in this round, unless an overloaded server requests one:
-    /// that request is meant for the whole cluster.
+    /// There is no backoff before an endpoint that has not been tried in this pass, unless an overloaded server asks for one:
+    /// that request applies to the whole cluster.
     fn pause(&self, endpoints: usize, error: &ClientError) -> Duration {
         let round = u32::try_from(endpoints).unwrap_or(u32::MAX);
         let asked_to_wait = error.retry_after().unwrap_or_default();
@@ -177,15 +181,15 @@ impl Attempts {
             return if overloaded { asked_to_wait } else { Duration::ZERO };
         }
         let doublings = (self.count / round - 1).min(10);
-        let longest = FIRST_PAUSE.saturating_mul(1 << doublings).min(LONGEST_PAUSE);
+        let longest = INITIAL_BACKOFF.saturating_mul(1 << doublings).min(MAX_BACKOFF);
         longest.mul_f64(jitter()).max(asked_to_wait)
     }
 
-    /// The error of a rejected call. The quota is checked before the request id, so an earlier attempt may have been
-    /// applied.
-    fn refused(&self, error: ClientError) -> ClientError {
+    /// The error of a rejected call. A node checks the quota before it looks up the request id, so after a quota error an earlier
+    /// attempt may still have been applied.
+    fn rejected(&self, error: ClientError) -> ClientError {
         let is_open = self.kind == Kind::Write && self.maybe_done && error.reason() == ErrorReason::Quota;
-        if is_open { error.in_doubt() } else { error }
+        if is_open { error.after_unknown_attempt() } else { error }
     }
 }
 
@@ -196,8 +200,8 @@ fn jitter() -> f64 {
 }
 
 impl Client {
-    /// Executes a call: attempts with the same request until an answer, a final error or the deadline. Each endpoint has a
-    /// connection for every certificate, of which `channel` chooses one.
+    /// Executes a call: sends the same request until it gets a response or a final error, or the deadline passes. Each endpoint
+    /// has one channel per certificate; `channel` selects which one to use.
     pub(super) async fn call<Req, Res, Sent>(
         &self,
         channel: impl Fn(&Target) -> &Channel,
@@ -215,21 +219,21 @@ impl Client {
             let timeout = self.attempt_timeout(kind, &attempts);
             let mut attempt = Request::new(request.clone());
             attempt.set_timeout(timeout);
-            self.cluster.name(attempt.metadata_mut());
+            self.cluster.attach(attempt.metadata_mut());
             let status = match tokio::time::timeout(timeout, send(channel(&target).clone(), attempt)).await {
                 Ok(Ok(response)) => {
-                    self.endpoints.reached();
+                    self.endpoints.mark_reached();
                     self.learn(kind, response.metadata());
                     return Ok(response.into_inner());
                 }
                 Ok(Err(status)) if cause::<tonic::TimeoutExpired>(&status).is_none() => status,
-                Ok(Err(_)) | Err(_) => hung(&target, timeout),
+                Ok(Err(_)) | Err(_) => timed_out(&target, timeout),
             };
-            tokio::time::sleep(self.after(&mut attempts, &target, &status).await?).await;
+            tokio::time::sleep(self.retry_delay(&mut attempts, &target, &status).await?).await;
         }
     }
 
-    /// Notes what an answer says of the cluster.
+    /// Records the cluster id from a response and, for a write, the leader's address.
     pub(super) fn learn(&self, kind: Kind, answer: &MetadataMap) {
         self.cluster.learn(answer);
         if kind == Kind::Write {
@@ -237,18 +241,18 @@ impl Client {
         }
     }
 
-    /// The pause after an attempt that failed with `status`, before the next one at the next endpoint.
+    /// Handles an attempt that failed with `status`, and returns the backoff before the next endpoint is tried.
     ///
     /// # Errors
     /// The error of the call, if there is no next attempt.
-    pub(super) async fn after(
+    pub(super) async fn retry_delay(
         &self,
         attempts: &mut Attempts,
         target: &Target,
         status: &Status,
     ) -> Result<Duration, ClientError> {
         let obstacle = self.obstacle(target, status).await;
-        let error = ClientError::answered(status);
+        let error = ClientError::from_status(status);
         let failure = match &obstacle {
             Some(_) => Failure::NotDone,
             None => Failure::of(attempts.kind, status, &error),
@@ -264,8 +268,8 @@ impl Client {
     }
 }
 
-/// The status for a node that did not answer.
-pub(super) fn hung(target: &Target, waited: Duration) -> Status {
+/// The status for an attempt that timed out.
+pub(super) fn timed_out(target: &Target, waited: Duration) -> Status {
     let waited = waited.as_millis();
     Status::deadline_exceeded(format!("{} did not answer within {waited} ms", target.address))
 }

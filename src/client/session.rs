@@ -1,13 +1,13 @@
-//! Sessions: pipelined requests on a stream, which are repeated at another node if the stream breaks.
+//! Pipelined requests on a bidirectional stream. If the stream breaks, the requests in flight are resent to another node.
 //!
 //! ```text
-//! send(1) send(2) ... send(5)          waits once `window` requests are unanswered
-//!      answer 1   answer 2             answers come in order
-//!           connection breaks, or the node reports that it cannot answer
-//!      new stream at the next endpoint: 3, 4, 5 again, under the same numbers
+//! send(1) send(2) ... send(5)          waits once `window` requests are in flight
+//!      response 1   response 2         responses arrive in order
+//!           the connection breaks, or the node reports that it cannot serve the request
+//!      new stream at the next endpoint: 3, 4 and 5 are resent with the same numbers
 //! ```
 //!
-//! [`Exchange`] has the differences between an import and a stream of verifications.
+//! Imports and verification streams both use [`Session`]; a [`SessionSpec`] holds what differs between them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -20,30 +20,30 @@ use tonic::transport::Channel;
 use tonic::{Response, Status, Streaming};
 
 use super::endpoints::Target;
-use super::retry::{Attempts, Kind, hung};
+use super::retry::{Attempts, Kind, timed_out};
 use super::{Client, ClientError};
 
 /// A call that opens a stream.
 pub(super) type Opening<Answer> = BoxFuture<'static, Result<Response<Streaming<Answer>>, Status>>;
 
-/// The properties of a kind of session.
+/// The parameters that distinguish one kind of session from another.
 #[derive(Debug)]
-pub(super) struct Exchange<Request, Answer> {
-    /// The effect of sending a request again.
+pub(super) struct SessionSpec<Request, Answer> {
+    /// The retry semantics of a request.
     pub kind: Kind,
-    /// The names of the session and of one request in error texts.
+    /// What error messages call the session and a single request.
     pub names: (&'static str, &'static str),
-    /// The most requests without an answer.
+    /// Maximum number of requests in flight.
     pub window: usize,
-    /// Time limit of an answer, after which the next endpoint is tried.
-    pub patience: Duration,
-    /// Whether the client's deadline includes the time in which a live connection has no answer yet.
-    pub counts_waiting: bool,
+    /// How long to wait for a response before the next endpoint is tried.
+    pub response_timeout: Duration,
+    /// Whether time spent waiting for a response on a live connection counts toward the client's deadline.
+    pub wait_counts_toward_deadline: bool,
     /// Opens the stream at a node.
     pub open: fn(&Client, Channel, tonic::Request<ReceiverStream<Request>>) -> Opening<Answer>,
-    /// The number of the answered request.
+    /// Returns the number of the request that a response belongs to.
     pub number: fn(&Answer) -> u64,
-    /// The failure in an answer, if another node may give a better one.
+    /// Returns the error in a response, if the request should be retried at another node.
     pub failure: fn(&Answer) -> Option<Status>,
 }
 
@@ -51,13 +51,13 @@ pub(super) struct Exchange<Request, Answer> {
 #[derive(Debug)]
 pub struct Session<Request, Answer> {
     pub(super) client: Client,
-    exchange: Exchange<Request, Answer>,
+    spec: SessionSpec<Request, Answer>,
     sent: u64,
-    unanswered: VecDeque<Request>,
+    in_flight: VecDeque<Request>,
     stream: Option<Stream<Request, Answer>>,
 }
 
-/// The part of the session on one connection.
+/// The session's current stream to one node.
 #[derive(Debug)]
 struct Stream<Request, Answer> {
     target: Target,
@@ -66,9 +66,9 @@ struct Stream<Request, Answer> {
 }
 
 impl<Request: Clone, Answer> Session<Request, Answer> {
-    /// A session without requests yet.
-    pub(super) fn new(client: &Client, exchange: Exchange<Request, Answer>) -> Self {
-        Self { client: client.clone(), exchange, sent: 0, unanswered: VecDeque::new(), stream: None }
+    /// Creates a session. The stream is opened when the first response is awaited.
+    pub(super) fn new(client: &Client, spec: SessionSpec<Request, Answer>) -> Self {
+        Self { client: client.clone(), spec, sent: 0, in_flight: VecDeque::new(), stream: None }
     }
 
     /// The number of the next request.
@@ -76,52 +76,52 @@ impl<Request: Clone, Answer> Session<Request, Answer> {
         self.sent + 1
     }
 
-    /// Sends a request under the next number. If the window is full, it first waits for answers, which it returns.
+    /// Sends a request under the next number. If the window is full, waits for responses and returns them.
     pub(super) async fn push(&mut self, request: Request) -> Result<Vec<Answer>, ClientError> {
         self.sent += 1;
-        self.unanswered.push_back(request.clone());
+        self.in_flight.push_back(request.clone());
         if let Some(stream) = &self.stream {
-            // The channel has room for the whole window, so this fails only if the stream broke. Waiting for the answer
-            // will detect that and send the request again.
+            // The channel has capacity for the whole window, so this fails only if the stream broke. Waiting for the response
+            // detects that and resends the request.
             let _ = stream.sender.try_send(request);
         }
         let mut answers = Vec::new();
-        while self.unanswered.len() > self.exchange.window.max(1) {
+        while self.in_flight.len() > self.spec.window.max(1) {
             answers.extend(self.answer().await?);
         }
         Ok(answers)
     }
 
-    /// Waits for the answer to the oldest unanswered request; `None` when all are answered.
+    /// Waits for the response to the oldest request in flight. Returns `None` if no request is in flight.
     ///
     /// # Errors
-    /// When the server refused the request or the stream as a whole, or no endpoint answered within the client's
+    /// When the server refused the request or the stream as a whole, or no endpoint responded within the client's
     /// deadline.
     pub async fn answer(&mut self) -> Result<Option<Answer>, ClientError> {
-        if self.unanswered.is_empty() {
+        if self.in_flight.is_empty() {
             return Ok(None);
         }
-        let mut attempts = Attempts::new(self.exchange.kind, self.client.options.deadline);
+        let mut attempts = Attempts::new(self.spec.kind, self.client.options.deadline);
         loop {
             let target = match &self.stream {
                 Some(stream) => stream.target.clone(),
-                None => self.client.endpoints.choose(self.exchange.kind),
+                None => self.client.endpoints.choose(self.spec.kind),
             };
             let status = match self.attempt(&target, &mut attempts).await {
                 Ok(answer) => {
-                    self.client.endpoints.reached();
-                    self.unanswered.pop_front();
+                    self.client.endpoints.mark_reached();
+                    self.in_flight.pop_front();
                     return Ok(Some(answer));
                 }
                 Err(status) => status,
             };
             self.stream = None;
             let client = self.client.clone();
-            tokio::time::sleep(client.after(&mut attempts, &target, &status).await?).await;
+            tokio::time::sleep(client.retry_delay(&mut attempts, &target, &status).await?).await;
         }
     }
 
-    /// Waits for all outstanding answers, and ends the session.
+    /// Waits for all outstanding responses, and ends the session.
     ///
     /// # Errors
     /// As [`Session::answer`].
@@ -133,46 +133,50 @@ impl<Request: Clone, Answer> Session<Request, Answer> {
         Ok(answers)
     }
 
-    /// Waits for one answer on the stream, opening it first if necessary.
+    /// Waits for one response on the stream, opening it first if necessary.
     async fn attempt(&mut self, target: &Target, attempts: &mut Attempts) -> Result<Answer, Status> {
-        let due = self.next_number() - self.unanswered.len() as u64;
-        let (session, request) = self.exchange.names;
+        let due = self.next_number() - self.in_flight.len() as u64;
+        let (session, request) = self.spec.names;
         let limit = attempts.remaining().min(self.client.options.attempt_timeout);
         if self.stream.is_none() {
             let opened = timeout(limit, self.open(target)).await;
-            self.stream = Some(opened.map_err(|_| hung(target, limit))??);
+            self.stream = Some(opened.map_err(|_| timed_out(target, limit))??);
         }
         let stream = self.stream.as_mut().expect("it was opened above");
-        let (patience, begun) = (self.exchange.patience, Instant::now());
-        let limit = if self.exchange.counts_waiting { attempts.remaining().min(patience) } else { patience };
+        let (response_timeout, begun) = (self.spec.response_timeout, Instant::now());
+        let limit = if self.spec.wait_counts_toward_deadline {
+            attempts.remaining().min(response_timeout)
+        } else {
+            response_timeout
+        };
         let answer = timeout(limit, stream.answers.message()).await;
-        if !self.exchange.counts_waiting {
-            attempts.excuse(begun.elapsed());
+        if !self.spec.wait_counts_toward_deadline {
+            attempts.extend_deadline(begun.elapsed());
         }
         match answer {
-            Ok(Ok(Some(answer))) if (self.exchange.number)(&answer) == due => {
-                (self.exchange.failure)(&answer).map_or(Ok(answer), Err)
+            Ok(Ok(Some(answer))) if (self.spec.number)(&answer) == due => {
+                (self.spec.failure)(&answer).map_or(Ok(answer), Err)
             }
             Ok(Ok(Some(_))) => {
                 Err(Status::internal(format!("the node answered another {request} than the one due")))
             }
             Ok(Ok(None)) => Err(Status::unavailable(format!("the node ended the {session} early"))),
             Ok(Err(status)) => Err(status),
-            Err(_) => Err(hung(target, limit)),
+            Err(_) => Err(timed_out(target, limit)),
         }
     }
 
-    /// Opens a stream and sends every unanswered request on it.
+    /// Opens a stream and resends every request in flight on it.
     async fn open(&self, target: &Target) -> Result<Stream<Request, Answer>, Status> {
-        let room = self.unanswered.len().max(self.exchange.window) + 1;
-        let (sender, requests) = mpsc::channel(room);
-        for request in &self.unanswered {
+        let capacity = self.in_flight.len().max(self.spec.window) + 1;
+        let (sender, requests) = mpsc::channel(capacity);
+        for request in &self.in_flight {
             let _ = sender.try_send(request.clone());
         }
         let mut requests = tonic::Request::new(ReceiverStream::new(requests));
-        self.client.cluster.name(requests.metadata_mut());
-        let answers = (self.exchange.open)(&self.client, target.channel.clone(), requests).await?;
-        self.client.learn(self.exchange.kind, answers.metadata());
+        self.client.cluster.attach(requests.metadata_mut());
+        let answers = (self.spec.open)(&self.client, target.channel.clone(), requests).await?;
+        self.client.learn(self.spec.kind, answers.metadata());
         Ok(Stream { target: target.clone(), sender, answers: answers.into_inner() })
     }
 }

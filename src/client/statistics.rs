@@ -1,4 +1,4 @@
-//! Statistics, for agencies, operators and auditors.
+//! Statistics calls, which agencies, operators and auditors may all make.
 
 use dancu_proto::registry::statistics_client::StatisticsClient;
 use dancu_proto::registry::{
@@ -11,8 +11,8 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 impl Client {
-    /// Counts people. The context of the request is filled in. While the response says that the node is still counting, ask
-    /// again: it answers after a second at the latest.
+    /// Counts people. The client fills in the request's context. A node responds within a second; if the response says that the
+    /// node is still counting, call again.
     ///
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`, `FIELD_INVALID`; as [`Client::read`].
@@ -20,9 +20,9 @@ impl Client {
         &self,
         request: CountPopulationRequest,
     ) -> Result<CountPopulationResponse, ClientError> {
-        let request = CountPopulationRequest { context: Some(self.counting()), ..request };
+        let request = CountPopulationRequest { context: Some(self.statistics_context()), ..request };
         let send = send!(self, StatisticsClient.count_population);
-        self.call(|target| self.anybodys(target), Kind::Read, request, send).await
+        self.call(|target| self.statistics_channel(target), Kind::Read, request, send).await
     }
 
     /// Counts events; like [`Client::count_population`].
@@ -33,13 +33,13 @@ impl Client {
         &self,
         request: CountEventsRequest,
     ) -> Result<CountEventsResponse, ClientError> {
-        let request = CountEventsRequest { context: Some(self.counting()), ..request };
+        let request = CountEventsRequest { context: Some(self.statistics_context()), ..request };
         let send = send!(self, StatisticsClient.count_events);
-        self.call(|target| self.anybodys(target), Kind::Read, request, send).await
+        self.call(|target| self.statistics_channel(target), Kind::Read, request, send).await
     }
 
-    /// The context: without an agency for operators.
-    fn counting(&self) -> RequestContext {
+    /// The request context. It has no agency id if the caller is an operator or auditor.
+    fn statistics_context(&self) -> RequestContext {
         let mut context = self.context();
         let certificates = &self.options.certificates;
         if certificates.agency.is_none() && !certificates.is_empty() {
@@ -48,8 +48,8 @@ impl Client {
         context
     }
 
-    /// The connection with the certificate of the agency, or of an operator or auditor if there is none.
-    fn anybodys<'t>(&self, target: &'t Target) -> &'t Channel {
+    /// The agency's channel or, if the client has no agency certificate, the operator's or auditor's.
+    fn statistics_channel<'t>(&self, target: &'t Target) -> &'t Channel {
         let certificates = &self.options.certificates;
         match (&certificates.agency, &certificates.operator, &certificates.auditor) {
             (None, Some(_), _) => &target.operators,

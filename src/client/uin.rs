@@ -1,4 +1,4 @@
-//! Calls on personal ids: generate, reissue, cancel, check.
+//! Calls that generate, reissue, cancel and check personal ids.
 
 use dancu_proto::registry::{
     AssignPersonalId, CancelPersonalId, CheckUinStructureRequest, CheckUinStructureResponse, NewPersonalId,
@@ -11,7 +11,7 @@ use super::{Client, ClientError};
 calls! {
     registry::uin_management_client::UinManagementClient;
 
-    /// Generates a personal id for a person who has none; the answer contains it. `place_code` is the code of the place
+    /// Generates a personal id for a person who has none; the response contains it. `place_code` is the code of the place
     /// of birth registration, 3 digits.
     ///
     /// # Errors
@@ -20,26 +20,26 @@ calls! {
     write generate_uin(key: PersonKey, place_code: String) -> WriteResponse =
         generate_uin(GenerateUinRequest { assign: Some(assign(key, place_code, false)) });
 
-    /// Cancels a person's active id, if there is one, and generates a new one; the answer contains it.
+    /// Cancels a person's active id, if there is one, and generates a new one; the response contains it.
     ///
     /// # Errors
     /// As [`Client::generate_uin`].
     write reissue_uin(key: PersonKey, place_code: String) -> WriteResponse =
         reissue_uin(ReissueUinRequest { assign: Some(assign(key, place_code, true)) });
 
-    /// Cancels an active id. It still finds the person.
+    /// Cancels an active id. Lookups by the canceled id still find the person.
     ///
     /// # Errors
-    /// `ID_CANCELLED` when it was cancelled before, `PERSON_NOT_FOUND`, any reason of `INVALID_ARGUMENT`, or an unknown
+    /// `ID_CANCELLED` when it was canceled before, `PERSON_NOT_FOUND`, any reason of `INVALID_ARGUMENT`, or an unknown
     /// outcome.
     write cancel_uin(personal_id: String) -> WriteResponse =
         cancel_uin(CancelUinRequest { cancel: Some(CancelPersonalId { personal_id }) });
 
-    /// Checks the structure of a number, without reading the register. An invalid structure is an answer, never an
-    /// error.
+    /// Checks the structure of a number without reading the registry. An invalid structure is reported in the response, never as
+    /// an error.
     ///
     /// # Errors
-    /// Any reason of `INVALID_ARGUMENT` for the other arguments, or no answer within the deadline.
+    /// Any reason of `INVALID_ARGUMENT` for the other arguments, or no response within the deadline.
     ask check_uin(request: CheckUinStructureRequest) -> CheckUinStructureResponse =
         check_uin_structure(CheckUinStructureRequest { ..request });
 }

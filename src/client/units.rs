@@ -1,4 +1,4 @@
-//! Calls on administrative units. They do not read the register.
+//! Calls that look up and convert administrative units. They do not read the registry.
 
 use dancu_proto::registry::{ConvertUnitResponse, GetUnitResponse, UnitEdition};
 
@@ -11,16 +11,16 @@ calls! {
     /// Looks up a unit of an edition by its code.
     ///
     /// # Errors
-    /// `UNIT_UNKNOWN` when the edition has no such code, `FIELD_INVALID` for an unspecified edition, or no answer within
+    /// `UNIT_UNKNOWN` when the edition has no such code, `FIELD_INVALID` for an unspecified edition, or no response within
     /// the deadline.
     ask unit(code: String, edition: UnitEdition) -> GetUnitResponse =
         get_unit(GetUnitRequest { code, edition: edition.into(), name: String::new() });
 
-    /// Looks up a unit by its name as people write it, or by a whole address. If several have the name, the answer lists them.
-    /// Without an edition, units of today take precedence.
+    /// Looks up a unit by its name as people write it, or by a full address. If several units have the name, the response lists
+    /// them. If no edition is specified, current units take precedence.
     ///
     /// # Errors
-    /// `UNIT_UNKNOWN` when no unit has the name, `TOO_LARGE`, or no answer within the deadline.
+    /// `UNIT_UNKNOWN` when no unit has the name, `TOO_LARGE`, or no response within the deadline.
     ask unit_named(name: String, edition: UnitEdition) -> GetUnitResponse =
         get_unit(GetUnitRequest { code: String::new(), edition: edition.into(), name });
 

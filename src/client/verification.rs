@@ -1,4 +1,4 @@
-//! Calls that verify claims, identifiers, credentials and households. A mismatch is an answer, never an error.
+//! Calls that verify claims, identifiers, credentials and households. A mismatch is reported in the response, never as an error.
 
 use dancu_proto::registry::{
     BatchVerifyResponse, ReadOptions, ResolveIdentifierResponse, Subject, VerifyCredentialRequest,
@@ -25,7 +25,7 @@ calls! {
     read verify(subject: Subject, options: ReadOptions) -> VerifyResponse =
         verify(VerifyRequest { subject: Some(subject), options: Some(options), receipt: false });
 
-    /// The same, with a signed receipt for the answer.
+    /// Like [`Client::verify`], and also returns a signed receipt for the result.
     ///
     /// # Errors
     /// As [`Client::read`]; `RECEIPT_UNAVAILABLE` if none of the nodes signs receipts.
@@ -35,7 +35,7 @@ calls! {
     /// Verifies a receipt: a JWS alone, or with disclosures as "JWS~DISCLOSURE~".
     ///
     /// # Errors
-    /// If no node answers. For a text that is not a receipt, the answer says so.
+    /// If no node responds. A string that is not a receipt is reported in the response, not as an error.
     ask verify_receipt(receipt: String) -> VerifyReceiptResponse =
         verify_receipt(VerifyReceiptRequest { receipt });
 
@@ -90,13 +90,13 @@ impl Client {
     /// Returns the public keys for all receipts of the cluster, as a JSON Web Key Set.
     ///
     /// # Errors
-    /// If no node answers, or none publishes its keys here.
+    /// If no node responds, or none publishes its keys on the client port.
     pub async fn receipt_keys(&self) -> Result<String, ClientError> {
         self.call(|target| &target.channel, Kind::Read, "/.well-known/jwks.json", get).await
     }
 }
 
-/// The body of a GET request, which is no call of gRPC.
+/// Sends a plain HTTP GET request, not a gRPC call, and returns the response body.
 async fn get(mut channel: Channel, path: Request<&'static str>) -> Result<Response<String>, Status> {
     let request = hyper::Request::get(path.into_inner()).body(Body::empty());
     let request = request.map_err(|error| Status::internal(error.to_string()))?;

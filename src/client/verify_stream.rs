@@ -1,8 +1,8 @@
-//! A session of pipelined verifications.
+//! Pipelined verifications on one stream.
 //!
-//! Reads have no effect, so repeating them is safe. An error of one request is the answer to that request
-//! (`VerifyStreamResponse.error`), and the session continues. After an error of a node, the session continues at the
-//! next one, as single calls do.
+//! Reads have no effect, so they are safe to retry. An error that concerns one request is returned in that request's response
+//! (`VerifyStreamResponse.error`), and the session continues. After a node failure, the session fails over to the next node, as
+//! single calls do.
 
 use dancu_proto::error::reason_name;
 use dancu_proto::registry::verification_client::VerificationClient;
@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
 use super::retry::{Failure, Kind};
-use super::session::{Exchange, Session};
+use super::session::{Session, SessionSpec};
 use super::{Client, ClientError};
 
 /// A session of verifications.
@@ -21,25 +21,25 @@ pub type VerifySession = Session<VerifyStreamRequest, VerifyStreamResponse>;
 impl Client {
     /// Starts a session of verifications. Nothing is sent yet.
     pub fn verify_stream(&self) -> VerifySession {
-        let exchange = Exchange {
+        let spec = SessionSpec {
             kind: Kind::Read,
             names: ("stream", "request"),
             window: self.options.verify_window,
-            patience: self.options.attempt_timeout,
-            counts_waiting: true,
+            response_timeout: self.options.attempt_timeout,
+            wait_counts_toward_deadline: true,
             open: |client, channel, requests| {
                 Box::pin(send!(client, VerificationClient.verify_stream)(channel, requests))
             },
             number: |answer| answer.sequence,
             failure: node_failure,
         };
-        Session::new(self, exchange)
+        Session::new(self, spec)
     }
 }
 
 impl VerifySession {
-    /// Sends the next request, numbered from 1. If the window is full, it first waits for answers, which it returns:
-    /// none at first, usually one later on.
+    /// Sends the next request; requests are numbered from 1. If the window is full, waits for responses and returns them: none
+    /// for the first requests, then usually one per call.
     ///
     /// # Errors
     /// As [`Session::answer`].
@@ -54,11 +54,11 @@ impl VerifySession {
     }
 }
 
-/// The status of the error in an answer, if a single call with that status would be retried.
+/// Converts the error in a response to a status, if a single call that failed with that status would be retried.
 fn node_failure(answer: &VerifyStreamResponse) -> Option<Status> {
     let Some(Answer::Error(error)) = &answer.result else { return None };
     let details = ErrorDetails::with_error_info(reason_name(error.reason()), "dancu", []);
     let status = Status::with_error_details(Code::from_i32(error.code), error.message.clone(), details);
-    let failure = Failure::of(Kind::Read, &status, &ClientError::answered(&status));
+    let failure = Failure::of(Kind::Read, &status, &ClientError::from_status(&status));
     failure.may_retry(Kind::Read).then_some(status)
 }

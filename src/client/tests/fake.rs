@@ -1,4 +1,4 @@
-//! A scripted server: one [`Act`] per call, and success after the end of the script.
+//! A fake gRPC server that follows a script: it performs one [`Act`] per call, and succeeds once the script is exhausted.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -22,15 +22,15 @@ use tonic::{Request, Response, Status, Streaming};
 pub(super) enum Act {
     /// Returns this status.
     Fail(Status),
-    /// Answers as a node that does not lead, and names this leader.
+    /// Responds like a follower that forwarded the write, and reports this leader address.
     Forward(String),
-    /// Does not answer until the caller gives up.
+    /// Does not respond until the caller gives up.
     Hang,
-    /// Streams: sends this many answers, then breaks the stream.
+    /// Streams: sends this many responses, then breaks the stream.
     BreakAfter(usize),
-    /// Imports: answers each chunk after this time.
+    /// Imports: responds to each chunk after this time.
     Slow(Duration),
-    /// Streams of verifications: answers the message at this index, from 0, with this error.
+    /// Streams of verifications: responds to the message at this index, from 0, with this error.
     ErrorAt(usize, StreamError),
 }
 

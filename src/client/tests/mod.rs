@@ -1,8 +1,7 @@
-//! The client against servers that fail in every way that it must handle.
+//! Tests the client against servers that fail in every way that it must handle.
 //!
-//! Each server is a real tonic server on its own port with scripted answers: one [`Act`] per call, and success after
-//! the end of the script. It records the request ids, so that a test can check how often and with which id the client
-//! called.
+//! Each server is a real tonic server on its own port. It follows a script of one [`Act`] per call, and succeeds once the script
+//! is exhausted. It records the request ids, so that a test can check how often and with which id the client called.
 
 mod fake;
 
@@ -54,7 +53,7 @@ const LONG: Duration = Duration::from_secs(30);
 const SHORT: Duration = Duration::from_millis(300);
 
 /// An address without a listener, reserved as long as the socket exists.
-fn nowhere() -> (TcpSocket, String) {
+fn unused_address() -> (TcpSocket, String) {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let address = socket.local_addr().unwrap().to_string();
@@ -62,7 +61,7 @@ fn nowhere() -> (TcpSocket, String) {
 }
 
 #[tokio::test]
-async fn write_is_repeated_with_its_request_id_until_answered() {
+async fn write_is_retried_with_the_same_request_id() {
     let lost = Act::Fail(Status::unknown("transport error"));
     let fault = Act::Fail(refusal(Code::Internal, "NODE_FAULT", &[], None));
     let cancelled = Act::Fail(Status::cancelled("the server went away"));
@@ -88,7 +87,7 @@ async fn rejection_is_final_and_has_the_details_of_the_server() {
 
 #[tokio::test]
 async fn next_endpoint_is_tried_at_once_and_kept() {
-    let (_held, dead) = nowhere();
+    let (_held, dead) = unused_address();
     let (fake, address) = Fake::start([]).await;
     let client = client(&[&dead, &address], LONG, LONG);
     for _ in 0..3 {
@@ -101,7 +100,7 @@ async fn next_endpoint_is_tried_at_once_and_kept() {
 #[tokio::test]
 async fn writes_go_to_the_leader_and_reads_stay() {
     let (leader, a) = Fake::start([]).await;
-    let (_held, dead) = nowhere();
+    let (_held, dead) = unused_address();
     let forward = |to: &String| Act::Forward(to.clone());
     let (follower, b) = Fake::start([forward(&a), forward(&dead), forward(&dead), forward(&a)]).await;
     let client = client(&[&b, &a, &dead], LONG, LONG);
@@ -110,7 +109,7 @@ async fn writes_go_to_the_leader_and_reads_stay() {
     write().await;
     write().await;
     assert_eq!(seen(), (1, 1));
-    client.endpoints.leave(&client.endpoints.choose(Kind::Write), true);
+    client.endpoints.fail_over(&client.endpoints.choose(Kind::Write), true);
     write().await;
     assert_eq!(seen(), (2, 1), "the leader refused, so any node is asked");
     write().await;
@@ -135,7 +134,7 @@ async fn hanging_node_costs_one_attempt() {
 }
 
 #[tokio::test]
-async fn write_with_lost_answers_is_unknown() {
+async fn write_with_lost_responses_has_unknown_outcome() {
     let (fake, address) = Fake::start(std::iter::repeat_n(no_quorum(), 1000)).await;
     let client = client(&[&address], SHORT, SHORT);
     let error = client.create(client.context(), CreatePerson::default()).await.unwrap_err();
@@ -148,19 +147,19 @@ async fn write_with_lost_answers_is_unknown() {
 
 #[tokio::test]
 async fn unsent_call_is_known_not_to_be_applied() {
-    let (_held, dead) = nowhere();
+    let (_held, dead) = unused_address();
     let client = client(&[&dead], Duration::from_secs(1), LONG);
     let error = client.create(client.context(), CreatePerson::default()).await.unwrap_err();
     assert!(!error.is_unknown(), "{error}");
     assert!(error.to_string().contains(&dead), "{error}");
-    // A change of members must not happen twice, but a refused connection means that it did not happen at all.
+    // A membership change must not be applied twice, but a refused connection means that it was not applied at all.
     let error = client.promote(4).await.unwrap_err();
     assert!(!error.is_unknown(), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn unreachable_cluster_fails_before_the_deadline() {
-    let (_held, dead) = nowhere();
+    let (_held, dead) = unused_address();
     let unknown = "no-such-host.invalid:7001".to_owned();
     let client = client(&[&dead, &unknown], LONG, LONG);
     let error = client.create(client.context(), CreatePerson::default()).await.unwrap_err();
@@ -195,7 +194,7 @@ async fn deadline_holds_even_if_every_node_hangs() {
 }
 
 #[tokio::test]
-async fn import_repeats_unanswered_chunks_after_a_break() {
+async fn import_resends_chunks_in_flight_after_a_broken_stream() {
     let (first, a) = Fake::start([Act::BreakAfter(2)]).await;
     let (second, b) = Fake::start([]).await;
     let client = client(&[&a, &b], LONG, LONG);
@@ -233,7 +232,7 @@ async fn import_stops_at_a_rejected_chunk() {
     assert_eq!(import.finish().await.unwrap_err().reason(), ErrorReason::TooLarge);
 }
 
-/// Sends eight verifications and returns all answers.
+/// Sends eight verifications and returns all responses.
 async fn verify_eight(client: &Client) -> Vec<VerifyStreamResponse> {
     let mut session = client.verify_stream();
     let mut answers = Vec::new();
@@ -247,7 +246,7 @@ async fn verify_eight(client: &Client) -> Vec<VerifyStreamResponse> {
 }
 
 #[tokio::test]
-async fn verification_stream_repeats_unanswered_requests_after_a_break() {
+async fn verification_session_resends_requests_in_flight_after_a_broken_stream() {
     let (first, a) = Fake::start([Act::BreakAfter(2)]).await;
     let (second, b) = Fake::start([]).await;
     let client = client(&[&a, &b], LONG, LONG);
@@ -259,7 +258,7 @@ async fn verification_stream_repeats_unanswered_requests_after_a_break() {
 }
 
 #[tokio::test]
-async fn request_errors_are_answers_and_node_errors_are_retried_elsewhere() {
+async fn request_errors_are_returned_and_node_errors_are_retried_elsewhere() {
     let error = |code: Code, reason: ErrorReason| StreamError {
         code: code as i32,
         reason: reason.into(),
