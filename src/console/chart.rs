@@ -1,9 +1,10 @@
-//! Charts: SVG and HTML with classes of `assets/style.css`, because pages have no styles of their own. Widths are percentages, so
-//! that text keeps its size on every screen.
+//! Server-rendered charts, as SVG and HTML. They are styled through classes in `assets/style.css`, because pages have no inline
+//! styles. Widths are percentages, so that text keeps its size on every screen.
 //!
-//! * Bars: [`columns`] over time, the [`pyramid`] of ages, a [`ranking`].
-//! * [`lines`]: values over the last ten minutes.
-//! * [`map`]: provinces as tiles of equal size, each roughly where it lies, so that small ones are as visible as large ones.
+//! * Bar charts: [`columns`] over time, the age [`pyramid`], and a [`ranking`].
+//! * [`lines`]: a line chart of the last ten minutes.
+//! * [`map`]: a tile map of the provinces. Each tile is roughly at its province's position, and all tiles have the same size, so
+//!   that small provinces are as visible as large ones.
 
 use std::fmt::Write as _;
 
@@ -16,34 +17,34 @@ use maud::{Markup, html};
 
 use super::watch::history::SPAN;
 
-/// Height of the area of the columns, in pixels.
-const PLOT: f64 = 140.0;
+/// Height of the plot area of a column chart, in pixels.
+const PLOT_HEIGHT: f64 = 140.0;
 
 /// Height of a line of text.
-const LINE: f64 = 15.0;
+const LINE_HEIGHT: f64 = 15.0;
 
-/// Height of a group of ages.
-const AGE: u32 = 16;
+/// Height of one age group in the pyramid.
+const AGE_HEIGHT: u32 = 16;
 
-/// Values over time in one colour.
+/// A series of values over time, drawn in one color.
 pub struct Series {
-    /// Its name in the legend, in English.
+    /// The name in the legend, in English.
     pub name: &'static str,
-    /// A value for each position, as far as they are known.
+    /// One value per tick; `None` where the value is unknown.
     pub values: Vec<Option<i64>>,
 }
 
 /// A position on the horizontal axis.
 pub struct Tick {
-    /// Below the columns.
+    /// The label below the columns.
     pub short: String,
-    /// In a second line.
+    /// The second line of the label.
     pub below: String,
-    /// In the text that appears at a column.
+    /// The label in a column's tooltip.
     pub long: String,
 }
 
-/// The vertical axis: from a round number below 0, or 0, to a round number above.
+/// The range of the vertical axis. Both ends are round numbers, and the range includes 0.
 #[derive(Debug, PartialEq, Eq)]
 struct Scale {
     low: i64,
@@ -59,11 +60,11 @@ impl Scale {
 
     /// The distance of a value from the top.
     fn y(&self, value: i64) -> f64 {
-        LINE + PLOT * (self.high - value) as f64 / (self.high - self.low) as f64
+        LINE_HEIGHT + PLOT_HEIGHT * (self.high - value) as f64 / (self.high - self.low) as f64
     }
 }
 
-/// The next round number that is not smaller.
+/// The smallest round number that is at least `number`.
 fn rounded_up(number: u64) -> i64 {
     let power = 10_u64.pow(number.max(1).ilog10());
     let steps = [10, 12, 15, 20, 25, 30, 40, 50, 60, 80, 100];
@@ -72,20 +73,20 @@ fn rounded_up(number: u64) -> i64 {
     i64::try_from(if number == 0 { 0 } else { round }).unwrap_or(i64::MAX)
 }
 
-/// Columns side by side at each position. Without a value there is no column.
+/// A grouped column chart, with one column per series at each tick. A missing value has no column.
 pub fn columns(label: &str, ticks: &[Tick], series: &[Series]) -> Markup {
     let scale = Scale::of(series.iter().flat_map(|series| series.values.iter().copied().flatten()));
     let step = 100.0 / ticks.len().max(1) as f64;
     let width = step * 0.8 / series.len().max(1) as f64;
-    // A lowest value needs a line of its own.
-    let ground = scale.y(scale.low) + if scale.low < 0 { LINE } else { 0.0 };
+    // The label of a negative minimum needs its own line.
+    let ground = scale.y(scale.low) + if scale.low < 0 { LINE_HEIGHT } else { 0.0 };
     html! {
         @if series.len() > 1 {
             ul.legend { @for (number, series) in (1..).zip(series) { li.{ "series-" (number) } { (tr(series.name)) } } }
         }
-        svg width="100%" height=(ground + 2.3 * LINE) role="img" aria-label=(label) {
+        svg width="100%" height=(ground + 2.3 * LINE_HEIGHT) role="img" aria-label=(label) {
             (level(&scale, scale.high))
-            text x="0" y=(LINE - 4.0) { (value_name(&scale, scale.high)) }
+            text x="0" y=(LINE_HEIGHT - 4.0) { (value_name(&scale, scale.high)) }
             @if scale.low < 0 {
                 (level(&scale, scale.low))
                 text x="0" y=(ground - 2.0) { (value_name(&scale, scale.low)) }
@@ -101,15 +102,15 @@ pub fn columns(label: &str, ticks: &[Tick], series: &[Series]) -> Markup {
                         }
                     }
                 }
-                text x=(percent(left + step / 2.0)) y=(ground + LINE) text-anchor="middle" { (tick.short) }
-                text x=(percent(left + step / 2.0)) y=(ground + 2.0 * LINE) text-anchor="middle" { (tick.below) }
+                text x=(percent(left + step / 2.0)) y=(ground + LINE_HEIGHT) text-anchor="middle" { (tick.short) }
+                text x=(percent(left + step / 2.0)) y=(ground + 2.0 * LINE_HEIGHT) text-anchor="middle" { (tick.below) }
             }
             (level(&scale, 0))
         }
     }
 }
 
-/// Differences have a sign.
+/// Formats a value, with a sign if the chart has negative values.
 fn value_name(scale: &Scale, value: i64) -> String {
     if scale.low < 0 { signed(value) } else { grouped(value.unsigned_abs()) }
 }
@@ -119,25 +120,25 @@ fn level(scale: &Scale, value: i64) -> Markup {
     html! { line.axis x1="0" x2="100%" y1=(y) y2=(y) {} }
 }
 
-/// Ages in steps of five years, the oldest on top: men to the left, women to the right.
+/// A population pyramid in five-year age groups: the oldest on top, men on the left and women on the right.
 pub fn pyramid(label: &str, ages: &Ages) -> Markup {
     let most = ages.groups.values().flatten().copied().max().unwrap_or_default().max(1);
-    // 44 % for each side, and the ages between them.
+    // Each side takes 44% of the width, and the age labels go between them.
     let length = |people: u64| 44.0 * people as f64 / most as f64;
     let [men, women] = ages.total();
-    let height = |place: u32| f64::from(AGE * place);
+    let height = |place: u32| f64::from(AGE_HEIGHT * place);
     html! {
         svg width="100%" height=(height(22) + 4.0) role="img" aria-label=(label) {
-            text.strong x="44%" y=(LINE - 4.0) text-anchor="end" { (tr("men")) " " (grouped(men)) }
-            text.strong x="56%" y=(LINE - 4.0) { (tr("women")) " " (grouped(women)) }
+            text.strong x="44%" y=(LINE_HEIGHT - 4.0) text-anchor="end" { (tr("men")) " " (grouped(men)) }
+            text.strong x="56%" y=(LINE_HEIGHT - 4.0) { (tr("women")) " " (grouped(women)) }
             @for (place, age) in (1..).zip((0..=100).rev().step_by(5)) {
                 @let [men, women] = ages.groups.get(&age).copied().unwrap_or_default();
                 @let name = age_group(age);
                 text x="50%" y=(height(place) + 12.0) text-anchor="middle" { (name) }
-                rect.bar."series-1" x=(percent(44.0 - length(men))) width=(percent(length(men))) y=(height(place) + 1.0) height=(AGE - 2) {
+                rect.bar."series-1" x=(percent(44.0 - length(men))) width=(percent(length(men))) y=(height(place) + 1.0) height=(AGE_HEIGHT - 2) {
                     title { (fill("men of {}: {}", &[&name, &grouped(men)])) }
                 }
-                rect.bar."series-2" x="56%" width=(percent(length(women))) y=(height(place) + 1.0) height=(AGE - 2) {
+                rect.bar."series-2" x="56%" width=(percent(length(women))) y=(height(place) + 1.0) height=(AGE_HEIGHT - 2) {
                     title { (fill("women of {}: {}", &[&name, &grouped(women)])) }
                 }
             }
@@ -145,7 +146,7 @@ pub fn pyramid(label: &str, ages: &Ages) -> Markup {
     }
 }
 
-/// Names with their figures, the largest first, as a table with bars.
+/// A table with a bar for each name and its count. The caller sorts the rows, largest first.
 pub fn ranking(header: [&str; 2], rows: &[(String, u64)]) -> Markup {
     let most = rows.iter().map(|(_, people)| *people).max().unwrap_or_default().max(1);
     html! {
@@ -172,22 +173,22 @@ fn percent(share: f64) -> String {
     format!("{share:.2}%")
 }
 
-/// The size of a chart. The style lets it shrink.
+/// The size of a line chart. The style sheet lets it shrink.
 const WIDTH: f64 = 260.0;
 const HEIGHT: f64 = 94.0;
 
-/// The highest and the lowest value are at these heights.
+/// The y coordinates of the highest and the lowest value.
 const TOP: f64 = 16.0;
 const BASE: f64 = HEIGHT - 20.0;
 
 pub struct Line {
-    /// Its name, in the reader's language.
+    /// The name in the legend, already translated.
     pub name: String,
-    /// Seconds before now, and the value, the oldest first. `None` interrupts the line.
+    /// Pairs of (seconds before now, value), oldest first. `None` breaks the line.
     pub points: Vec<(f64, Option<f64>)>,
 }
 
-/// A chart of up to four lines from 0 to their highest value.
+/// A chart of up to four lines, whose vertical axis runs from 0 to their highest value.
 pub fn lines(about: &str, lines: &[Line]) -> Markup {
     let values = || lines.iter().flat_map(|line| &line.points).filter_map(|(_, value)| *value);
     let highest = values().fold(0.0, f64::max);
@@ -213,7 +214,7 @@ pub fn lines(about: &str, lines: &[Line]) -> Markup {
     }
 }
 
-/// The points of a line on the chart, in its uninterrupted pieces.
+/// Converts a line to chart coordinates, split into its unbroken segments.
 fn pieces(line: &Line, top: f64) -> Vec<Vec<(f64, f64)>> {
     let place = |(age, value): &(f64, Option<f64>)| {
         let (since, height) = (1.0 - age / SPAN.as_secs_f64(), (*value)? / top);
@@ -247,7 +248,7 @@ fn area(pieces: &[Vec<(f64, f64)>]) -> String {
     path
 }
 
-/// The next of 1, 2, 5, 10, 20, ..
+/// Rounds up to the next of 1, 2, 5, 10, 20, ...
 fn ceiling(value: f64) -> f64 {
     let mut power = 1.0;
     loop {
@@ -258,7 +259,7 @@ fn ceiling(value: f64) -> f64 {
     }
 }
 
-/// A number for people: small ones with one decimal.
+/// Formats a number for display, with one decimal place if it is below 10.
 pub fn number(value: f64) -> String {
     let tenths = (value * 10.0).round();
     if value >= 10.0 || tenths % 10.0 == 0.0 {
@@ -268,7 +269,7 @@ pub fn number(value: f64) -> String {
     if is_vietnamese() { text.replace('.', ",") } else { text }
 }
 
-/// The 34 provinces since July 2025, north on top.
+/// Tile layout of the 34 provinces since July 2025, by province code, with north at the top.
 const V34: &str = "
     12 15 08 04 -- --
     11 14 25 19 20 --
@@ -286,7 +287,7 @@ const V34: &str = "
     -- 92 86 -- -- TS
     -- 96 -- -- -- --";
 
-/// The 63 provinces before.
+/// Tile layout of the 63 provinces before July 2025.
 const V63: &str = "
     -- -- -- 02 04 -- -- --
     12 10 15 08 06 20 -- --
@@ -308,17 +309,18 @@ const V63: &str = "
     -- 93 84 83 -- -- -- --
     96 95 94 -- -- -- -- --";
 
-/// Archipelagos far from the rest of their provinces, which are the same in both editions.
+/// Archipelagos that lie far from the rest of their provinces: layout marker, name and province code. The codes are the same in
+/// both editions.
 const ISLANDS: [(&str, &str, &str); 2] = [("HS", "Hoàng Sa", "48"), ("TS", "Trường Sa", "56")];
 
-/// What a province shows.
+/// The contents of a province's tile.
 pub struct Tile {
     pub figure: String,
-    /// All of it in words, for screen readers and as a hint.
+    /// The tile's full description, for screen readers and the tooltip.
     pub words: String,
-    /// The step of its colour: see [`Steps::step`]; 0 without a figure.
+    /// The color step (see [`Steps::step`]); 0 if there is no value.
     pub step: usize,
-    /// Where it leads.
+    /// The URL that the tile links to.
     pub link: String,
     /// Whether the page is about this province.
     pub is_chosen: bool,
@@ -344,12 +346,12 @@ pub fn map(edition: UnitEdition, label: &str, tile: impl Fn(&'static Unit) -> Ti
     }
 }
 
-/// The steps of a colour. Each has about as many provinces as any other, and begins at a round number.
+/// The thresholds of a color scale. Each step holds about the same number of provinces and starts at a round number.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Steps(Vec<i64>);
 
 impl Steps {
-    /// At most five steps for these figures.
+    /// Divides these values into at most five steps.
     pub fn of(figures: impl IntoIterator<Item = i64>) -> Self {
         let mut figures: Vec<i64> = figures.into_iter().collect();
         figures.sort_unstable();
@@ -360,7 +362,7 @@ impl Steps {
         Self(starts)
     }
 
-    /// The step of a figure, from 1.
+    /// The step that a value falls into, counted from 1.
     pub fn step(&self, figure: i64) -> usize {
         1 + self.0.partition_point(|start| *start <= figure)
     }
@@ -378,7 +380,7 @@ impl Steps {
     }
 }
 
-/// The first two digits, and zeros.
+/// Rounds down to two significant digits.
 fn rounded_down(number: i64) -> i64 {
     let power = 10_i64.pow(number.unsigned_abs().max(1).ilog10().saturating_sub(1));
     number.div_euclid(power).saturating_mul(power)
@@ -431,14 +433,14 @@ mod tests {
     }
 
     #[test]
-    fn pyramid_of_nobody_has_all_ages() {
+    fn empty_pyramid_has_all_age_groups() {
         let drawn = pyramid("ages", &Ages::default()).into_string();
         assert_eq!(drawn.matches("width=\"0.00%\"").count(), 2 * 21, "{drawn}");
         assert!(drawn.contains("0–4") && drawn.contains("100+") && !drawn.contains("NaN"), "{drawn}");
     }
 
     #[test]
-    fn longest_bars_take_their_side() {
+    fn longest_bars_have_full_width() {
         let ages = Ages { groups: [(0, [50, 100]), (100, [0, 10])].into(), unknown: 0 };
         let drawn = pyramid("ages", &ages).into_string();
         let bars =
@@ -499,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_have_as_many_provinces() {
+    fn color_steps_hold_equally_many_provinces() {
         let figures = [700, 1_210, 1_350, 1_990, 2_480, 3_000, 3_333, 4_000, 8_500, 14_000];
         let steps = Steps::of(figures);
         assert_eq!(steps, Steps(vec![1_300, 2_400, 3_300, 8_500]));

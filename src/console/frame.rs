@@ -1,4 +1,4 @@
-//! The frame of a page: title, menu, state of the cluster. Each reader chooses a language, which a cookie keeps.
+//! The layout that all pages share: title, menu and cluster state. Each user chooses a language, which is stored in a cookie.
 
 use std::convert::Infallible;
 
@@ -15,22 +15,22 @@ use maud::{DOCTYPE, Markup, html};
 
 use super::{Console, Role};
 
-/// The person in front of a page.
+/// The user who requested a page: their language and the URL they are on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reader {
     language: Language,
-    /// The address of the page with its query, for the links to the other language.
+    /// The page's path and query string, for the link that switches the language.
     path: String,
 }
 
 impl Reader {
-    /// Writes in the reader's language.
+    /// Runs `write` with the user's language selected for translations.
     pub fn write<T>(&self, write: impl FnOnce() -> T) -> T {
         language::within(self.language, write)
     }
 }
 
-/// The cookie with the language.
+/// The name of the language cookie, followed by `=`.
 const COOKIE_NAME: &str = "dancu-language=";
 
 impl<S: Sync> FromRequestParts<S> for Reader {
@@ -42,7 +42,7 @@ impl<S: Sync> FromRequestParts<S> for Reader {
     }
 }
 
-/// The language that the reader has chosen, otherwise that of this process.
+/// The language that the user has chosen, or else the language of this process.
 pub fn language_of(headers: &HeaderMap) -> Language {
     let cookies = headers.get(COOKIE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     match cookies.split("; ").find_map(|cookie| cookie.strip_prefix(COOKIE_NAME)) {
@@ -52,50 +52,50 @@ pub fn language_of(headers: &HeaderMap) -> Language {
     }
 }
 
-/// A page of the menu.
+/// A menu entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Tab {
-    /// Its address.
+    /// The page's URL path.
     pub path: &'static str,
-    /// Its name in English.
+    /// The page's name in English.
     pub name: &'static str,
-    /// Who finds it in the menu.
+    /// The role that a user needs to see this entry.
     pub reader: Role,
 }
 
 /// What a page shows below the menu.
 pub struct Content {
-    /// Its heading, in the reader's language.
+    /// The heading, already translated.
     pub title: String,
-    /// Seconds after which the page renews itself; 0 for never, as pages with forms need it.
-    pub renewed_after: u32,
+    /// Auto-refresh interval in seconds. 0 disables it, which pages with forms require.
+    pub refresh_secs: u32,
     /// Everything below the heading.
     pub body: Markup,
 }
 
 impl Content {
-    /// A page that does not renew itself.
+    /// A page without auto-refresh.
     pub fn new(title: impl Into<String>, body: Markup) -> Self {
-        Self { title: title.into(), renewed_after: 0, body }
+        Self { title: title.into(), refresh_secs: 0, body }
     }
 }
 
 impl Console {
-    /// Answers with a page in the reader's language. `write` is called once.
+    /// Renders a page in the user's language. `write` is called once.
     pub fn page(&self, reader: &Reader, tab: Option<Tab>, write: impl FnOnce() -> Content) -> Response {
         let page = reader.write(|| self.framed(reader, tab, write()));
         Html(page.into_string()).into_response()
     }
 
     fn framed(&self, reader: &Reader, tab: Option<Tab>, content: Content) -> Markup {
-        // Only operators learn the state of the nodes.
+        // Only operators may see the state of the nodes.
         let state = if self.roles.operator { state(self.watch.view().diagnosis().finding) } else { "" };
         let (other, other_name) = match reader.language {
             Language::En => ("vi", "Tiếng Việt"),
             Language::Vi => ("en", "English"),
         };
         let body = html! {
-            body data-renewed-after=(content.renewed_after) {
+            body data-renewed-after=(content.refresh_secs) {
                 a.skip href="#content" { (tr("Skip to the content")) }
                 header {
                     a.brand href="/" { "dancu" }
@@ -118,7 +118,7 @@ impl Console {
         document(reader, &content.title, body)
     }
 
-    /// Answers with a page to print: without menu and buttons.
+    /// Renders a printable page, without the menu and buttons.
     pub fn paper(&self, reader: &Reader, write: impl FnOnce() -> Content) -> Response {
         let page = reader.write(|| {
             let content = write();
@@ -130,14 +130,14 @@ impl Console {
         Html(page.into_string()).into_response()
     }
 
-    /// Answers that a page does not exist.
+    /// Renders the 404 page.
     pub fn not_found(&self, reader: &Reader) -> Response {
         let write = || Content::new(tr("no page has this address"), Markup::default());
         (StatusCode::NOT_FOUND, self.page(reader, None, write)).into_response()
     }
 }
 
-/// A whole page around this `body`.
+/// Wraps `body` in a complete HTML document.
 fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
     html! {
         (DOCTYPE)
@@ -156,7 +156,7 @@ fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
     }
 }
 
-/// The class of a finding in the style.
+/// The CSS class for a cluster diagnosis.
 pub fn state(finding: Finding) -> &'static str {
     match finding {
         Finding::Well => "good",

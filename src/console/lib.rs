@@ -1,27 +1,27 @@
-//! `dancu console`: the cluster, its figures, its agencies and the register, in the browser of the person who runs it.
+//! `dancu console`: a local web application that shows the cluster, statistics, agencies and the registry in the user's browser.
 //!
-//! This crate owns the web application. It reaches a cluster only through the client, and must not know a node's internals.
+//! This crate owns the web application. It reaches a cluster only through the client, and must not depend on a node's internals.
 //!
 //! ```text
-//! browser -- HTTP on loopback -- this process -- gRPC with the person's certificates -- nodes
+//! browser -- HTTP on loopback -- this process -- gRPC with the user's certificates -- nodes
 //! ```
 //!
-//! | file | |
+//! | file | purpose |
 //! |---|---|
-//! | door.rs | admits only the browser with the link of the terminal; headers of every answer |
-//! | watch.rs | asks every node all the time, so that no page waits for a node |
-//! | frame.rs | the frame of a page in the reader's language |
-//! | chart/ | charts as SVG |
-//! | assets/ | the style and the script |
-//! | pages/ | a file or folder for each page |
+//! | auth.rs | admits only a browser that opened the link printed in the terminal; sets security headers |
+//! | watch.rs | polls every node in the background, so that status pages never wait for a node |
+//! | frame.rs | the layout that all pages share, in the user's language |
+//! | chart.rs | SVG charts |
+//! | assets/ | the style sheet and the script |
+//! | pages/ | one file or directory per page |
 //!
-//! Nodes have no port, password or session for it. A page can do what the certificates of its process can do on the command
-//! line, and the audit trail names the same person.
+//! Nodes have no port, password or session for the console. A page can do exactly what the process's certificates allow on the
+//! command line, and the audit trail records the same identity.
 //!
-//! Deliberately absent: access from other machines. Every reader runs a console with their own certificate.
+//! Deliberately absent: access from other machines. Each user runs their own console with their own certificate.
 
+mod auth;
 mod chart;
-mod door;
 mod frame;
 mod pages;
 mod watch;
@@ -42,7 +42,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::door::Door;
+use self::auth::SessionAuth;
 use self::frame::Tab;
 use self::watch::Watch;
 
@@ -59,32 +59,32 @@ pub struct Args {
     open: bool,
 }
 
-/// What all pages share.
+/// The state that all pages share.
 struct Console {
     client: Client,
-    door: Door,
+    auth: SessionAuth,
     watch: Arc<Watch>,
     roles: Roles,
-    /// The pages for these roles.
+    /// The menu entries available to these roles.
     menu: Vec<Tab>,
-    memory: pages::Memory,
-    desk: pages::Desk,
+    last_officer: pages::LastOfficer,
+    list_job: pages::JobSlot,
 }
 
-/// What a page needs of the reader's certificates.
+/// The kind of certificate that a page requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
     /// Any certificate.
     Any,
-    /// An agency's.
+    /// An agency certificate.
     Agency,
-    /// An operator's.
+    /// An operator certificate.
     Operator,
-    /// An auditor's.
+    /// An auditor certificate.
     Auditor,
 }
 
-/// The roles of the certificates. Without TLS a caller has all of them.
+/// The roles that the process's certificates grant. Without TLS, the user has all of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Roles {
     agency: bool,
@@ -109,7 +109,7 @@ impl Roles {
         }
     }
 
-    /// The first page: what the certificates are for.
+    /// The start page that suits these roles.
     fn first_page(self) -> Tab {
         match self {
             Self { operator: true, .. } => pages::OVERVIEW,
@@ -119,7 +119,7 @@ impl Roles {
         }
     }
 
-    /// Whether a page for this role is of use.
+    /// Whether these roles include `role`.
     fn include(self, role: Role) -> bool {
         match role {
             Role::Any => true,
@@ -143,15 +143,15 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let address = listener.local_addr().map_err(Failure::fault)?;
     let roles = Roles::of(&client);
     let console = Arc::new(Console {
-        door: Door::new(address),
+        auth: SessionAuth::new(address),
         watch: Watch::start(&args.connect, &client, roles.operator),
         roles,
         menu: pages::menu(roles).collect(),
-        memory: pages::Memory::default(),
-        desk: pages::Desk::default(),
+        last_officer: pages::LastOfficer::default(),
+        list_job: pages::JobSlot::default(),
         client,
     });
-    let link = console.door.link();
+    let link = console.auth.link();
     output.result(
         || json!({ "link": link }),
         || format!("{}\n\n  {link}\n", tr("The console is open for one browser, until Ctrl-C:")),
@@ -165,14 +165,14 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             _ = stop_signal() => {}
             () = closed_terminal() => {}
         }
-        // Before the last pages are sent, which a second signal cuts off.
-        ended.desk.replace(None);
+        // Delete the uploaded list before the remaining responses are sent, because a second signal would cut the shutdown short.
+        ended.list_job.replace(None);
     };
     serve_routes(listener, pages::routes(console), stopped).await;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Waits until the terminal is closed, which would end this process at once.
+/// Waits for SIGHUP, which is sent when the terminal closes and would otherwise kill the process immediately.
 async fn closed_terminal() {
     match signal(SignalKind::hangup()) {
         Ok(mut hangup) => drop(hangup.recv().await),
@@ -180,7 +180,7 @@ async fn closed_terminal() {
     }
 }
 
-/// Starts the browser of the desktop. The printed link works without it.
+/// Opens the link in the desktop's browser. If that fails, the user can still open the printed link.
 fn open_in_browser(link: &str) {
     let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     if let Err(error) = std::process::Command::new(program).arg(link).spawn() {
@@ -193,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn console_begins_with_what_its_certificates_are_for() {
+    fn start_page_depends_on_the_roles() {
         let roles = |agency, operator, auditor| Roles { agency, operator, auditor };
         for (roles, path) in [
             (roles(true, true, true), "/"),

@@ -1,5 +1,7 @@
-//! Asks all nodes every two seconds, and keeps what they said. Each node tells its own state from memory, so this works without a
-//! majority, and a hanging node delays only its own answer. `history.rs` has the rates, lags and changes of the last ten minutes.
+//! Polls the status of all nodes every two seconds and keeps the latest view of the cluster.
+//!
+//! Each node reports its own state from memory, so polling works without a quorum, and a hung node delays only its own response.
+//! `history.rs` keeps the rates, lags and events of the last ten minutes.
 
 pub mod history;
 #[cfg(test)]
@@ -20,34 +22,35 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use self::history::History;
 
-/// Time between two rounds of questions.
-const PAUSE: Duration = Duration::from_secs(2);
+/// Interval between polls.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Time limit of one node.
-const TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for one node's response.
+const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Time limit for the list of members. It suffices for a second node after one that hangs.
-const SEARCH: Duration = Duration::from_secs(4);
+/// Timeout for fetching the member list. It is long enough to fail over from one hung node to a second node.
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The cluster at one moment, as the console knows it.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterView {
-    /// Its id; empty before a node has answered.
+    /// The cluster id; empty until a node has responded.
     pub cluster_id: String,
-    /// All members: their own words, or those of another node about them. The first one names the members.
+    /// The status of each member, as reported by the member itself or else by another node. The first entry is the node that
+    /// supplied the member list.
     pub nodes: Vec<NodeStatus>,
-    /// How long a question to a node took, from this machine, by the node's id.
+    /// The round-trip time of a status request from this machine, by node id.
     pub distances: BTreeMap<u64, Duration>,
-    /// Why no node answers now; everything else is from before.
+    /// Why no node responds at the moment. If set, the other fields are from the last successful poll.
     pub problem: Option<String>,
-    /// Time of the last answer, in milliseconds since 1970; 0 before the first one.
+    /// Time of the last response, in milliseconds since 1970; 0 before the first one.
     pub seen_ms: u64,
     /// The last ten minutes.
     pub history: History,
 }
 
 impl ClusterView {
-    /// The most important problem. Nodes that no longer answer are not well, whatever they said last.
+    /// The most important problem. Nodes that no longer respond count as unhealthy, whatever they reported last.
     pub fn diagnosis(&self) -> Diagnosis {
         if self.is_new() {
             return Diagnosis { finding: Finding::Waiting, text: tr("asking the nodes").to_owned() };
@@ -56,23 +59,24 @@ impl ClusterView {
         Diagnosis::of(answering)
     }
 
-    /// Whether the first round is still under way.
+    /// Whether the first poll is still in progress.
     pub fn is_new(&self) -> bool {
         self.seen_ms == 0 && self.problem.is_none()
     }
 }
 
-/// Asks the nodes, and keeps the latest view.
+/// Polls the nodes and holds the latest view.
 pub struct Watch {
     client: Client,
     connect: Connect,
-    /// The clients of single nodes, by address.
+    /// One client per node, by address.
     nodes: Mutex<HashMap<String, Client>>,
     view: RwLock<Arc<ClusterView>>,
 }
 
 impl Watch {
-    /// Begins to ask if the certificates are an operator's: nodes tell nobody else. It ends with the process.
+    /// Starts polling if the user is an operator, because nodes report their status to nobody else. Polling ends with the
+    /// process.
     pub fn start(connect: &Connect, client: &Client, is_operator: bool) -> Arc<Self> {
         let watch = Arc::new(Self::new(connect.clone(), client.clone()));
         if is_operator {
@@ -86,11 +90,11 @@ impl Watch {
     }
 
     async fn run(self: Arc<Self>) {
-        let mut rounds = interval(PAUSE);
+        let mut rounds = interval(POLL_INTERVAL);
         rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             rounds.tick().await;
-            let next = self.round(&self.view()).await;
+            let next = self.poll(&self.view()).await;
             *self.view.write() = Arc::new(next);
         }
     }
@@ -100,7 +104,7 @@ impl Watch {
         self.view.read().clone()
     }
 
-    /// Asks each node of the latest view for something else, all at the same time. A node has a second to answer.
+    /// Calls `ask` concurrently for each node in the latest view. Each node has one second to respond.
     pub async fn ask<T, A: Future<Output = T>>(&self, ask: impl Fn(Client) -> A) -> Vec<(NodeStatus, T)> {
         let view = self.view();
         let clients = view.nodes.iter().filter_map(|node| Some((node.clone(), self.client_of(node)?)));
@@ -111,17 +115,17 @@ impl Watch {
         .await
     }
 
-    async fn round(&self, last: &ClusterView) -> ClusterView {
-        let told = timeout(SEARCH, self.client.status(false)).await;
-        let told = told.map_err(|_| "no node answered in time".to_owned());
+    async fn poll(&self, last: &ClusterView) -> ClusterView {
+        let reported = timeout(MEMBERS_TIMEOUT, self.client.status(false)).await;
+        let reported = reported.map_err(|_| "no node answered in time".to_owned());
         let (cluster_id, members, problem) =
-            match told.and_then(|told| told.map_err(|error| error.to_string())) {
+            match reported.and_then(|reported| reported.map_err(|error| error.to_string())) {
                 Ok(StatusResponse { cluster_id, nodes }) => {
-                    self.learn(&nodes).await;
+                    self.discover_endpoints(&nodes).await;
                     (cluster_id, nodes, None)
                 }
                 Err(problem) => {
-                    (last.cluster_id.clone(), last.nodes.iter().map(unheard).collect(), Some(problem))
+                    (last.cluster_id.clone(), last.nodes.iter().map(unknown_status).collect(), Some(problem))
                 }
             };
         let answers = join_all(members.into_iter().map(|node| self.node(node))).await;
@@ -132,30 +136,31 @@ impl Watch {
         }
         let nodes: Vec<NodeStatus> = answers.into_iter().map(|(node, _)| node).collect();
         let mut history = last.history.clone();
-        history.note(&nodes, Instant::now(), now_ms());
+        history.record(&nodes, Instant::now(), now_ms());
         ClusterView { cluster_id, nodes, distances, problem: None, seen_ms: now_ms(), history }
     }
 
-    /// Later rounds reach the cluster even if the endpoints of the command line are gone.
-    async fn learn(&self, nodes: &[NodeStatus]) {
+    /// Adds new members to the client's endpoints, so that polling continues even if the endpoints from the command line are
+    /// gone.
+    async fn discover_endpoints(&self, nodes: &[NodeStatus]) {
         let known = self.client.endpoints();
         let is_new = |node: &NodeStatus| {
             let address = node.member.as_ref().map_or("", |member| member.client_address.as_str());
             !address.is_empty() && !known.iter().any(|known| known == address)
         };
         if nodes.iter().any(is_new) {
-            // The next round repeats it if it fails.
-            let _ = timeout(TIMEOUT, self.client.discover()).await;
+            // If this fails, the next poll retries it.
+            let _ = timeout(NODE_TIMEOUT, self.client.discover()).await;
         }
     }
 
-    /// The status in a node's own words, with the time it took; otherwise what was said about it.
-    async fn node(&self, told: NodeStatus) -> (NodeStatus, Option<Duration>) {
-        let Some(client) = self.client_of(&told) else { return (told, None) };
+    /// Fetches a node's own status and the round-trip time. Falls back to the status that another node reported for it.
+    async fn node(&self, reported: NodeStatus) -> (NodeStatus, Option<Duration>) {
+        let Some(client) = self.client_of(&reported) else { return (reported, None) };
         let asked = Instant::now();
         match client.status(true).await.ok().and_then(|answer| answer.nodes.into_iter().next()) {
             Some(own) if own.state() != NodeState::Waiting => (own, Some(asked.elapsed())),
-            _ => (told, None),
+            _ => (reported, None),
         }
     }
 
@@ -166,14 +171,14 @@ impl Watch {
         if let Some(client) = nodes.get(address) {
             return Some(client.clone());
         }
-        let client = self.connect.client_of(address, TIMEOUT).ok()?;
+        let client = self.connect.client_of(address, NODE_TIMEOUT).ok()?;
         nodes.insert(address.clone(), client.clone());
         Some(client)
     }
 }
 
-/// A member of which nobody said anything in this round.
-fn unheard(node: &NodeStatus) -> NodeStatus {
+/// The status of a member about which this poll learned nothing.
+fn unknown_status(node: &NodeStatus) -> NodeStatus {
     NodeStatus {
         member: node.member.clone(),
         voter: node.voter,
@@ -196,7 +201,7 @@ mod tests {
         connect: Connect,
     }
 
-    /// The way to a node that accepts connections and says nothing, and what others say of it.
+    /// A listener that accepts connections and never responds, a `Watch` of it, and the status that other nodes report for it.
     async fn hanging() -> (TcpListener, Watch, NodeStatus) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
@@ -224,7 +229,7 @@ mod tests {
         let (_listener, watch, node) = hanging().await;
         let last = ClusterView { nodes: vec![node], seen_ms: 7, ..ClusterView::default() };
         assert_eq!(last.diagnosis().finding, Finding::Well);
-        let next = watch.round(&last).await;
+        let next = watch.poll(&last).await;
         assert!(next.problem.is_some() && next.nodes == last.nodes && next.seen_ms == 7, "{next:?}");
         assert_eq!(next.diagnosis().finding, Finding::NoWrites);
         assert_eq!(ClusterView::default().diagnosis().finding, Finding::Waiting);

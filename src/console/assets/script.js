@@ -1,13 +1,14 @@
-// Renews a page while somebody looks at it, and offers to print one that is made for paper. Everything else works without this script.
+// Auto-refreshes a page while it is visible, and opens the print dialog for printable pages.
+// Everything else works without this script.
 "use strict";
 
 const page = document.getElementById("content");
 const gone = document.getElementById("gone");
 
-// Seconds until the next renewal, as the latest answer has it; 0 for none.
+// Seconds until the next refresh, from the latest response; 0 disables refreshing.
 let seconds = Number(document.body.dataset.renewedAfter);
 
-// A person who uses the page is not interrupted: no renewal while an element has the focus or text is selected.
+// Do not interrupt the user: skip the refresh while an element has the focus or text is selected.
 function isUsed() {
   const focused = document.activeElement;
   const selected = window.getSelection();
@@ -23,7 +24,7 @@ async function renew() {
     const whole = new DOMParser().parseFromString(await answer.text(), "text/html");
     const next = whole.getElementById("content");
     seconds = Number(whole.body.dataset.renewedAfter);
-    // What the reader has opened stays open.
+    // Keep the sections that the user has expanded open.
     for (const open of page.querySelectorAll("details[open][id]")) {
       next.querySelector(`#${CSS.escape(open.id)}`)?.setAttribute("open", "");
     }
@@ -42,8 +43,8 @@ function plan() {
 
 plan();
 
-// On a narrow screen the menu scrolls. The present page is in sight.
+// On a narrow screen the menu scrolls, so bring the current page's entry into view.
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
 
-// A page for a citizen is opened to be printed.
+// A printable page opens the print dialog.
 if (document.body.dataset.prints) window.print();

@@ -1,7 +1,8 @@
-//! Who has seen whose data: the accesses to one person, and the calls of a period by agency, procedure and day.
+//! The audit page: who accessed one person's data, and how many calls each agency made in a period, by procedure and day.
 //!
-//! The accesses to a person are shown as an auditor tells them to that person: names instead of codes, and a proof of each. The person
-//! is in the body of a form, because addresses stay in the history of the browser.
+//! The accesses to a person are shown the way an auditor would explain them to that person: with names instead of codes, and with
+//! the command that proves each access. The person's identifier is sent in a POST body, because URLs stay in the browser's
+//! history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,31 +25,31 @@ use dancu_ui::output::{grouped, shell_word};
 use dancu_ui::time::{self, TIME, date};
 use maud::{Markup, html};
 
-use super::entries::{Entries, hidden};
-use super::problem::{Missing, soon};
+use super::entries::{FormData, hidden};
+use super::problem::{FetchError, with_timeout};
 use super::{headings, table};
 use crate::chart::{Series, Tick, columns};
 use crate::frame::{Content, Reader, Tab};
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/accesses", name: "Accesses", reader: Role::Auditor };
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new().route(TAB.path, get(show).post(show_person))
 }
 
-async fn show(State(console): State<Arc<Console>>, reader: Reader, asked: Entries) -> Response {
+async fn show(State(console): State<Arc<Console>>, reader: Reader, params: FormData) -> Response {
     let names = names(&console).await;
-    let counted = count(&console, &names, &asked).await;
+    let counted = count(&console, &names, &params).await;
     console.page(&reader, Some(TAB), || {
         content(
             &console,
             html! {
-                div.cards.wide { (person_form("")) (period_form(&asked, &names)) }
+                div.cards.wide { (person_form("")) (period_form(&params, &names)) }
                 @match counted {
                     Ok(None) => {},
-                    Ok(Some(uses)) => { (usage(&uses, &asked, &names)) },
+                    Ok(Some(uses)) => { (usage(&uses, &params, &names)) },
                     Err(why) => { (why.notice()) },
                 }
             },
@@ -56,11 +57,11 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader, asked: Entrie
     })
 }
 
-async fn show_person(State(console): State<Arc<Console>>, reader: Reader, asked: Entries) -> Response {
-    let (names, found) = tokio::join!(names(&console), find(&console, &asked));
+async fn show_person(State(console): State<Arc<Console>>, reader: Reader, params: FormData) -> Response {
+    let (names, found) = tokio::join!(names(&console), find(&console, &params));
     console.page(&reader, Some(TAB), || {
-        let found = found.map_or_else(Missing::notice, |found| accesses(&found, &asked, &names));
-        content(&console, html! { (person_form(asked.get("person"))) (found) })
+        let found = found.map_or_else(FetchError::notice, |found| accesses(&found, &params, &names));
+        content(&console, html! { (person_form(params.get("person"))) (found) })
     })
 }
 
@@ -78,16 +79,18 @@ fn without_certificate() -> Markup {
     }
 }
 
-/// The names of agencies and procedures, if an operator's certificate is there to read them.
+/// The names of agencies and procedures. Reading them takes an operator certificate; without one, the built-in names are used.
 async fn names(console: &Console) -> Names {
     if !console.roles.operator {
         return Names::built_in();
     }
-    soon(console.client.read_policies()).await.map_or_else(|_| Names::built_in(), |known| Names::of(&known))
+    with_timeout(console.client.read_policies())
+        .await
+        .map_or_else(|_| Names::built_in(), |known| Names::of(&known))
 }
 
-/// Accesses on a page.
-const PAGE: u32 = 100;
+/// Accesses per page.
+const PAGE_SIZE: u32 = 100;
 
 fn person_form(person: &str) -> Markup {
     html! {
@@ -105,15 +108,15 @@ fn person_form(person: &str) -> Markup {
     }
 }
 
-/// Asks for a page of accesses.
-async fn find(console: &Console, asked: &Entries) -> Result<AccessHistoryResponse, Missing> {
-    let key = asked.get("person").parse().map_err(Missing::Malformed)?;
-    let page = unhex(asked.get("page")).unwrap_or_default();
-    soon(console.client.access_history(key, PAGE, page.into(), ReadOptions::default())).await
+/// Fetches one page of a person's access history.
+async fn find(console: &Console, params: &FormData) -> Result<AccessHistoryResponse, FetchError> {
+    let key = params.get("person").parse().map_err(FetchError::Malformed)?;
+    let page = unhex(params.get("page")).unwrap_or_default();
+    with_timeout(console.client.access_history(key, PAGE_SIZE, page.into(), ReadOptions::default())).await
 }
 
-/// The answer.
-fn accesses(found: &AccessHistoryResponse, asked: &Entries, names: &Names) -> Markup {
+/// Renders one page of a person's access history.
+fn accesses(found: &AccessHistoryResponse, params: &FormData, names: &Names) -> Markup {
     html! {
         (incomplete(&found.coverage))
         section.card {
@@ -125,7 +128,7 @@ fn accesses(found: &AccessHistoryResponse, asked: &Entries, names: &Names) -> Ma
             }
             @if !found.next_page.is_empty() {
                 form method="post" action="/accesses" {
-                    (hidden("person", asked.get("person"))) (hidden("page", &hex(&found.next_page)))
+                    (hidden("person", params.get("person"))) (hidden("page", &hex(&found.next_page)))
                     button.second { (tr("Older accesses")) }
                 }
             }
@@ -133,7 +136,7 @@ fn accesses(found: &AccessHistoryResponse, asked: &Entries, names: &Names) -> Ma
     }
 }
 
-/// Says which nodes could not tell everything.
+/// Warns about nodes whose audit logs could not be searched completely.
 pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
     let gaps = gaps(coverage);
     html! {
@@ -176,19 +179,19 @@ fn access_row(access: &AccessRecord, names: &Names) -> Markup {
     }
 }
 
-/// How long a reader waits for the count. It reads page by page, so a long period is not counted to its end.
+/// How long the user waits for the count. Counting reads the audit trail page by page, so it may not finish for a long period.
 const TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The most rows of the table.
-const ROWS: usize = 200;
+/// Maximum number of rows in the usage table.
+const MAX_ROWS: usize = 200;
 
-/// The most agencies that the form proposes.
-const PROPOSED: usize = 300;
+/// Maximum number of agencies that the form suggests.
+const MAX_SUGGESTIONS: usize = 300;
 
-/// The form with agency and period; at first the last seven days.
-fn period_form(asked: &Entries, names: &Names) -> Markup {
+/// The form for the agency and the period, which defaults to the last seven days.
+fn period_form(params: &FormData, names: &Names) -> Markup {
     let today = time::day(now_ms());
-    let or = |field: &str, day: u64| match asked.get(field) {
+    let or = |field: &str, day: u64| match params.get(field) {
         "" => time::date(day),
         given => given.to_owned(),
     };
@@ -199,9 +202,9 @@ fn period_form(asked: &Entries, names: &Names) -> Markup {
                 label {
                     (tr("Agency"))
                     span.quiet { (tr("its id; empty for all")) }
-                    input name="agency" value=(asked.get("agency")) maxlength="35" list="agencies" autocomplete="off";
+                    input name="agency" value=(params.get("agency")) maxlength="35" list="agencies" autocomplete="off";
                     datalist #agencies {
-                        @for (id, name) in names.agencies().take(PROPOSED) {
+                        @for (id, name) in names.agencies().take(MAX_SUGGESTIONS) {
                             option value=(id) { (name.chars().take(60).collect::<String>()) }
                         }
                     }
@@ -214,29 +217,29 @@ fn period_form(asked: &Entries, names: &Names) -> Markup {
     }
 }
 
-/// Counts the calls, if the form was sent.
-async fn count(console: &Console, names: &Names, asked: &Entries) -> Result<Option<Uses>, Missing> {
-    let (from, until) = (asked.get("from"), asked.get("until"));
+/// Counts the calls, if the form was submitted.
+async fn count(console: &Console, names: &Names, params: &FormData) -> Result<Option<Uses>, FetchError> {
+    let (from, until) = (params.get("from"), params.get("until"));
     if from.is_empty() && until.is_empty() {
         return Ok(None);
     }
     let request = QueryAccessesRequest {
-        agency_id: asked.get("agency").to_owned(),
-        from_ms: time::since(from).map_err(Missing::Malformed)?,
-        until_ms: time::until(until).map_err(Missing::Malformed)?,
+        agency_id: params.get("agency").to_owned(),
+        from_ms: time::since(from).map_err(FetchError::Malformed)?,
+        until_ms: time::until(until).map_err(FetchError::Malformed)?,
         ..QueryAccessesRequest::default()
     };
     Ok(Some(Uses::count(&console.client, names, request, TIMEOUT).await?))
 }
 
-/// The answer.
-fn usage(uses: &Uses, asked: &Entries, names: &Names) -> Markup {
+/// Renders the call counts.
+fn usage(uses: &Uses, params: &FormData, names: &Names) -> Markup {
     if uses.ended_at_ms == Some(0) && uses.coverage.is_empty() {
-        return Missing::Late.notice();
+        return FetchError::TimedOut.notice();
     }
     html! {
         @if let Some(ms) = uses.ended_at_ms {
-            div.finding.warning { (unfinished(ms)) pre { (command(asked)) } }
+            div.finding.warning { (unfinished(ms)) pre { (command(params)) } }
         }
         (incomplete(&uses.coverage))
         section.card {
@@ -251,7 +254,7 @@ fn usage(uses: &Uses, asked: &Entries, names: &Names) -> Markup {
     }
 }
 
-/// Why the count ended early. `oldest_ms` is 0 if the search has found nothing until then.
+/// Explains why the count stopped early. `oldest_ms` is 0 if the search had found nothing by then.
 fn unfinished(oldest_ms: u64) -> String {
     match oldest_ms {
         0 => tr("There are too many calls to search all of them here. This command searches them all:")
@@ -263,26 +266,26 @@ fn unfinished(oldest_ms: u64) -> String {
     }
 }
 
-/// The command that counts the same.
-fn command(asked: &Entries) -> String {
-    let agency = match asked.get("agency") {
+/// The equivalent `dancu audit usage` command.
+fn command(params: &FormData) -> String {
+    let agency = match params.get("agency") {
         "" => String::new(),
         id => format!(" --by-agency {}", shell_word(id)),
     };
-    format!("dancu audit usage --from {} --until {}{agency}", asked.get("from"), asked.get("until"))
+    format!("dancu audit usage --from {} --until {}{agency}", params.get("from"), params.get("until"))
 }
 
 fn use_table(uses: &Uses, names: &Names) -> Markup {
     let mut rows: Vec<(&Use, &Counts)> = uses.by_use.iter().collect();
     rows.sort_by_key(|(_, counts)| std::cmp::Reverse(counts.calls));
-    let further = rows.len().saturating_sub(ROWS);
+    let further = rows.len().saturating_sub(MAX_ROWS);
     let headings = html! {
         (headings("", &["who", "procedure", "method"]))
         (headings("number", &["calls", "refused", "mismatches", "people"]))
     };
     html! {
         (table(tr("Calls by agency, procedure and method"), "words", headings, html! {
-            @for (of, counts) in rows.into_iter().take(ROWS) {
+            @for (of, counts) in rows.into_iter().take(MAX_ROWS) {
                 tr {
                     th scope="row" { (of.caller) }
                     td { (names.procedure(&of.procedure)) }
@@ -297,20 +300,20 @@ fn use_table(uses: &Uses, names: &Names) -> Markup {
     }
 }
 
-/// The most days in a chart; later ones are shown.
-const DAYS: u64 = 92;
+/// Maximum number of days in the chart. For a longer period, the latest days are shown.
+const MAX_DAYS: u64 = 92;
 
-/// The most days with their date below the chart.
-const DATES: usize = 6;
+/// Maximum number of date labels below the chart.
+const MAX_DATE_LABELS: usize = 6;
 
-/// Columns of answered and refused calls. Nothing for a single day.
+/// A column chart of served and refused calls per day. Empty for a single day.
 pub fn chart(by_day: &BTreeMap<u64, Counts>) -> Markup {
     let days = by_day.first_key_value().zip(by_day.last_key_value());
     let Some((first, last)) = days.map(|((first, _), (last, _))| (*first, *last)) else { return html! {} };
     if first == last {
         return html! {};
     }
-    let days: Vec<u64> = (first.max((last + 1).saturating_sub(DAYS))..=last).collect();
+    let days: Vec<u64> = (first.max((last + 1).saturating_sub(MAX_DAYS))..=last).collect();
     let values = |of: fn(&Counts) -> u64| {
         let value = |day| i64::try_from(by_day.get(day).map_or(0, of)).ok();
         days.iter().map(value).collect()
@@ -323,9 +326,9 @@ pub fn chart(by_day: &BTreeMap<u64, Counts>) -> Markup {
     columns(&label, &ticks(&days), &series)
 }
 
-/// A few dates at equal distances, none of them at the edge, where it would be cut.
+/// Labels a few evenly spaced days, avoiding the edges, where a label would be clipped.
 fn ticks(days: &[u64]) -> Vec<Tick> {
-    let step = days.len().div_ceil(DATES);
+    let step = days.len().div_ceil(MAX_DATE_LABELS);
     let has_date = |place: usize| place % step == step / 2 && place + step / 2 < days.len();
     let tick = |(place, day): (usize, &u64)| {
         let long = date(*day);
@@ -363,13 +366,13 @@ mod tests {
     }
 
     fn shown_accesses(found: &AccessHistoryResponse) -> String {
-        let asked = Entries::read(b"person=uid%3D7%22%3E%3Cb%3E");
-        accesses(found, &asked, &Names::built_in()).into_string()
+        let params = FormData::read(b"person=uid%3D7%22%3E%3Cb%3E");
+        accesses(found, &params, &Names::built_in()).into_string()
     }
 
     #[test]
-    fn texts_of_callers_stay_texts_and_a_page_is_small() {
-        let accesses = (0..u64::from(PAGE)).map(access).collect();
+    fn caller_strings_are_escaped_and_the_page_is_small() {
+        let accesses = (0..u64::from(PAGE_SIZE)).map(access).collect();
         let page = AccessHistoryResponse {
             accesses,
             next_page: vec![1, 255].into(),
@@ -393,7 +396,7 @@ mod tests {
         assert!(english.contains("No access to this person is recorded."));
         let vietnamese = within(Language::Vi, || shown_accesses(&page()));
         assert!(vietnamese.contains("province-1") && !vietnamese.contains("node"), "{vietnamese}");
-        let malformed = || Missing::Malformed("x".parse::<PersonKey>().unwrap_err()).notice();
+        let malformed = || FetchError::Malformed("x".parse::<PersonKey>().unwrap_err()).notice();
         assert!(malformed().into_string().contains("12 digits"));
         assert!(!within(Language::Vi, malformed).into_string().contains("digits"));
     }
@@ -411,8 +414,8 @@ mod tests {
     }
 
     fn shown(uses: &Uses) -> String {
-        let asked = Entries::read(b"agency=it%27s&from=2026-01-01&until=2026-01-31");
-        usage(uses, &asked, &Names::built_in()).into_string()
+        let params = FormData::read(b"agency=it%27s&from=2026-01-01&until=2026-01-31");
+        usage(uses, &params, &Names::built_in()).into_string()
     }
 
     #[test]
@@ -448,17 +451,17 @@ mod tests {
             "{shown}"
         );
         let long = chart(&[(0, counts(1, 0)), (20_000, counts(1, 0))].into()).into_string();
-        assert_eq!(long.matches("<rect").count() as u64, 2 * DAYS);
+        assert_eq!(long.matches("<rect").count() as u64, 2 * MAX_DAYS);
         assert!(chart(&[(7, counts(1, 0))].into()).into_string().is_empty());
         assert!(chart(&BTreeMap::new()).into_string().is_empty());
     }
 
     #[test]
     fn few_days_have_dates_below_them() {
-        for count in 2..=DAYS {
+        for count in 2..=MAX_DAYS {
             let dates =
                 ticks(&(0..count).collect::<Vec<_>>()).iter().filter(|tick| !tick.short.is_empty()).count();
-            assert!((1..=DATES).contains(&dates), "{dates} dates for {count} days");
+            assert!((1..=MAX_DATE_LABELS).contains(&dates), "{dates} dates for {count} days");
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Agencies: what each may do, whether it is suspended, its feeds and its refusals.
+//! The agencies page: each agency's permissions, suspension state, feeds and refused calls.
 //!
-//! In the table of all agencies, those with unusual refusals come first, then suspended ones. Refusals are counted from the audit trail,
-//! which only auditors may read: nodes keep no other count of them.
+//! The table lists agencies with unusually many refusals first, then suspended ones. Nodes keep no per-agency counter of
+//! refusals, so the page counts them in the audit trail, which only auditors may read.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -25,54 +25,57 @@ use dancu_ui::time;
 use dancu_ui::words::in_words;
 use maud::{Markup, html};
 
-use super::entries::Entries;
-use super::problem::{Missing, soon};
+use super::entries::FormData;
+use super::problem::{FetchError, with_timeout};
 use super::{headings, listed, table};
 use crate::frame::{Content, Reader, Tab};
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/agencies", name: "Agencies", reader: Role::Operator };
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new().route(TAB.path, get(show))
 }
 
-/// What the nodes say about agencies.
-struct Known {
+/// The data fetched from the cluster for this page.
+struct AgencyData {
     register: ReadPoliciesResponse,
-    feeds: Result<Vec<Feed>, Missing>,
+    feeds: Result<Vec<Feed>, FetchError>,
     /// `None` without an auditor's certificate.
-    refusals: Option<Result<Refusals, Missing>>,
+    refusals: Option<Result<Refusals, FetchError>>,
 }
 
-impl Known {
-    /// The refusals, if they are known.
+impl AgencyData {
+    /// The refusals, if they could be fetched.
     fn refusals(&self) -> Option<&Refusals> {
         self.refusals.as_ref()?.as_ref().ok()
     }
 
-    /// The feeds of an agency, as far as they are known.
+    /// An agency's feeds; none if the feeds could not be fetched.
     fn feeds_of<'a>(&'a self, agency_id: &'a str) -> impl Iterator<Item = &'a Feed> {
         self.feeds.iter().flatten().filter(move |feed| feed.agency_id == agency_id)
     }
 }
 
-async fn show(State(console): State<Arc<Console>>, reader: Reader, asked: Entries) -> Response {
+async fn show(State(console): State<Arc<Console>>, reader: Reader, asked: FormData) -> Response {
     let client = &console.client;
-    let (register, feeds, refusals) =
-        tokio::join!(soon(client.read_policies()), soon(client.list_feeds()), Refusals::newest(&console));
+    let (register, feeds, refusals) = tokio::join!(
+        with_timeout(client.read_policies()),
+        with_timeout(client.list_feeds()),
+        Refusals::newest(&console)
+    );
     let feeds = feeds.map(|all| all.feeds.into_iter().filter_map(|status| status.feed).collect());
     console.page(&reader, Some(TAB), || match register {
         Err(why) => Content::new(tr(TAB.name), why.notice()),
-        Ok(register) => described(&Known { register, feeds, refusals }, &asked),
+        Ok(register) => content(&AgencyData { register, feeds, refusals }, &asked),
     })
 }
 
-fn described(known: &Known, asked: &Entries) -> Content {
+fn content(known: &AgencyData, asked: &FormData) -> Content {
     let named = known.register.agencies.iter().find(|agency| agency.agency_id == asked.get("agency"));
     match (named, asked.get("agency")) {
-        (Some(agency), _) => Content::new(called(agency), one(agency, known)),
+        (Some(agency), _) => Content::new(display_name(agency), details(agency, known)),
         (None, "") => Content::new(tr(TAB.name), all(known, asked.get("filter"))),
         (None, _) => {
             let unknown = html! { p.finding.bad { (tr("No agency has this id.")) } (all(known, "")) };
@@ -81,14 +84,14 @@ fn described(known: &Known, asked: &Entries) -> Content {
     }
 }
 
-/// The most rows. A filter finds the others.
-const ROWS: usize = 100;
+/// Maximum number of table rows. The user finds other agencies with the filter.
+const MAX_ROWS: usize = 100;
 
-/// The most characters of a text in the table.
-const SHORT: usize = 90;
+/// Maximum number of characters of a string in the table.
+const MAX_CELL_CHARS: usize = 90;
 
-/// The agencies that match a filter.
-fn all(known: &Known, filter: &str) -> Markup {
+/// Renders the table of the agencies that match a filter.
+fn all(known: &AgencyData, filter: &str) -> Markup {
     let all = &known.register.agencies;
     let wanted = text::folded(filter);
     let matches = |agency: &&Agency| {
@@ -99,7 +102,7 @@ fn all(known: &Known, filter: &str) -> Markup {
         all.iter().filter(matches).map(|agency| (is_unusual(known, agency), agency)).collect();
     found.sort_by_key(|(unusual, agency)| (Reverse(*unusual), Reverse(agency.suspended), &agency.agency_id));
     let suspended = all.iter().filter(|agency| agency.suspended).count();
-    let further = found.len().saturating_sub(ROWS);
+    let further = found.len().saturating_sub(MAX_ROWS);
     html! {
         (notices(known))
         section.card {
@@ -118,13 +121,13 @@ fn all(known: &Known, filter: &str) -> Markup {
     }
 }
 
-fn is_unusual(known: &Known, agency: &Agency) -> bool {
+fn is_unusual(known: &AgencyData, agency: &Agency) -> bool {
     let agencies = known.register.agencies.len();
     known.refusals().is_some_and(|refusals| refusals.are_unusual(&agency.agency_id, agencies))
 }
 
-/// The period of the refusals, and which data is missing.
-fn notices(known: &Known) -> Markup {
+/// Notices about the period that the refusal counts cover, and about data that could not be fetched.
+fn notices(known: &AgencyData) -> Markup {
     html! {
         @match &known.refusals {
             None => p.quiet {
@@ -141,7 +144,7 @@ fn notices(known: &Known) -> Markup {
     }
 }
 
-fn agency_table(known: &Known, agencies: &[(bool, &Agency)]) -> Markup {
+fn agency_table(known: &AgencyData, agencies: &[(bool, &Agency)]) -> Markup {
     let refusals = known.refusals();
     let headings = html! {
         (headings("", &["agency", "purposes", "provinces"]))
@@ -149,7 +152,7 @@ fn agency_table(known: &Known, agencies: &[(bool, &Agency)]) -> Markup {
         (headings("", &["state"]))
     };
     let rows = html! {
-        @for (unusual, agency) in agencies.iter().take(ROWS) {
+        @for (unusual, agency) in agencies.iter().take(MAX_ROWS) {
             @let id = &agency.agency_id;
             tr {
                 th scope="row" { (link(agency)) @if !agency.name.is_empty() { div.quiet.small { (id) } } }
@@ -166,31 +169,31 @@ fn agency_table(known: &Known, agencies: &[(bool, &Agency)]) -> Markup {
 
 fn link(agency: &Agency) -> Markup {
     let id: String = form_urlencoded::byte_serialize(agency.agency_id.as_bytes()).collect();
-    html! { a href={ "/agencies?agency=" (id) } { (short(called(agency))) } }
+    html! { a href={ "/agencies?agency=" (id) } { (truncated(display_name(agency))) } }
 }
 
 /// The name of an agency, or else its id.
-fn called(agency: &Agency) -> &str {
+fn display_name(agency: &Agency) -> &str {
     if agency.name.is_empty() { &agency.agency_id } else { &agency.name }
 }
 
-fn purposes(known: &Known, agency: &Agency) -> String {
+fn purposes(known: &AgencyData, agency: &Agency) -> String {
     let mut all: Vec<String> =
         policies_of(agency, &known.register).flat_map(|policy| policy.purposes.clone()).collect();
     all.sort_unstable();
     all.dedup();
-    short(&words::purposes(&all))
+    truncated(&words::purposes(&all))
 }
 
 fn provinces(agency: &Agency) -> String {
     if agency.provinces.is_empty() {
         tr("all").to_owned()
     } else {
-        short(&words::provinces(&agency.provinces))
+        truncated(&words::provinces(&agency.provinces))
     }
 }
 
-/// Why a person should look at the agency; nothing for most.
+/// Badges that show why an agency needs attention; empty for most agencies.
 fn state(unusual: Option<&Refusals>, agency: &Agency) -> Markup {
     html! {
         @if let Some(refusals) = unusual {
@@ -198,21 +201,21 @@ fn state(unusual: Option<&Refusals>, agency: &Agency) -> Markup {
             span.badge.bad { (tr(if guesses { "many wrong claims" } else { "many refusals" })) } " "
         }
         @if agency.suspended {
-            span.badge.warning { (tr("access suspended")) } div.quiet.small { (short(&agency.suspended_because)) }
+            span.badge.warning { (tr("access suspended")) } div.quiet.small { (truncated(&agency.suspended_because)) }
         }
     }
 }
 
-/// The beginning of a long text.
-fn short(text: &str) -> String {
-    if text.chars().count() <= SHORT {
+/// Truncates a long string with an ellipsis.
+fn truncated(text: &str) -> String {
+    if text.chars().count() <= MAX_CELL_CHARS {
         return text.to_owned();
     }
-    text.chars().take(SHORT - 1).chain(['…']).collect()
+    text.chars().take(MAX_CELL_CHARS - 1).chain(['…']).collect()
 }
 
-/// Everything about an agency.
-fn one(agency: &Agency, known: &Known) -> Markup {
+/// Renders the details of one agency.
+fn details(agency: &Agency, known: &AgencyData) -> Markup {
     let names = Names::of(&known.register);
     let id = shell_word(&agency.agency_id);
     html! {
@@ -246,7 +249,7 @@ fn one(agency: &Agency, known: &Known) -> Markup {
     }
 }
 
-fn calls(agency: &Agency, known: &Known, id: &str) -> Markup {
+fn calls(agency: &Agency, known: &AgencyData, id: &str) -> Markup {
     let today = time::day(now_ms());
     let (from, until) = (time::date(today.saturating_sub(6)), time::date(today));
     let encoded: String = form_urlencoded::byte_serialize(agency.agency_id.as_bytes()).collect();
@@ -275,7 +278,7 @@ fn calls(agency: &Agency, known: &Known, id: &str) -> Markup {
     }
 }
 
-fn feeds(agency: &Agency, known: &Known) -> Markup {
+fn feeds(agency: &Agency, known: &AgencyData) -> Markup {
     let feeds: Vec<&Feed> = known.feeds_of(&agency.agency_id).collect();
     html! {
         @if known.feeds.is_err() {
@@ -299,44 +302,46 @@ fn feed_lines(feed: &Feed) -> Vec<words::Line> {
     ])
 }
 
-/// The most refusals that are counted. One question suffices for them; each question is recorded as an access itself.
-const MOST: u32 = 500;
+/// Maximum number of refusals that are counted. They fit in one query, which matters because each query is itself recorded as an
+/// access.
+const MAX_REFUSALS: u32 = 500;
 
-/// So many refusals are unusual, if others have far fewer.
-const MANY: u64 = 10;
+/// This many refusals are unusual if other agencies have far fewer.
+const MANY_REFUSALS: u64 = 10;
 
-/// So many refusals for wrong claims are unusual.
+/// This many refusals for an exhausted guess budget are always unusual.
 const MANY_GUESSES: u64 = 5;
 
-/// The refusals of one agency.
+/// The refusal counts of one agency.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Refused {
-    /// All of them.
+    /// All refusals.
     pub all: u64,
-    /// Those because the agency had made too many wrong claims about a person.
+    /// Refusals because the agency had exhausted its guess budget for a person.
     pub guesses: u64,
 }
 
-/// The newest refusals.
+/// The most recent refusals, counted by agency.
 #[derive(Debug, Default)]
 pub struct Refusals {
     by_agency: BTreeMap<String, Refused>,
-    /// The time of the oldest one; 0 without any.
+    /// The time of the oldest counted refusal; 0 if there are none.
     pub since_ms: u64,
 }
 
 impl Refusals {
-    /// Asks for the newest refusals. `None` without an auditor's certificate.
-    pub async fn newest(console: &Console) -> Option<Result<Self, Missing>> {
+    /// Fetches and counts the most recent refusals. Returns `None` without an auditor certificate.
+    pub async fn newest(console: &Console) -> Option<Result<Self, FetchError>> {
         if !console.roles.auditor {
             return None;
         }
-        let asked = QueryAccessesRequest { refused: true, limit: MOST, ..QueryAccessesRequest::default() };
-        let answer = soon(console.client.query_accesses(asked)).await;
+        let asked =
+            QueryAccessesRequest { refused: true, limit: MAX_REFUSALS, ..QueryAccessesRequest::default() };
+        let answer = with_timeout(console.client.query_accesses(asked)).await;
         Some(answer.map(|answer| Self::of(&answer.accesses)))
     }
 
-    /// Counts refusals, which come newest first.
+    /// Counts refusals, which must be sorted newest first.
     pub fn of(accesses: &[AccessRecord]) -> Self {
         let mut refusals = Self::default();
         for access in accesses {
@@ -353,13 +358,13 @@ impl Refusals {
         self.by_agency.get(id).copied().unwrap_or_default()
     }
 
-    /// Whether an agency has so many that a person should look: many for wrong claims, or three times as many as the others have on
-    /// average.
+    /// Whether an agency's refusals deserve attention: it often exhausted its guess budget, or it has many refusals and more than
+    /// three times the average of the other agencies.
     pub fn are_unusual(&self, id: &str, agencies: usize) -> bool {
         let refused = self.of_agency(id);
         let others: u64 = self.by_agency.values().map(|refused| refused.all).sum::<u64>() - refused.all;
         let average = others / u64::try_from(agencies.saturating_sub(1).max(1)).unwrap_or(u64::MAX);
-        refused.guesses >= MANY_GUESSES || (refused.all >= MANY && refused.all > 3 * average)
+        refused.guesses >= MANY_GUESSES || (refused.all >= MANY_REFUSALS && refused.all > 3 * average)
     }
 }
 
@@ -376,8 +381,8 @@ mod tests {
         vec![AccessRecord { caller, reason: reason.into(), code: 7, ..AccessRecord::default() }; count]
     }
 
-    /// The agencies of the sample file, and a number of agencies with hostile texts.
-    fn known(others: usize) -> Known {
+    /// The agencies of the sample policy file, plus `others` agencies whose strings contain markup.
+    fn known(others: usize) -> AgencyData {
         let sample = sample();
         let hostile = |number: usize| Agency {
             agency_id: format!("<b>'{number}"),
@@ -396,7 +401,7 @@ mod tests {
             ..Feed::default()
         };
         let refusals = refused("BANK01", 20, ErrorReason::GuessBudget);
-        Known {
+        AgencyData {
             register: ReadPoliciesResponse {
                 agencies: sample.agencies().cloned().chain((0..others).map(hostile)).collect(),
                 policies: sample.policies().cloned().collect(),
@@ -408,8 +413,8 @@ mod tests {
         }
     }
 
-    fn shown(known: &Known, query: &str) -> String {
-        described(known, &Entries::read(query.as_bytes())).body.into_string()
+    fn shown(known: &AgencyData, query: &str) -> String {
+        content(known, &FormData::read(query.as_bytes())).body.into_string()
     }
 
     #[test]
@@ -434,7 +439,7 @@ mod tests {
             );
             assert!(shown.len() < 200_000, "{query}: {} bytes", shown.len());
         }
-        let further = known.register.agencies.len() - ROWS;
+        let further = known.register.agencies.len() - MAX_ROWS;
         assert!(shown(&known, "").contains(&format!("{further} further agencies")));
         assert!(shown(&known, "filter=CUC+THUE").contains("Cục Thuế"), "a filter needs no diacritics");
         assert!(!shown(&known, "filter=CUC+THUE").contains("BANK01"));
@@ -458,12 +463,16 @@ mod tests {
 
     #[test]
     fn unanswered_parts_are_named_and_the_rest_is_shown() {
-        let known = Known { feeds: Err(Missing::Late), refusals: Some(Err(Missing::Late)), ..known(0) };
+        let known = AgencyData {
+            feeds: Err(FetchError::TimedOut),
+            refusals: Some(Err(FetchError::TimedOut)),
+            ..known(0)
+        };
         for query in ["", "agency=BANK01"] {
             let shown = shown(&known, query);
             assert!(shown.contains("BANK01") && shown.contains("did not answer"), "{shown}");
         }
-        let without = Known { refusals: None, ..known };
+        let without = AgencyData { refusals: None, ..known };
         assert!(shown(&without, "").contains("dancu audit find --refused"));
     }
 

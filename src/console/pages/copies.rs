@@ -1,7 +1,7 @@
-//! Backups and feeds: how far each one has followed the register.
+//! The page of feeds and backups, which shows how far each one lags behind the registry.
 //!
-//! Each node knows only its own consumers, so all nodes are asked. The backup itself is not read: its keys belong to the nodes that
-//! write it.
+//! Each node knows only the feed consumers that are connected to it, so the page queries all nodes. It does not read the backup
+//! itself, because only the nodes that write the backup have its keys.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,20 +22,20 @@ use dancu_ui::time::{ago, local};
 use maud::{Markup, html};
 
 use super::findings::with_code;
-use super::overview::silence;
+use super::overview::stale_warning;
 use super::{headings, table};
 use crate::frame::{Content, Reader, Tab};
 use crate::watch::ClusterView;
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/copies", name: "Feeds and backups", reader: Role::Operator };
 
-/// A consumer that lacks more revisions than this needs attention. The alert rules have the same limit.
+/// A consumer that is more than this many revisions behind needs attention. The alert rules use the same threshold.
 const FAR_BEHIND: u64 = 100_000;
 
-/// The feeds and consumers of each node, or why it did not tell them.
-type Answers = Vec<(NodeStatus, Result<ListFeedsResponse, String>)>;
+/// For each node, its feeds and consumers or the error that it returned.
+type FeedsByNode = Vec<(NodeStatus, Result<ListFeedsResponse, String>)>;
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new().route(TAB.path, get(show))
@@ -47,29 +47,29 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
     let view = console.watch.view();
     console.page(&reader, Some(TAB), || Content {
         title: tr(TAB.name).to_owned(),
-        renewed_after: 10,
+        refresh_secs: 10,
         body: body(&view, &answers, now_ms()),
     })
 }
 
-fn body(view: &ClusterView, answers: &Answers, now_ms: u64) -> Markup {
+fn body(view: &ClusterView, answers: &FeedsByNode, now_ms: u64) -> Markup {
     html! {
-        (silence(view, now_ms))
+        (stale_warning(view, now_ms))
         section.card { h2 { (tr("Feeds")) } (feeds(answers, now_ms)) }
         section.card { h2 { (tr("Backups")) } (backups(&view.nodes, now_ms)) }
     }
 }
 
-/// A stream of a feed at a node.
+/// A consumer that follows a feed at one node.
 struct Consumer<'a> {
     node: String,
     follower: &'a FeedFollower,
-    /// The register's revision at that node.
+    /// The registry revision at that node.
     revision: u64,
 }
 
 /// The feeds by name, with their consumers at all nodes.
-fn merged(answers: &Answers) -> BTreeMap<&str, (&Feed, Vec<Consumer<'_>>)> {
+fn merged(answers: &FeedsByNode) -> BTreeMap<&str, (&Feed, Vec<Consumer<'_>>)> {
     let mut feeds = BTreeMap::new();
     for (node, answer) in answers {
         let Ok(listed) = answer else { continue };
@@ -84,7 +84,7 @@ fn merged(answers: &Answers) -> BTreeMap<&str, (&Feed, Vec<Consumer<'_>>)> {
     feeds
 }
 
-fn feeds(answers: &Answers, now_ms: u64) -> Markup {
+fn feeds(answers: &FeedsByNode, now_ms: u64) -> Markup {
     let feeds = merged(answers);
     let silent: Vec<_> =
         answers.iter().filter_map(|(node, answer)| Some((name(node), answer.as_ref().err()?))).collect();
@@ -126,7 +126,7 @@ fn row(feed: &Feed, consumers: &[Consumer], now_ms: u64) -> Markup {
     }
 }
 
-/// How far a consumer is.
+/// Renders a consumer's lag.
 fn progress(consumer: &Consumer, now_ms: u64) -> Markup {
     let behind = behind(consumer.follower, consumer.revision);
     let text = match behind {
@@ -177,7 +177,7 @@ mod tests {
     use super::*;
     use crate::watch::samples::{NOW, country};
 
-    /// The feed "tax" as this node lists it.
+    /// A node's response that lists the feed "tax", with one consumer at each of these revisions.
     fn listed(followers: &[u64]) -> ListFeedsResponse {
         let feed = Feed {
             name: "tax".to_owned(),
@@ -196,7 +196,7 @@ mod tests {
         ListFeedsResponse { meta: Some(meta), feeds: vec![status] }
     }
 
-    fn page(answers: &Answers, language: Language) -> String {
+    fn page(answers: &FeedsByNode, language: Language) -> String {
         within(language, || body(&country(), answers, NOW).into_string())
     }
 

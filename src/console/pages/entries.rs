@@ -1,15 +1,15 @@
-//! What a form sent, in the body or in the address: names and values, in their order.
+//! Submitted form data, from the request body or the query string, as an ordered list of name-value pairs.
 
 use axum::extract::rejection::RawFormRejection;
 use axum::extract::{FromRequest, RawForm, Request};
 use maud::{Markup, html};
 use unicode_normalization::UnicodeNormalization;
 
-/// The entries of a form.
+/// The name-value pairs of a submitted form.
 #[derive(Debug, Clone, Default)]
-pub struct Entries(Vec<(String, String)>);
+pub struct FormData(Vec<(String, String)>);
 
-impl<S: Send + Sync> FromRequest<S> for Entries {
+impl<S: Send + Sync> FromRequest<S> for FormData {
     type Rejection = RawFormRejection;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, RawFormRejection> {
@@ -18,19 +18,19 @@ impl<S: Send + Sync> FromRequest<S> for Entries {
     }
 }
 
-impl Entries {
-    /// Parses `application/x-www-form-urlencoded`. Texts become NFC: the form that the registry accepts.
+impl FormData {
+    /// Parses `application/x-www-form-urlencoded`. Values are normalized to NFC, which the registry requires.
     pub fn read(body: &[u8]) -> Self {
         let pairs = form_urlencoded::parse(body);
         Self(pairs.map(|(name, value)| (name.into_owned(), value.nfc().collect())).collect())
     }
 
-    /// The first value with this name, without spaces around it; empty if there is none.
+    /// The first value with this name, trimmed; empty if there is none.
     pub fn get(&self, name: &str) -> &str {
         self.nth(name, 0).trim()
     }
 
-    /// The value at this place among those with the name.
+    /// The value at index `place` among those with this name; empty if there is none.
     pub fn nth(&self, name: &str, place: usize) -> &str {
         self.all(name).nth(place).unwrap_or_default()
     }
@@ -45,12 +45,12 @@ impl Entries {
         self.all(name).next().is_some()
     }
 
-    /// What the reader entered, without the console's own entries.
+    /// The fields that the user entered, without the console's internal fields, whose names start with a dot.
     pub fn entered(&self) -> Vec<(String, String)> {
         self.0.iter().filter(|(name, _)| !name.starts_with('.')).cloned().collect()
     }
 
-    /// The same, to take it along to the next page.
+    /// Hidden form fields that carry the user's input to the next page.
     pub fn hidden(&self) -> Markup {
         html! {
             @for (name, value) in self.entered() { (hidden(&name, &value)) }
@@ -58,7 +58,7 @@ impl Entries {
     }
 }
 
-/// An entry that the reader does not see.
+/// A hidden form field.
 pub fn hidden(name: &str, value: &str) -> Markup {
     html! { input type="hidden" name=(name) value=(value); }
 }
@@ -69,11 +69,11 @@ mod tests {
 
     #[test]
     fn entries_keep_their_order_and_are_normalised() {
-        let entries = Entries::read("id=1&id=&id=3&.do=check&name=Thu%CC%81y+An%26".as_bytes());
+        let entries = FormData::read("id=1&id=&id=3&.do=check&name=Thu%CC%81y+An%26".as_bytes());
         assert_eq!(entries.all("id").collect::<Vec<_>>(), ["1", "", "3"]);
         assert_eq!((entries.get("name"), entries.get("born"), entries.has("born")), ("Thúy An&", "", false));
         assert_eq!(entries.entered().len(), 4);
         assert!(!entries.hidden().into_string().contains(".do"));
-        Entries::read(b"%ff%zz&&==&\0");
+        FormData::read(b"%ff%zz&&==&\0");
     }
 }

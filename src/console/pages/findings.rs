@@ -1,13 +1,13 @@
-//! What needs a person, with commands to copy: on the overview, and on the page of a node.
+//! Renders cluster problems that need an operator, each with commands to copy. Used by the overview and by a node's page.
 
 use dancu_ui::cluster::{Advice, Place, Urgency};
 use dancu_ui::language::{fill, tr};
 use maud::{Markup, html};
 
-/// So many nodes are named; more are counted.
-const NAMES: usize = 8;
+/// At most this many nodes are listed by name; the rest are only counted.
+const MAX_NAMES: usize = 8;
 
-/// Each problem in a box of its own.
+/// Renders each problem in its own box.
 pub fn findings(all: &[Advice]) -> Markup {
     html! {
         @for advice in all {
@@ -33,8 +33,8 @@ fn class(urgency: Urgency) -> &'static str {
 }
 
 fn names(nodes: &[String]) -> String {
-    let named = nodes[..nodes.len().min(NAMES)].join(", ");
-    match nodes.len().saturating_sub(NAMES) {
+    let named = nodes[..nodes.len().min(MAX_NAMES)].join(", ");
+    match nodes.len().saturating_sub(MAX_NAMES) {
         0 => named,
         more => fill("{} and {} more", &[&named, &more]),
     }
@@ -49,7 +49,7 @@ fn place(advice: &Advice) -> &'static str {
     }
 }
 
-/// A text whose commands are between backticks.
+/// Renders a string, turning the parts between backticks into `code` elements.
 pub fn with_code(text: &str) -> Markup {
     html! {
         @for (place, part) in text.split('`').enumerate() {

@@ -1,17 +1,17 @@
-//! The pages, and the routes to them.
+//! The console's pages and their routes.
 //!
 //! | page | shows | for |
 //! |---|---|---|
-//! | overview | what needs a person now, with the command that helps; rates and lag | operators |
-//! | nodes | each node: state, distance, disk, certificates, version | operators |
+//! | overview | problems that need attention, with the commands that fix them; rates and lag | operators |
+//! | nodes | each node's state, latency, disk, certificates and version | operators |
 //! | copies | backups and feeds | operators |
-//! | population | map, pyramid of ages, births, deaths, marriages and moves | everyone |
+//! | population | a map, the age pyramid, births, deaths, marriages and moves | everyone |
 //! | register | a person's record and history; life events | agencies |
-//! | lists | a list that is compared with the register | agencies |
-//! | agencies | agencies with their licences, calls and refusals | operators |
-//! | accesses | the accesses to a person, and the use of the register by agency | auditors |
+//! | lists | the comparison of a list with the registry | agencies |
+//! | agencies | agencies with their permissions, calls and refusals | operators |
+//! | accesses | the accesses to a person, and registry usage by agency | auditors |
 //!
-//! All share problem.rs, for answers that fail or come late, and entries.rs, for what a form sent.
+//! The pages share problem.rs, which handles failed and slow calls, and entries.rs, which parses submitted forms.
 
 mod accesses;
 mod agencies;
@@ -35,19 +35,19 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use maud::{Markup, html};
 
-pub use self::lists::Desk;
-pub use self::register::Memory;
+pub use self::lists::JobSlot;
+pub use self::register::LastOfficer;
 use dancu_ui::language::tr;
 
 use super::frame::{Reader, Tab};
-use super::{Console, Roles, door};
+use super::{Console, Roles, auth};
 
 pub use self::accesses::TAB as ACCESSES;
 pub use self::overview::TAB as OVERVIEW;
 pub use self::population::TAB as POPULATION;
 pub use self::register::TAB as REGISTER;
 
-/// Makes the routes of a page.
+/// Builds the routes of a page.
 type Routes = fn() -> Router<Arc<Console>>;
 
 /// The pages, in the order of the menu.
@@ -62,7 +62,7 @@ const PAGES: [(Tab, Routes); 8] = [
     (accesses::TAB, accesses::routes),
 ];
 
-/// The files of all pages: path, type, content.
+/// Static assets: path, content type and content.
 const ASSETS: [(&str, &str, &str); 3] = [
     ("/assets/style.css", "text/css; charset=utf-8", include_str!("../assets/style.css")),
     ("/assets/script.js", "text/javascript; charset=utf-8", include_str!("../assets/script.js")),
@@ -74,22 +74,22 @@ pub fn menu(roles: Roles) -> impl Iterator<Item = Tab> {
     PAGES.into_iter().map(|(tab, _)| tab).filter(move |tab| roles.include(tab.reader))
 }
 
-/// Names with their values.
+/// Renders name-value pairs as a description list.
 fn listed(rows: impl IntoIterator<Item = (String, String)>) -> Markup {
     html! { dl { @for (name, value) in rows { dt { (name) } dd { (value) } } } }
 }
 
-/// Headings of a table by their English names, all with this class.
+/// Renders table headers, translated from their English names, all with this CSS class.
 fn headings(class: &str, names: &[&str]) -> Markup {
     html! { @for name in names { th class=[Some(class).filter(|class| !class.is_empty())] scope="col" { (tr(name)) } } }
 }
 
-/// A table that scrolls by itself on a narrow screen, with its name for screen readers.
+/// A table that scrolls horizontally on a narrow screen. `name` labels it for screen readers.
 fn table(name: &str, class: &str, headings: Markup, rows: Markup) -> Markup {
     framed(name, class, html! {}, headings, rows)
 }
 
-/// The same with its name above it.
+/// Like [`table`], with the name also shown as a caption.
 fn captioned(name: &str, class: &str, headings: Markup, rows: Markup) -> Markup {
     framed(name, class, html! { caption { (name) } }, headings, rows)
 }
@@ -102,7 +102,7 @@ fn framed(name: &str, class: &str, caption: Markup, headings: Markup, rows: Mark
     }
 }
 
-/// All routes, behind the door.
+/// All routes, behind session authentication.
 pub fn routes(console: Arc<Console>) -> Router {
     let mut routes = PAGES.iter().fold(Router::new(), |all, (_, routes)| all.merge(routes()));
     for (path, kind, content) in ASSETS {
@@ -114,14 +114,14 @@ pub fn routes(console: Arc<Console>) -> Router {
             |State(console): State<Arc<Console>>, reader: Reader| async move { console.not_found(&reader) },
         )
         .with_state(console.clone());
-    Router::new().fallback(door::guard).with_state((console, pages))
+    Router::new().fallback(auth::guard).with_state((console, pages))
 }
 
-/// Keeps the reader's language, and returns to the page.
+/// Stores the user's language in a cookie, and redirects back to the page.
 async fn language(Path(language): Path<String>, RawQuery(query): RawQuery) -> Response {
     let language = if language == "vi" { "vi" } else { "en" };
     let back = query.as_deref().and_then(|query| query.strip_prefix("back=")).unwrap_or("/");
-    // Only a path of this console: `//host` would lead elsewhere.
+    // Allow only local paths: `//host` would redirect to another site.
     let back =
         if back.starts_with('/') && !back.starts_with("//") && !back.contains('\\') { back } else { "/" };
     let cookie = format!("dancu-language={language}; Max-Age=31536000; SameSite=Strict; Path=/");

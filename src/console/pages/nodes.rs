@@ -1,4 +1,5 @@
-//! Each node in a row: state, lag, distance, disk, certificates, version; and a page with everything that a node says about itself.
+//! The nodes page, with one row per node (state, lag, latency, disk, certificates and version), and a detail page with everything
+//! that a node reports about itself.
 
 use std::sync::Arc;
 
@@ -16,17 +17,17 @@ use dancu_ui::time::{ago, local, local_date};
 use maud::{Markup, html};
 
 use super::findings::findings;
-use super::overview::{chart, errors, silence};
+use super::overview::{chart, errors, stale_warning};
 use super::{headings, listed};
 use crate::chart::number;
 use crate::frame::{Content, Reader, Tab};
 use crate::watch::ClusterView;
 use crate::{Console, Role, pages};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/nodes", name: "Nodes", reader: Role::Operator };
 
-/// More nodes than this stand in two tables side by side, so that all are on one screen.
+/// More nodes than this are split into two tables side by side, so that they all fit on one screen.
 const ONE_TABLE: usize = 12;
 
 pub fn routes() -> Router<Arc<Console>> {
@@ -37,7 +38,7 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
     let view = console.watch.view();
     console.page(&reader, Some(TAB), || Content {
         title: tr(TAB.name).to_owned(),
-        renewed_after: 5,
+        refresh_secs: 5,
         body: body(&view, now_ms()),
     })
 }
@@ -49,7 +50,7 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     let rows = nodes.len().div_ceil(columns).max(1);
     let version = common_version(&nodes);
     html! {
-        (silence(view, now_ms))
+        (stale_warning(view, now_ms))
         div.cards.wide { @for part in nodes.chunks(rows) { (table(view, part, version.is_none())) } }
         p.quiet.small {
             (tr("Lag: entries of the log that the node has not applied yet. Distance: time for a question from this machine."))
@@ -59,7 +60,7 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     }
 }
 
-/// Central nodes first, then by name, where province-10 comes after province-9.
+/// The sort key: central nodes first, then names in natural order (province-9 before province-10).
 fn order(node: &NodeStatus) -> (bool, String, u64, String) {
     let member = node.member.clone().unwrap_or_default();
     let start = member.name.find(|letter: char| letter.is_ascii_digit()).unwrap_or(member.name.len());
@@ -68,7 +69,7 @@ fn order(node: &NodeStatus) -> (bool, String, u64, String) {
     (member.role() != NodeRole::Central, word.to_owned(), digits.parse().unwrap_or(0), member.name.clone())
 }
 
-/// The version of all nodes that report one, unless they differ.
+/// The version that all reporting nodes run; `None` if their versions differ.
 fn common_version<'a>(nodes: &[&'a NodeStatus]) -> Option<&'a str> {
     let mut versions = nodes.iter().map(|node| node.version.as_str()).filter(|version| !version.is_empty());
     let first = versions.next()?;
@@ -104,7 +105,7 @@ fn row(view: &ClusterView, node: &NodeStatus, with_version: bool) -> Markup {
     }
 }
 
-/// The state in a word, marked if the node needs a person.
+/// The node's state as a word, highlighted if the node needs attention.
 fn state(node: &NodeStatus) -> Markup {
     let is_ready = node.not_ready.is_empty() || node.state() == NodeState::Unspecified;
     let word = if is_ready { state_word(node.state()) } else { "not ready".to_owned() };
@@ -113,7 +114,7 @@ fn state(node: &NodeStatus) -> Markup {
     }
 }
 
-/// A small bar with the used part of the disk.
+/// A small bar that shows disk usage.
 fn disk(node: &NodeStatus) -> Markup {
     let used = node.disk_size_bytes.saturating_sub(node.disk_free_bytes);
     let Some(percent) = (used * 100).checked_div(node.disk_size_bytes) else { return html! { "–" } };
@@ -129,7 +130,7 @@ fn disk(node: &NodeStatus) -> Markup {
     }
 }
 
-/// The level of the cluster, and whether an upgrade is complete.
+/// The cluster version, and whether an upgrade is in progress.
 fn level(nodes: &[NodeStatus]) -> Markup {
     html! {
         @match Upgrade::of(nodes) {
@@ -140,7 +141,7 @@ fn level(nodes: &[NodeStatus]) -> Markup {
     }
 }
 
-/// Answers with the page of a node.
+/// Serves the detail page of a node.
 async fn show_one(
     State(console): State<Arc<Console>>,
     Path(node_id): Path<String>,
@@ -152,7 +153,7 @@ async fn show_one(
     };
     console.page(&reader, Some(TAB), || Content {
         title: name(node),
-        renewed_after: 5,
+        refresh_secs: 5,
         body: one(&view, node, now_ms()),
     })
 }
@@ -165,7 +166,7 @@ fn one(view: &ClusterView, node: &NodeStatus, now_ms: u64) -> Markup {
     own.retain(|advice| advice.nodes.contains(&name(node)));
     let member = node.member.clone().unwrap_or_default();
     html! {
-        (silence(view, now_ms))
+        (stale_warning(view, now_ms))
         (findings(&own))
         @for what in under_way(node) { p.finding { (what) } }
         (charts(view, id(node)))

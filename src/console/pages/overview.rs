@@ -1,4 +1,4 @@
-//! The first page: what needs a person now, then the figures of the last minutes.
+//! The operator's start page: problems that need attention now, followed by the metrics of the last ten minutes.
 
 use std::sync::Arc;
 
@@ -22,16 +22,16 @@ use crate::watch::ClusterView;
 use crate::watch::history::{History, Sample};
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/", name: "Overview", reader: Role::Operator };
 
-/// Figures older than this are marked with their time.
+/// Data older than this is marked with its timestamp.
 const OLD_MS: u64 = 10_000;
 
-/// An election takes about a second. One that lasts longer than this is a problem.
+/// An election takes about a second. One that lasts longer than this is reported as a problem.
 const ELECTION_MS: u64 = 6000;
 
-/// The number of changes that are listed.
+/// The number of recent events that are listed.
 const EVENTS: usize = 12;
 
 pub fn routes() -> Router<Arc<Console>> {
@@ -46,7 +46,7 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
     let view = console.watch.view();
     console.page(&reader, Some(TAB), || Content {
         title: tr(TAB.name).to_owned(),
-        renewed_after: 2,
+        refresh_secs: 2,
         body: body(&view, now_ms()),
     })
 }
@@ -57,7 +57,7 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     let is_told = view.problem.is_some() || is_brief;
     let all = if is_told || view.is_new() { Vec::new() } else { advice(&view.nodes, now_ms) };
     html! {
-        (silence(view, now_ms))
+        (stale_warning(view, now_ms))
         @if view.is_new() {
             p.finding { (tr("asking the nodes")) }
         } @else if is_brief && view.problem.is_none() {
@@ -74,8 +74,8 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     }
 }
 
-/// Says that no node answers, or that the figures are old.
-pub fn silence(view: &ClusterView, now_ms: u64) -> Markup {
+/// Warns if no node responds or the data is stale.
+pub fn stale_warning(view: &ClusterView, now_ms: u64) -> Markup {
     let seen = || fill("{} ({})", &[&local(view.seen_ms), &ago(view.seen_ms, now_ms)]);
     html! {
         @if let Some(problem) = &view.problem {
@@ -163,7 +163,7 @@ fn charts(history: &History, nodes: &[NodeStatus]) -> Markup {
     }
 }
 
-/// The calls that a node, or any, did not answer.
+/// A chart of the refused and failed calls at one node, or at all nodes.
 pub fn errors(history: &History, node: Option<u64>) -> Markup {
     let (refused, failed) = (tr("without permission"), tr("failed"));
     let lines: [(&str, Value<'_>); 2] = [
@@ -175,7 +175,7 @@ pub fn errors(history: &History, node: Option<u64>) -> Markup {
 
 pub type Value<'a> = &'a dyn Fn(&Sample) -> Option<f64>;
 
-/// The present value of each line in large, and the last minutes below.
+/// A card with the current value of each line in large type, and a chart of the last ten minutes below it.
 pub fn chart(history: &History, title: &str, values: &[(&str, Value<'_>)]) -> Markup {
     let present = |value: Value<'_>| history.present(value).map_or_else(|| "–".to_owned(), number);
     let figures: Vec<String> = values.iter().map(|(_, value)| present(*value)).collect();
@@ -249,7 +249,7 @@ mod tests {
             node.leader_id = 0;
         }
         view.nodes[0].state = NodeState::Follower.into();
-        view.history.note(&view.nodes, Instant::now() + Duration::from_secs(602), NOW);
+        view.history.record(&view.nodes, Instant::now() + Duration::from_secs(602), NOW);
         let shown = |now_ms| body(&view, now_ms).into_string();
         assert!(shown(NOW + 1000).contains("elect a new leader") && !shown(NOW + 1000).contains("NO WRITES"));
         assert!(shown(NOW + 7000).contains("NO WRITES: no node leads"));

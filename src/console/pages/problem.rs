@@ -1,5 +1,7 @@
-//! Why the register refused something, in the words of a clerk, with the register's own below them.
-//! Answers of nodes for a page: they come soon, or the page says why they are missing.
+//! Error handling for pages.
+//!
+//! A rejection is explained in a clerk's terms, with the registry's own message below it. Calls that fetch data for a page have a
+//! short timeout ([`with_timeout`]), after which the page says why the data is missing.
 
 use std::future::Future;
 use std::time::Duration;
@@ -11,7 +13,8 @@ use dancu_ui::language::{is_vietnamese, told as translated, tr};
 use maud::{Markup, html};
 use tokio::time::timeout;
 
-/// The reasons in English. The Vietnamese ones stand under their names in the table of texts, which the command line uses too.
+/// English explanations of the error reasons. The Vietnamese ones are in the message catalog, which the command line also uses,
+/// keyed by the reason's name.
 const REASONS: [(ErrorReason, &str); 40] = {
     use ErrorReason as R;
     [
@@ -64,7 +67,7 @@ const REASONS: [(ErrorReason, &str); 40] = {
     ]
 };
 
-/// The reason in words, in the language of the reader.
+/// Explains an error reason in the user's language.
 pub fn words(reason: ErrorReason) -> &'static str {
     let name = reason_name(reason);
     match REASONS.iter().find(|(known, _)| *known == reason) {
@@ -74,19 +77,19 @@ pub fn words(reason: ErrorReason) -> &'static str {
     }
 }
 
-/// What exactly is wrong; the reason if nothing more is known.
+/// The translated detail message, or the explanation of the reason if there is no detail.
 pub fn in_detail(reason: ErrorReason, detail: &str) -> String {
     if detail.is_empty() { words(reason).to_owned() } else { translated(detail).into_owned() }
 }
 
-/// What the register's message says besides the field.
+/// The error message without its field prefix.
 pub fn detail(error: &ClientError) -> &str {
     let message = error.message();
     message.strip_prefix(error.field()).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(message)
 }
 
-/// An error on a page.
-pub fn told(error: &ClientError) -> Markup {
+/// Renders an error.
+pub fn error_box(error: &ClientError) -> Markup {
     let reason = words(error.reason());
     html! {
         div.finding.bad role="alert" {
@@ -97,8 +100,8 @@ pub fn told(error: &ClientError) -> Markup {
     }
 }
 
-/// Whether another purpose, basis or procedure may help.
-pub fn asks_for_context(error: &ClientError) -> bool {
+/// Whether the call might succeed with another purpose, legal basis or procedure.
+pub fn needs_other_context(error: &ClientError) -> bool {
     use ErrorReason as R;
     let licence = [
         R::PurposeNotLicensed,
@@ -111,46 +114,46 @@ pub fn asks_for_context(error: &ClientError) -> bool {
     licence.contains(&error.reason()) || error.field().starts_with("context")
 }
 
-/// How long a reader waits for a part of a page.
+/// How long the user waits for one part of a page.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The reason why a part of a page is missing.
+/// Why the data for a part of a page could not be fetched.
 #[derive(Debug)]
-pub enum Missing {
-    /// What the reader entered is no question, for this reason.
+pub enum FetchError {
+    /// The user's input is not a valid query, for this reason.
     Malformed(String),
-    /// No node answered in time.
-    Late,
-    /// The nodes refused, or none could be reached.
+    /// No node responded in time.
+    TimedOut,
+    /// The nodes refused the call, or none could be reached.
     Failed(Box<ClientError>),
 }
 
-impl From<ClientError> for Missing {
+impl From<ClientError> for FetchError {
     fn from(error: ClientError) -> Self {
         Self::Failed(error.into())
     }
 }
 
-/// Waits for the answer to a call, but not for long.
+/// Awaits a call with the short timeout for pages.
 ///
 /// # Errors
-/// See [`Missing`].
-pub async fn soon<T>(call: impl Future<Output = Result<T, ClientError>>) -> Result<T, Missing> {
+/// See [`FetchError`].
+pub async fn with_timeout<T>(call: impl Future<Output = Result<T, ClientError>>) -> Result<T, FetchError> {
     match timeout(TIMEOUT, call).await {
         Ok(answer) => Ok(answer?),
-        Err(_) => Err(Missing::Late),
+        Err(_) => Err(FetchError::TimedOut),
     }
 }
 
-impl Missing {
-    /// The reason in the reader's language.
+impl FetchError {
+    /// Renders the error in the user's language.
     pub fn notice(self) -> Markup {
         match self {
             Self::Malformed(why) => html! { p.finding.bad role="alert" { (tr(&why)) } },
-            Self::Late => html! {
+            Self::TimedOut => html! {
                 div.finding.bad role="alert" { p { (tr("No node answered in time.")) } pre { "dancu cluster status" } }
             },
-            Self::Failed(error) => told(&error),
+            Self::Failed(error) => error_box(&error),
         }
     }
 }
@@ -161,7 +164,7 @@ mod tests {
 
     use super::*;
 
-    /// Reasons of other calls than those of this page: feeds, receipts, accesses, batches and patches.
+    /// Reasons that only other calls return: feeds, receipts, accesses, batches and patches.
     const OTHERS: [ErrorReason; 10] = [
         ErrorReason::FieldMaskInvalid,
         ErrorReason::BatchAborted,
@@ -188,9 +191,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn silent_node_does_not_hold_up_a_page() {
-        let silent = soon(std::future::pending::<Result<(), ClientError>>()).await;
+        let silent = with_timeout(std::future::pending::<Result<(), ClientError>>()).await;
         let notice = silent.unwrap_err().notice().into_string();
         assert!(notice.contains("No node answered in time.") && notice.contains("dancu cluster status"));
-        assert!(matches!(soon(async { Ok(7) }).await, Ok(7)));
+        assert!(matches!(with_timeout(async { Ok(7) }).await, Ok(7)));
     }
 }

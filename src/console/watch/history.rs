@@ -1,7 +1,7 @@
-//! The last ten minutes of a cluster: calls per second, lags, and what changed.
+//! The last ten minutes of a cluster: calls per second, replication lag, and events such as leader changes.
 //!
-//! Nodes count from their start. A node that was restarted begins at 0 again, so its calls since then are counted instead of the
-//! difference. After a silence the calls are spread over all of it.
+//! Rates come from call counters, which start at 0 when a node starts. After a restart, the counter's value is used instead of
+//! the difference between two polls. If a node missed some polls, its calls are averaged over the whole gap.
 
 #[cfg(test)]
 mod tests;
@@ -17,19 +17,19 @@ use dancu_ui::language::fill;
 /// How long samples are kept.
 pub const SPAN: Duration = Duration::from_secs(600);
 
-/// The time whose average counts as the present.
-const PRESENT: Duration = Duration::from_secs(10);
+/// The current value of a metric is its average over this window.
+const CURRENT_WINDOW: Duration = Duration::from_secs(10);
 
-/// Samples further apart than this are not connected: nothing is known of the time between them.
+/// A chart does not connect samples that are further apart than this, because nothing is known about the time between them.
 const GAP: Duration = Duration::from_secs(15);
 
-/// The number of changes that are kept.
+/// The number of events that are kept.
 const EVENTS: usize = 30;
 
-/// The change after which no node leads.
+/// The message of the event in which the cluster loses its leader.
 const NO_LEADER: &str = "no node leads";
 
-/// The calls of a node between two of its answers.
+/// A node's call counters at two consecutive responses.
 #[derive(Debug, Clone, PartialEq)]
 struct Calls {
     before: CallCounters,
@@ -43,17 +43,17 @@ impl Calls {
     }
 }
 
-/// A node in one round.
+/// The measurements of one node in one poll.
 #[derive(Debug, Clone, PartialEq)]
 struct Measured {
     node_id: u64,
-    /// `None` without an answer, and from versions that report no calls.
+    /// `None` if the node did not respond, or runs a release that does not count calls.
     calls: Option<Calls>,
     /// Entries that the leader has and the node has not applied.
     lag: Option<u64>,
 }
 
-/// One round.
+/// The measurements of one poll.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sample {
     at: Instant,
@@ -77,45 +77,45 @@ impl Sample {
     }
 }
 
-/// Something that changed.
+/// A change in the cluster, such as a restart or a new leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
     /// When the console noticed it, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The change, as a text with a place for the node's name.
+    /// The English message, with a placeholder for the node's name.
     what: &'static str,
     node: String,
 }
 
 impl Event {
-    /// The change in the reader's language.
+    /// The message in the user's language.
     pub fn text(&self) -> String {
         fill(self.what, &[&self.node])
     }
 }
 
-/// What is remembered of a node.
+/// The last known state of a node.
 #[derive(Debug, Clone)]
-struct Known {
+struct LastSeen {
     name: String,
     state: NodeState,
-    /// Its last counters, and when they came.
+    /// The node's last counters, and when they were received.
     calls: Option<(Instant, CallCounters)>,
 }
 
-/// Everything that is remembered. Its size is bounded by the number of nodes.
+/// The recent samples and events. Memory use is bounded for a given number of nodes.
 #[derive(Debug, Clone, Default)]
 pub struct History {
     samples: VecDeque<Arc<Sample>>,
     events: VecDeque<Event>,
-    nodes: BTreeMap<u64, Known>,
-    /// The leader's id, and since when it leads if the console saw it begin.
+    nodes: BTreeMap<u64, LastSeen>,
+    /// The leader's id and, if the console saw the change, the time at which it became the leader.
     leader: Option<(u64, Option<u64>)>,
 }
 
 impl History {
-    /// Adds a round.
-    pub fn note(&mut self, nodes: &[NodeStatus], now: Instant, now_ms: u64) {
+    /// Records the result of a poll.
+    pub fn record(&mut self, nodes: &[NodeStatus], now: Instant, now_ms: u64) {
         let is_first = self.nodes.is_empty();
         let mut before = std::mem::take(&mut self.nodes);
         let mut measured = Vec::with_capacity(nodes.len());
@@ -132,19 +132,19 @@ impl History {
             });
             measured.push(Measured { node_id: id(node), calls, lag: lag(node, nodes) });
             let calls = node.calls.map(|calls| (now, calls)).or(last);
-            self.nodes.insert(id(node), Known { name: name(node), state: node.state(), calls });
+            self.nodes.insert(id(node), LastSeen { name: name(node), state: node.state(), calls });
         }
         for gone in before.into_values() {
             self.add("{} is no longer a member", gone.name, now_ms);
         }
-        self.note_leader(nodes, is_first, now_ms);
+        self.record_leader(nodes, is_first, now_ms);
         self.samples.push_back(Arc::new(Sample { at: now, nodes: measured }));
         while self.samples.front().is_some_and(|oldest| now.saturating_duration_since(oldest.at) > SPAN) {
             self.samples.pop_front();
         }
     }
 
-    fn note_leader(&mut self, nodes: &[NodeStatus], is_first: bool, now_ms: u64) {
+    fn record_leader(&mut self, nodes: &[NodeStatus], is_first: bool, now_ms: u64) {
         let leader = leader_id(nodes);
         if leader == self.leader.map(|(id, _)| id) {
             return;
@@ -163,31 +163,32 @@ impl History {
         self.events.truncate(EVENTS);
     }
 
-    /// What changed, the latest first.
+    /// The events, latest first.
     pub fn events(&self) -> impl Iterator<Item = &Event> {
         self.events.iter()
     }
 
-    /// The leader's id, and since when it leads, in milliseconds since 1970, if the console saw it begin.
+    /// The leader's id and, if the console saw the change, when it became the leader, in milliseconds since 1970.
     pub fn leader(&self) -> Option<(u64, Option<u64>)> {
         self.leader
     }
 
-    /// Since when no node leads, in milliseconds since 1970, if the console saw it begin.
+    /// When the cluster lost its leader, in milliseconds since 1970, if it has none now and the console saw the change.
     pub fn leaderless_since(&self) -> Option<u64> {
         let lost = self.events.iter().find(|event| event.what == NO_LEADER);
         lost.filter(|_| self.leader.is_none()).map(|event| event.at_ms)
     }
 
-    /// The average of a value over the last seconds.
+    /// The average of a value over the last ten seconds.
     pub fn present(&self, value: impl Fn(&Sample) -> Option<f64>) -> Option<f64> {
         let newest = self.samples.back()?.at;
-        let recent = self.samples.iter().rev().take_while(|sample| newest - sample.at < PRESENT);
+        let recent = self.samples.iter().rev().take_while(|sample| newest - sample.at < CURRENT_WINDOW);
         let values: Vec<f64> = recent.filter_map(|sample| value(sample)).collect();
         (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
     }
 
-    /// A value over time, for a chart: seconds before the latest sample, and the value, the oldest first. `None` interrupts the line.
+    /// A value over time for a chart, as pairs of (seconds before the latest sample, value), oldest first. `None` breaks the
+    /// line.
     pub fn line(&self, value: impl Fn(&Sample) -> Option<f64>) -> Vec<(f64, Option<f64>)> {
         let Some(newest) = self.samples.back().map(|sample| sample.at) else { return Vec::new() };
         let mut line = Vec::with_capacity(self.samples.len());
@@ -204,8 +205,8 @@ impl History {
     }
 }
 
-/// What changed of a node since the last round.
-fn change(before: Option<&Known>, node: &NodeStatus) -> Option<&'static str> {
+/// The event message for a node whose state has changed since the last poll.
+fn change(before: Option<&LastSeen>, node: &NodeStatus) -> Option<&'static str> {
     let Some(before) = before else { return Some("{} is a new member") };
     let start = |calls: &CallCounters| calls.since_ms;
     let starts = before.calls.as_ref().map(|(_, calls)| start(calls)).zip(node.calls.as_ref().map(start));

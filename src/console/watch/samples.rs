@@ -1,4 +1,4 @@
-//! Clusters for the tests of the pages.
+//! Sample clusters for the tests of the pages.
 
 use std::time::{Duration, Instant};
 
@@ -10,16 +10,16 @@ use dancu_proto::cluster::{
 use super::ClusterView;
 use super::history::History;
 
-/// The present in these clusters.
+/// The current time in the samples.
 pub const NOW: u64 = 1_800_000_000_000;
 
 const DAY: u64 = 86_400_000;
 
-/// Three central nodes and 34 provincial ones, all well, after ten busy minutes.
+/// A healthy cluster of three central and 34 provincial nodes, after ten busy minutes.
 pub fn country() -> ClusterView {
     let (begun, mut history) = (Instant::now(), History::default());
     for second in (0..=600).step_by(2) {
-        history.note(&nodes(second), begun + Duration::from_secs(second), NOW - 600_000 + second * 1000);
+        history.record(&nodes(second), begun + Duration::from_secs(second), NOW - 600_000 + second * 1000);
     }
     let nodes = nodes(600);
     let distances = (1..=37).map(|node_id| (node_id, Duration::from_micros(node_id * 700))).collect();

@@ -1,14 +1,15 @@
-//! The list that a console compares, from its upload until the clerk is done: at most one.
+//! The background job that compares an uploaded list with the registry. A console has at most one job, which lasts from the
+//! upload until the clerk is done.
 //!
 //! ```text
-//! open -> running -> done           the copy can be downloaded
+//! open -> running -> done           the copy with the results can be downloaded
 //!           |   ^
-//!           v   |                   without a connection it tries again by itself, and then waits for the clerk
+//!           v   |                   if no node is available, the job retries for a while and then waits for the clerk
 //!         stopped
 //! ```
 //!
-//! List and copy are in a folder that only this user can read. It is deleted with the job: when the clerk is done or chooses another
-//! list, and when the console ends.
+//! The list and its copy are stored in a temporary directory that only this user can read. The directory is deleted with the job:
+//! when the clerk is done or uploads another list, and when the console exits.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -30,23 +31,23 @@ use tokio_util::sync::CancellationToken;
 
 use crate::frame::Reader;
 
-/// Attempts while no node answers. They take some minutes.
-const ATTEMPTS: u32 = 20;
+/// Maximum number of attempts while no node responds. Together they take a few minutes.
+const MAX_ATTEMPTS: u32 = 20;
 
-/// The most seconds between two of them.
-const PAUSE: u64 = 15;
+/// Maximum backoff between attempts, in seconds.
+const MAX_BACKOFF_SECS: u64 = 15;
 
-/// The list of the console.
+/// Holds the console's current job, if there is one.
 #[derive(Default)]
-pub struct Desk(Mutex<Option<Arc<Job>>>);
+pub struct JobSlot(Mutex<Option<Arc<Job>>>);
 
-impl Desk {
-    /// The present job.
+impl JobSlot {
+    /// The current job.
     pub fn job(&self) -> Option<Arc<Job>> {
         self.0.lock().clone()
     }
 
-    /// Ends the present job, and begins another one if there is any.
+    /// Cancels the current job, deletes its files, and installs `next` in its place.
     pub fn replace(&self, next: Option<Job>) {
         let mut job = self.0.lock();
         if let Some(ended) = std::mem::replace(&mut *job, next.map(Arc::new)) {
@@ -55,72 +56,72 @@ impl Desk {
     }
 }
 
-/// A list and what became of it.
+/// An uploaded list and the state of its comparison.
 pub struct Job {
-    folder: TempDir,
+    directory: TempDir,
     list: PathBuf,
     copy: PathBuf,
-    /// Its columns by their titles; none for JSON.
+    /// The list's columns, as inferred from their headers; empty for JSON.
     pub columns: Vec<Understood>,
-    /// What the clerk said of them before the first attempt.
+    /// The clerk's corrections to the columns, fixed at the first attempt.
     corrections: OnceLock<Corrections>,
-    /// Its length in bytes.
+    /// The size of the list in bytes.
     pub length: u64,
     state: Mutex<State>,
     ended: CancellationToken,
 }
 
-/// How far a job is.
+/// The state of a job.
 #[derive(Clone)]
 pub enum State {
-    /// The clerk looks at the columns.
+    /// The clerk is reviewing the columns.
     Open,
-    /// The register is asked. The text says why no node answers at the moment.
+    /// The comparison is running. The string, if any, says why no node responds at the moment.
     Running(Progress, Option<String>),
-    /// It ended early, for this reason.
+    /// The comparison stopped early, for this reason.
     Stopped(Progress, String),
-    /// The copy is written.
-    Done(Arc<Checked>),
+    /// The copy with the results has been written.
+    Done(Arc<Comparison>),
 }
 
-/// What the register says of the list.
-pub struct Checked {
+/// The results of a comparison.
+pub struct Comparison {
     /// The counts.
     pub summary: Summary,
     /// Rows that need attention, the most urgent first.
-    pub rows: Vec<Checkable>,
+    pub rows: Vec<FlaggedRow>,
 }
 
 /// A row that needs attention.
-pub struct Checkable {
-    /// What the register says.
+pub struct FlaggedRow {
+    /// The result for the row.
     pub finding: Finding,
-    /// Its sheet, empty if there is only one, and its line there.
+    /// The row's sheet (empty if there is only one) and line number.
     pub place: (String, u64),
-    /// What the list says; none for a row that cannot be read.
+    /// The person as given in the list; `None` if the row cannot be parsed.
     pub person: Option<Person>,
 }
 
-/// A new folder for a list.
+/// Creates a private temporary directory for a list.
 ///
 /// # Errors
-/// If this machine has no room for it.
-pub fn folder() -> std::io::Result<TempDir> {
+/// If the directory cannot be created, for example because the disk is full.
+pub fn directory() -> std::io::Result<TempDir> {
     tempfile::Builder::new().prefix("dancu-").permissions(Permissions::from_mode(0o700)).tempdir()
 }
 
 impl Job {
-    /// Reads the columns of a list in its folder.
+    /// Creates a job for the list in `directory`, and reads its columns.
     ///
     /// # Errors
-    /// Why it cannot be compared, in the reader's language.
-    pub async fn open(folder: TempDir, list: PathBuf, reader: Reader) -> Result<Self, String> {
+    /// Why the list cannot be compared, in the user's language.
+    pub async fn open(directory: TempDir, list: PathBuf, reader: Reader) -> Result<Self, String> {
         let read = move || {
-            let opened =
-                reader.write(|| List::open(&list, None).map_err(|why| without(&why, folder.path())))?;
+            let opened = reader
+                .write(|| List::open(&list, None).map_err(|why| user_message(&why, directory.path())))?;
             Ok(Self {
                 copy: Format::of_list(&opened).beside(&list),
-                folder,
+                directory,
                 list,
                 length: opened.source.length().unwrap_or_default(),
                 columns: opened.columns,
@@ -132,22 +133,22 @@ impl Job {
         spawn_blocking(read).await.map_err(|panic| panic.to_string())?
     }
 
-    /// The name of the list.
+    /// The list's file name.
     pub fn name(&self) -> String {
         self.list.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// The list with the results.
+    /// The path of the copy with the results.
     pub fn copy(&self) -> &Path {
         &self.copy
     }
 
-    /// How far it is.
+    /// The current state.
     pub fn state(&self) -> State {
         self.state.lock().clone()
     }
 
-    /// Changes the state, unless the change gives none. Says whether it did.
+    /// Sets the state to the result of `change`, unless that is `None`. Returns whether it did.
     fn set(&self, change: impl FnOnce(&State) -> Option<State>) -> bool {
         let mut state = self.state.lock();
         let Some(next) = change(&state) else { return false };
@@ -155,7 +156,8 @@ impl Job {
         true
     }
 
-    /// Asks the register, unless it is being asked. Findings of an earlier attempt stay, and so do its corrections.
+    /// Starts or resumes the comparison, unless it is running or done. The results and corrections of an earlier attempt are
+    /// kept.
     pub fn start(self: Arc<Self>, client: Client, reader: Reader, corrections: Corrections) {
         self.corrections.get_or_init(|| corrections);
         let starts = self.set(|state| match state {
@@ -164,7 +166,7 @@ impl Job {
             State::Running(..) | State::Done(_) => None,
         });
         if starts {
-            // One thread for everything, because the language of a text is that of its thread.
+            // Run the whole job on one thread, because the language of messages is thread-local.
             let runtime = Handle::current();
             let run = move || {
                 let ended = self.ended.clone();
@@ -188,50 +190,51 @@ impl Job {
             if progress.rows > rows {
                 (attempts, rows) = (0, progress.rows);
             }
-            let why = without(&failure, self.folder.path());
+            let why = user_message(&failure, self.directory.path());
             attempts += 1;
-            if attempts == ATTEMPTS || !matches!(failure, Failure::Unavailable(_)) {
+            if attempts == MAX_ATTEMPTS || !matches!(failure, Failure::Unavailable(_)) {
                 self.set(|_| Some(State::Stopped(progress, why)));
                 return;
             }
             self.set(|_| Some(State::Running(progress, Some(why))));
-            tokio::time::sleep(Duration::from_secs(PAUSE.min(1 << attempts))).await;
+            tokio::time::sleep(Duration::from_secs(MAX_BACKOFF_SECS.min(1 << attempts))).await;
         }
     }
 
-    async fn attempt(&self, client: Client) -> Result<Checked, Failure> {
+    async fn attempt(&self, client: Client) -> Result<Comparison, Failure> {
         let list = List::corrected(&self.list, None, self.corrections.get_or_init(Corrections::new))?;
         let reader = list.source.reader();
         let mut summary =
-            compare(list, &self.copy, client, ReadOptions::default(), |now| self.tell(now)).await?;
+            compare(list, &self.copy, client, ReadOptions::default(), |now| self.set_progress(now)).await?;
         let urgent = summary.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
         let findings: Vec<Finding> = urgent.flat_map(|(_, _, kept)| kept).cloned().collect();
         let rows = findings.into_iter().map(|finding| {
             let row = summary.take(&finding);
             let person = row.and_then(|row| person(&reader, row).ok()).map(|(person, _)| person);
-            Checkable { place: reader.place(finding.line), finding, person }
+            FlaggedRow { place: reader.place(finding.line), finding, person }
         });
         let rows = rows.collect();
-        Ok(Checked { rows, summary })
+        Ok(Comparison { rows, summary })
     }
 
-    /// An attempt begins with the rows of the one before. Only further ones show that nodes answer again.
-    fn tell(&self, now: Progress) {
+    /// Records progress. A retry first replays the rows of the previous attempt, so only further rows show that nodes respond
+    /// again.
+    fn set_progress(&self, now: Progress) {
         self.set(|state| match state {
             State::Running(before, Some(_)) if now.rows <= before.rows => None,
             _ => Some(State::Running(now, None)),
         });
     }
 
-    /// Ends it, and deletes everything. What still runs can write nothing more.
+    /// Cancels the job and deletes its directory. A task that is still running can then write nothing more.
     fn end(&self) {
         self.ended.cancel();
-        // If a file is just being made, the folder is deleted when the last task has ended.
-        drop(std::fs::remove_dir_all(self.folder.path()));
+        // This can fail if a file is being created right now. The directory is then deleted when the last task ends.
+        drop(std::fs::remove_dir_all(self.directory.path()));
     }
 }
 
-/// A failure in the reader's language, which names the list as the clerk does.
-fn without(failure: &Failure, folder: &Path) -> String {
-    told(&failure.to_string()).replace(&format!("{}/", folder.display()), "")
+/// Translates a failure, and strips the temporary directory from it so that the list has the name that the clerk knows.
+fn user_message(failure: &Failure, directory: &Path) -> String {
+    told(&failure.to_string()).replace(&format!("{}/", directory.display()), "")
 }

@@ -1,12 +1,12 @@
-//! The page on which a clerk compares a whole list with the register: `dancu check` for those who open no terminal.
+//! The page on which a clerk compares a whole list with the registry: `dancu check` for people who do not use a terminal.
 //!
-//! | file | |
+//! | file | purpose |
 //! |---|---|
-//! | upload.rs | saves the list that the browser sends |
-//! | job.rs | compares it, and deletes it in the end |
-//! | view.rs | what the reader sees of it |
+//! | upload.rs | saves the uploaded list |
+//! | job.rs | runs the comparison, and deletes the list afterwards |
+//! | view.rs | renders each step |
 //!
-//! All steps have one address, so that a page can be loaded again without sending anything twice.
+//! Every step is shown at the same URL (POST, redirect, GET), so that reloading the page does not submit anything twice.
 
 mod job;
 mod upload;
@@ -25,29 +25,29 @@ use futures::stream;
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
 
-pub use self::job::Desk;
 use self::job::Job;
-use super::entries::Entries;
+pub use self::job::JobSlot;
+use super::entries::FormData;
 use crate::frame::{Reader, Tab};
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/lists", name: "Lists", reader: Role::Agency };
 
-/// Asks the register.
+/// Starts or resumes the comparison.
 const COMPARE: &str = "/lists/compare";
 
 /// Deletes the list.
 const END: &str = "/lists/end";
 
-/// The list with the results.
+/// Downloads the copy of the list with the results.
 const COPY: &str = "/lists/copy";
 
-/// Bytes of a piece of it.
-const PIECE: usize = 64 << 10;
+/// Chunk size of the download, in bytes.
+const CHUNK_BYTES: usize = 64 << 10;
 
 pub fn routes() -> Router<Arc<Console>> {
-    // The link to the other language leads here without a form.
+    // The link that switches the language requests these paths with GET, without a form.
     Router::new()
         .route(TAB.path, get(show).post(receive))
         .route(COMPARE, get(start).post(compare))
@@ -64,16 +64,16 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
 }
 
 fn page(console: &Console, reader: &Reader, refused: Option<&str>) -> Response {
-    let context = console.memory.context(&Entries::default(), &console.client);
-    let job = console.desk.job();
+    let context = console.last_officer.context(&FormData::default(), &console.client);
+    let job = console.list_job.job();
     console.page(reader, Some(TAB), || view::content(job.as_deref(), &context, refused))
 }
 
-/// Reads the list that was chosen.
+/// Handles the upload of a list.
 async fn receive(State(console): State<Arc<Console>>, reader: Reader, request: Request) -> Response {
     match read(&reader, request).await {
         Ok(job) => {
-            console.desk.replace(Some(job));
+            console.list_job.replace(Some(job));
             start().await.into_response()
         }
         Err(why) => page(&console, &reader, Some(&why)),
@@ -82,14 +82,14 @@ async fn receive(State(console): State<Arc<Console>>, reader: Reader, request: R
 
 async fn read(reader: &Reader, request: Request) -> Result<Job, String> {
     let refused = |why: upload::Refusal| reader.write(|| why.text());
-    let folder = job::folder().map_err(|error| refused(upload::Refusal::Disk(error)))?;
-    let list = upload::save(request, folder.path()).await.map_err(refused)?;
-    Job::open(folder, list, reader.clone()).await
+    let directory = job::directory().map_err(|error| refused(upload::Refusal::Disk(error)))?;
+    let list = upload::save(request, directory.path()).await.map_err(refused)?;
+    Job::open(directory, list, reader.clone()).await
 }
 
-async fn compare(State(console): State<Arc<Console>>, reader: Reader, entries: Entries) -> Redirect {
-    let context = console.memory.context(&entries, &console.client);
-    if let Some(job) = console.desk.job() {
+async fn compare(State(console): State<Arc<Console>>, reader: Reader, entries: FormData) -> Redirect {
+    let context = console.last_officer.context(&entries, &console.client);
+    if let Some(job) = console.list_job.job() {
         let corrections = view::corrections(&job.columns, &entries);
         job.start(context.client(&console.client), reader, corrections);
     }
@@ -97,12 +97,12 @@ async fn compare(State(console): State<Arc<Console>>, reader: Reader, entries: E
 }
 
 async fn end(State(console): State<Arc<Console>>) -> Redirect {
-    console.desk.replace(None);
+    console.list_job.replace(None);
     start().await
 }
 
 async fn copy(State(console): State<Arc<Console>>) -> Response {
-    let Some(job) = console.desk.job() else { return start().await.into_response() };
+    let Some(job) = console.list_job.job() else { return start().await.into_response() };
     let Ok(file) = File::open(job.copy()).await else { return start().await.into_response() };
     let Ok(about) = file.metadata().await else { return start().await.into_response() };
     let kind = match job.copy().extension().and_then(|end| end.to_str()) {
@@ -112,21 +112,21 @@ async fn copy(State(console): State<Arc<Console>>) -> Response {
     };
     let name = job.copy().file_name().unwrap_or_default().to_string_lossy();
     let pieces = stream::try_unfold(file, |mut file| async {
-        let mut piece = vec![0; PIECE];
+        let mut piece = vec![0; CHUNK_BYTES];
         let read = file.read(&mut piece).await?;
         piece.truncate(read);
         Ok::<_, std::io::Error>((read > 0).then(|| (Bytes::from(piece), file)))
     });
     let headers = [
         (CONTENT_TYPE, kind.to_owned()),
-        (CONTENT_DISPOSITION, attached(&name)),
+        (CONTENT_DISPOSITION, content_disposition(&name)),
         (CONTENT_LENGTH, about.len().to_string()),
     ];
     (headers, Body::from_stream(pieces)).into_response()
 }
 
-/// Tells the browser to save a file under this name (RFC 6266).
-fn attached(name: &str) -> String {
+/// The `Content-Disposition` value that makes the browser save a file under this name (RFC 6266).
+fn content_disposition(name: &str) -> String {
     let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
     format!("attachment; filename*=UTF-8''{}", name.replace('+', "%20").replace('*', "%2A"))
 }

@@ -1,10 +1,10 @@
-//! Saves the file of a form, which a browser sends as `multipart/form-data` (RFC 7578).
+//! Saves a file that a browser uploads as `multipart/form-data` (RFC 7578).
 //!
-//! The file goes to the disk piece by piece. What is too much is read and dropped, because a browser shows an answer only after it has
-//! sent everything.
+//! The file is streamed to disk. Anything beyond the size limit is read and discarded, because a browser shows the response only
+//! after it has sent the whole request.
 //!
-//! Not by axum's `Multipart`: multer 3.1, behind it, first takes everything into memory that has arrived, which for a local browser is the
-//! whole file.
+//! This module does not use axum's `Multipart`, because its parser (multer 3.1) first buffers everything that has arrived. With a
+//! browser on the same machine, that is the whole file.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -20,78 +20,78 @@ use futures::{Stream, StreamExt as _};
 use memchr::memmem;
 use unicode_normalization::UnicodeNormalization as _;
 
-/// The most bytes of a file.
-pub const MOST: u64 = LARGEST_WORKBOOK;
+/// Maximum file size, in bytes.
+pub const MAX_FILE_BYTES: u64 = LARGEST_WORKBOOK;
 
-/// The most bytes of the headers of a part.
-const HEADERS: usize = 8 << 10;
+/// Maximum size of a part's headers, in bytes.
+const MAX_HEADER_BYTES: usize = 8 << 10;
 
-/// The most characters of a file's name: other endings are added to it.
-const NAME: usize = 60;
+/// Maximum length of the file name, in characters. It leaves room for the suffixes that are appended later.
+const MAX_NAME_CHARS: usize = 60;
 
-/// Why there is no file.
+/// Why an upload failed.
 #[derive(Debug)]
 pub enum Refusal {
-    /// None was chosen.
+    /// No file was chosen.
     Missing,
-    /// It has more than [`MOST`] bytes.
+    /// The file is larger than [`MAX_FILE_BYTES`].
     TooLarge,
-    /// The browser did not send all of it.
-    Cut,
-    /// It cannot be written.
+    /// The browser did not send the whole file.
+    Truncated,
+    /// The file cannot be written.
     Disk(io::Error),
 }
 
 impl Refusal {
-    /// The reason in words.
+    /// The translated message.
     pub fn text(&self) -> String {
         match self {
             Self::Missing => tr("Choose a file first.").to_owned(),
             Self::TooLarge => {
                 let text =
                     "The file is larger than {}: divide it, or compare it with the command dancu check.";
-                fill(text, &[&binary(MOST)])
+                fill(text, &[&binary(MAX_FILE_BYTES)])
             }
-            Self::Cut => tr("The browser did not send the whole file: choose it again.").to_owned(),
+            Self::Truncated => tr("The browser did not send the whole file: choose it again.").to_owned(),
             Self::Disk(error) => fill("The file cannot be kept on this machine: {}", &[error]),
         }
     }
 }
 
-/// Saves the file of the form in a folder, by its own name.
+/// Saves the uploaded file in `directory` under its original name.
 ///
 /// # Errors
 /// See [`Refusal`].
-pub async fn save(request: Request, folder: &Path) -> Result<PathBuf, Refusal> {
+pub async fn save(request: Request, directory: &Path) -> Result<PathBuf, Refusal> {
     let kind = request.headers().get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     let (_, boundary) = kind.split_once("boundary=").ok_or(Refusal::Missing)?;
     let boundary = boundary.split(';').next().unwrap_or_default().trim_matches('"').to_owned();
     let mut form = Form::new(request.into_body().into_data_stream());
-    let saved = form.save(&boundary, folder, MOST).await;
+    let saved = form.save(&boundary, directory, MAX_FILE_BYTES).await;
     form.drop_rest().await;
     saved
 }
 
-/// The rest of a form.
+/// A streaming parser of a multipart body.
 struct Form<S> {
     body: S,
-    /// What was received, but not yet used.
-    held: Vec<u8>,
+    /// Bytes that were received but not yet consumed.
+    buffer: Vec<u8>,
 }
 
 impl<E, S: Stream<Item = Result<Bytes, E>> + Unpin> Form<S> {
-    /// A form whose body begins like the line after another one, as all its delimiters do.
+    /// Starts the buffer with CRLF, so that the first delimiter looks like all later ones.
     fn new(body: S) -> Self {
-        Self { body, held: b"\r\n".to_vec() }
+        Self { body, buffer: b"\r\n".to_vec() }
     }
 
-    async fn save(&mut self, boundary: &str, folder: &Path, most: u64) -> Result<PathBuf, Refusal> {
+    async fn save(&mut self, boundary: &str, directory: &Path, max_bytes: u64) -> Result<PathBuf, Refusal> {
         let delimiter = format!("\r\n--{boundary}");
         self.until(delimiter.as_bytes(), |_| {}).await?;
         loop {
             let mut headers = Vec::new();
             let mut keep = |bytes: &[u8]| {
-                let room = HEADERS.saturating_sub(headers.len());
+                let room = MAX_HEADER_BYTES.saturating_sub(headers.len());
                 headers.extend_from_slice(&bytes[..bytes.len().min(room)]);
             };
             // After the last part there are no headers.
@@ -100,38 +100,38 @@ impl<E, S: Stream<Item = Result<Bytes, E>> + Unpin> Form<S> {
                 self.until(delimiter.as_bytes(), |_| {}).await?;
                 continue;
             };
-            let path = folder.join(name);
+            let path = directory.join(name);
             let mut file = File::create(&path).map_err(Refusal::Disk)?;
             let (mut size, mut written) = (0, Ok(()));
             let write = |bytes: &[u8]| {
                 size += bytes.len() as u64;
-                if size <= most && written.is_ok() {
+                if size <= max_bytes && written.is_ok() {
                     written = file.write_all(bytes);
                 }
             };
             self.until(delimiter.as_bytes(), write).await?;
             return match written {
-                _ if size > most => Err(Refusal::TooLarge),
+                _ if size > max_bytes => Err(Refusal::TooLarge),
                 Err(error) => Err(Refusal::Disk(error)),
                 Ok(()) => Ok(path),
             };
         }
     }
 
-    /// Passes on everything before the next mark, and drops the mark.
+    /// Passes everything before the next occurrence of `mark` to `pass`, and consumes the mark.
     async fn until(&mut self, mark: &[u8], mut pass: impl FnMut(&[u8])) -> Result<(), Refusal> {
         loop {
-            if let Some(at) = memmem::find(&self.held, mark) {
-                pass(&self.held[..at]);
-                self.held.drain(..at + mark.len());
+            if let Some(at) = memmem::find(&self.buffer, mark) {
+                pass(&self.buffer[..at]);
+                self.buffer.drain(..at + mark.len());
                 return Ok(());
             }
-            // The end may be the beginning of the mark.
-            let whole = self.held.len().saturating_sub(mark.len() - 1);
-            pass(&self.held[..whole]);
-            self.held.drain(..whole);
-            let Some(Ok(bytes)) = self.body.next().await else { return Err(Refusal::Cut) };
-            self.held.extend_from_slice(&bytes);
+            // Keep the end of the buffer, which may be the start of the mark.
+            let whole = self.buffer.len().saturating_sub(mark.len() - 1);
+            pass(&self.buffer[..whole]);
+            self.buffer.drain(..whole);
+            let Some(Ok(bytes)) = self.body.next().await else { return Err(Refusal::Truncated) };
+            self.buffer.extend_from_slice(&bytes);
         }
     }
 
@@ -140,14 +140,14 @@ impl<E, S: Stream<Item = Result<Bytes, E>> + Unpin> Form<S> {
     }
 }
 
-/// The name of the file in the headers of a part, fit for any folder; `None` if it is no file, or none was chosen.
+/// The sanitized file name from a part's headers; `None` if the part is not a file or no file was chosen.
 fn name(headers: &str) -> Option<String> {
     let (_, name) = headers.split_once("filename=\"")?;
     let name = name.split('"').next().filter(|name| !name.is_empty())?;
     // Some browsers send the whole path.
     let name = name.rsplit(['/', '\\']).next().unwrap_or_default();
     let name: Vec<char> = name.nfc().filter(|c| !c.is_control()).collect();
-    let name: String = name[name.len().saturating_sub(NAME)..].iter().collect();
+    let name: String = name[name.len().saturating_sub(MAX_NAME_CHARS)..].iter().collect();
     Some(if name.trim_matches('.').is_empty() { "list".to_owned() } else { name })
 }
 
@@ -159,18 +159,18 @@ mod tests {
 
     use super::*;
 
-    /// Saves a form that arrives in pieces of this size, and reads the file.
-    async fn saved(form: &[u8], piece: usize, most: u64) -> Result<(String, Vec<u8>), Refusal> {
-        let folder = tempfile::tempdir().unwrap();
+    /// Saves a form that arrives in chunks of `piece` bytes, and reads the file back.
+    async fn saved(form: &[u8], piece: usize, max_bytes: u64) -> Result<(String, Vec<u8>), Refusal> {
+        let directory = tempfile::tempdir().unwrap();
         let pieces = form.chunks(piece).map(|piece| Ok::<_, Infallible>(Bytes::copy_from_slice(piece)));
-        let path = Form::new(stream::iter(pieces)).save("B", folder.path(), most).await?;
+        let path = Form::new(stream::iter(pieces)).save("B", directory.path(), max_bytes).await?;
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
         Ok((name, std::fs::read(path).unwrap()))
     }
 
     #[tokio::test]
     async fn file_is_saved_however_the_form_is_divided() {
-        // It has beginnings of the delimiter.
+        // The content contains prefixes of the delimiter.
         let content = b"\r\n--\r\n--A\r\n\0\r\n-";
         let form = [
             b"--B\r\nContent-Disposition: form-data; name=\"other\"\r\n\r\ntext\r\n--B\r\n",
@@ -184,18 +184,18 @@ mod tests {
             assert_eq!((name.as_str(), read.as_slice()), ("danh sách.xlsx", &content[..]), "{piece}");
         }
         assert!(matches!(saved(&form, 7, content.len() as u64 - 1).await, Err(Refusal::TooLarge)));
-        assert!(matches!(saved(&form[..form.len() - 9], 7, 100).await, Err(Refusal::Cut)));
+        assert!(matches!(saved(&form[..form.len() - 9], 7, 100).await, Err(Refusal::Truncated)));
         for nothing in [
             &b""[..],
             b"--B--\r\n",
             b"--B\r\nContent-Disposition: form-data; name=\"list\"; filename=\"\"\r\n\r\n\r\n--B--\r\n",
         ] {
-            assert!(matches!(saved(nothing, 7, 100).await, Err(Refusal::Missing | Refusal::Cut)));
+            assert!(matches!(saved(nothing, 7, 100).await, Err(Refusal::Missing | Refusal::Truncated)));
         }
     }
 
     #[test]
-    fn name_leads_to_no_other_folder() {
+    fn file_name_cannot_escape_the_directory() {
         let name = |given: &str| name(&format!("name=\"list\"; filename=\"{given}\""));
         for (given, expected) in [
             ("people.csv", "people.csv"),
@@ -206,7 +206,7 @@ mod tests {
         ] {
             assert_eq!(name(given).as_deref(), Some(expected));
         }
-        assert_eq!(name(&"ê".repeat(500)).unwrap().chars().count(), NAME);
+        assert_eq!(name(&"ê".repeat(500)).unwrap().chars().count(), MAX_NAME_CHARS);
         assert_eq!(name(""), None);
     }
 }

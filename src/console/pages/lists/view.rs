@@ -1,4 +1,5 @@
-//! What the reader sees of a list: the form, its columns, how far it is, and the results. Text of the list stays text.
+//! Renders the steps of a list comparison: the upload form, the columns, the progress and the results. Strings from the list are
+//! always escaped.
 
 use dancu_lists::check::{Cell, FIELDS, Progress, Summary, TOKEN, name};
 use dancu_lists::import::{Corrections, Understood, fields_of_titles};
@@ -8,17 +9,17 @@ use dancu_ui::words;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::job::{Checkable, Checked, Job, State};
+use super::job::{Comparison, FlaggedRow, Job, State};
 use super::{COMPARE, COPY, END, TAB, upload};
 use crate::frame::Content;
-use crate::pages::entries::Entries;
-use crate::pages::register::{Context, called};
+use crate::pages::entries::FormData;
+use crate::pages::register::{Context, display_name};
 use crate::pages::{captioned, headings};
 
-/// Seconds after which the page of a list that is being compared renews itself.
-const RENEWED: u32 = 2;
+/// Auto-refresh interval while a comparison is running, in seconds.
+const REFRESH_SECS: u32 = 2;
 
-/// The page for this job, or for none. `refused` is why the last file was not taken.
+/// The page for the current job, or the upload form if there is none. `refused` says why the last upload was rejected.
 pub fn content(job: Option<&Job>, context: &Context, refused: Option<&str>) -> Content {
     let title = tr("Compare a list with the register");
     let Some(job) = job.filter(|_| refused.is_none()) else {
@@ -34,8 +35,8 @@ pub fn content(job: Option<&Job>, context: &Context, refused: Option<&str>) -> C
             State::Done(checked) => (done(checked)),
         }
     };
-    let renewed_after = if matches!(state, State::Running(..)) { RENEWED } else { 0 };
-    Content { renewed_after, ..Content::new(title, body) }
+    let refresh_secs = if matches!(state, State::Running(..)) { REFRESH_SECS } else { 0 };
+    Content { refresh_secs, ..Content::new(title, body) }
 }
 
 fn form(refused: Option<&str>) -> Markup {
@@ -47,7 +48,7 @@ fn form(refused: Option<&str>) -> Markup {
             }
             label for="list" {
                 (tr("List"))
-                span.quiet.small { (fill("an Excel workbook, CSV or JSON, at most {}", &[&binary(upload::MOST)])) }
+                span.quiet.small { (fill("an Excel workbook, CSV or JSON, at most {}", &[&binary(upload::MAX_FILE_BYTES)])) }
             }
             input #list type="file" name="list" required;
             p.actions { button { (tr("Read the columns")) } }
@@ -58,15 +59,15 @@ fn form(refused: Option<&str>) -> Markup {
     }
 }
 
-/// The button that deletes the list. Its words say what it means at this step.
+/// The button that deletes the list. Its label depends on the step.
 fn end(words: &str) -> Markup {
     html! { form method="post" action=(END) { p.actions { button.second { (tr(words)) } } } }
 }
 
-/// The entry with what a column means; there is one for each, in their order.
+/// The name of the form field that selects a column's meaning. It occurs once per column, in column order.
 const COLUMN: &str = "column";
 
-/// Leaves a column out.
+/// The option value that excludes a column.
 const NOTHING: &str = "nothing";
 
 fn columns(columns: &[Understood], context: &Context) -> Markup {
@@ -86,7 +87,7 @@ fn columns(columns: &[Understood], context: &Context) -> Markup {
     }
 }
 
-/// What the title of a column says, and everything else that it can mean.
+/// A drop-down list with the meaning inferred from the column header, and all other possible meanings.
 fn choice(column: &Understood) -> Markup {
     let fields =
         fields_of_titles().chain([TOKEN]).filter(|field| is_compared(field) && *field != column.field);
@@ -101,12 +102,12 @@ fn choice(column: &Understood) -> Markup {
 }
 
 /// The columns whose meaning the clerk changed.
-pub fn corrections(columns: &[Understood], entries: &Entries) -> Corrections {
+pub fn corrections(columns: &[Understood], entries: &FormData) -> Corrections {
     let changed = columns.iter().zip(entries.all(COLUMN)).filter(|(_, field)| !field.is_empty());
     changed.map(|(column, field)| (column.column.clone(), field.to_owned())).collect()
 }
 
-/// A field with its part, where several columns can have parts of it.
+/// The label of a field, including the part if the field can be split over several columns.
 fn label(field: &str) -> String {
     let (field, part) = field.split_once('.').unwrap_or((field, ""));
     let parts: Vec<String> = part.split("_and_").map(words::name).collect();
@@ -114,7 +115,8 @@ fn label(field: &str) -> String {
     if matches!(part, "" | "detail") { name } else { format!("{name} ({})", parts.join(", ")) }
 }
 
-/// Why columns with usual titles are left out. What a mapping could do about it is of no use here.
+/// Explains why columns with well-known headers are ignored. The advice about mapping files is cut off, as it does not apply
+/// here.
 fn reasons<'a>(columns: impl Iterator<Item = (&'a str, &'static str)>) -> Markup {
     html! {
         @for (column, why) in columns.filter(|(_, why)| !why.is_empty()) {
@@ -123,13 +125,13 @@ fn reasons<'a>(columns: impl Iterator<Item = (&'a str, &'static str)>) -> Markup
     }
 }
 
-/// Whether the register is asked about a field.
+/// Whether a field takes part in the comparison.
 fn is_compared(field: &str) -> bool {
     let field = field.split(['.', '[']).next().unwrap_or_default();
     field == TOKEN || FIELDS.iter().any(|(_, compared)| *compared == field)
 }
 
-/// What a column is compared as; `None` if it is not.
+/// The fields that a column is compared with; `None` if it is not compared.
 fn meaning(column: &Understood) -> Option<String> {
     let fields: Vec<String> =
         column.field.split(", ").filter(|field| is_compared(field)).map(label).collect();
@@ -173,8 +175,8 @@ fn stopped(progress: Progress, why: &str, context: &Context) -> Markup {
     }
 }
 
-fn done(checked: &Checked) -> Markup {
-    let Checked { summary, rows } = checked;
+fn done(checked: &Comparison) -> Markup {
+    let Comparison { summary, rows } = checked;
     let urgent = summary.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
     let urgent: u64 = urgent.map(|(_, rows, _)| rows).sum();
     html! {
@@ -210,7 +212,7 @@ fn done(checked: &Checked) -> Markup {
     }
 }
 
-/// The rows by result, and the values by verdict.
+/// Tables that count the rows by result and the values by verdict.
 fn counts(summary: &Summary) -> Markup {
     let of_rows = html! { (headings("", &["result"])) (headings("number", &["rows"])) };
     let rows = html! {
@@ -240,7 +242,7 @@ fn counts(summary: &Summary) -> Markup {
     }
 }
 
-fn table(outcome: &str, rows: &[&Checkable]) -> Markup {
+fn table(outcome: &str, rows: &[&FlaggedRow]) -> Markup {
     let columns = ["line", "person in the list", "value that differs", "note"];
     html! {
         table.words.stacked aria-labelledby=(outcome) {
@@ -248,7 +250,7 @@ fn table(outcome: &str, rows: &[&Checkable]) -> Markup {
             tbody { @for row in rows { tr {
                 @let (sheet, line) = &row.place;
                 td.time data-name=(tr(columns[0])) { @if !sheet.is_empty() { (sheet) ": " } (line) }
-                td data-name=(tr(columns[1])) { (row.person.as_ref().map(called).unwrap_or_default()) }
+                td data-name=(tr(columns[1])) { (row.person.as_ref().map(display_name).unwrap_or_default()) }
                 td data-name=(tr(columns[2])) { @for value in differing(row) { div { (value) } } }
                 td data-name=(tr(columns[3])) { (told(&row.finding.note)) }
             } } }
@@ -256,8 +258,8 @@ fn table(outcome: &str, rows: &[&Checkable]) -> Markup {
     }
 }
 
-/// The values of the list that the register has otherwise, with their names.
-fn differing(row: &Checkable) -> Vec<String> {
+/// The row's values that differ from the registry, with their field names.
+fn differing(row: &FlaggedRow) -> Vec<String> {
     let person = json!(row.person);
     let differing = FIELDS
         .iter()

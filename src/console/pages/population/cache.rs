@@ -1,13 +1,14 @@
-//! Asks the nodes for published figures in the background, and keeps them: those of a past moment never change.
+//! Fetches published statistics in the background and caches them. Statistics for a past point in time never change.
 //!
 //! ```text
-//! page ─ questions ─> all known? ─ yes ─> figures
-//!                       └ no ─> a background task requests the others in turn; after 600 ms the page shows the known figures
+//! page ─ queries ─> all cached? ─ yes ─> results
+//!                     └ no ─> a background task fetches the rest one by one; after 600 ms the page shows what is cached
 //! ```
 //!
-//! A node counts a whole country in minutes, and says every second how far it is.
+//! A node takes minutes to count a whole country, and reports its progress every second.
 //!
-//! The figures of now are for the month in which a register was loaded: published ones are of its first day, when nobody was there.
+//! Published statistics refer to the first day of a month, so they are empty for the month in which a registry was loaded. For
+//! that month, [`add_current_counts`] falls back to today's numbers.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -24,178 +25,178 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::Console;
-use crate::pages::problem::soon;
+use crate::pages::problem::with_timeout;
 
-/// How long a page waits for figures.
+/// How long a page waits for results.
 const TIMEOUT: Duration = Duration::from_millis(600);
 
-/// The most figures in memory, of some hundred bytes each. A page needs at most half of them.
-const MOST: usize = 100_000;
+/// Maximum number of cached counts, which take a few hundred bytes each. One page needs at most half as many.
+const MAX_COUNTS: usize = 100_000;
 
 /// What is counted, always by province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// The population at the first moment of the month.
     People,
-    /// The same, also by gender and age.
+    /// Like `People`, but also by gender and age.
     Ages,
     /// Births, deaths, marriages and moves in the month.
     Events,
 }
 
-/// A question to the nodes.
+/// A statistics query, which is also the cache key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Question {
+pub struct CountQuery {
     /// What is counted.
     pub subject: Subject,
-    /// When.
+    /// The month that is counted.
     pub month: Month,
     /// The edition of the provinces.
     pub edition: UnitEdition,
 }
 
-/// The figures of an answer.
+/// The result of a query.
 pub type Counts = Arc<[StatisticsCount]>;
 
-/// The answers to some questions, and the progress of the others.
+/// The results that are available for a page, and the state of its remaining queries.
 #[derive(Debug, Default)]
-pub struct Found {
-    pub answers: HashMap<Question, Counts>,
-    /// The nodes are being asked for others; so many records of a long count are read.
+pub struct Fetched {
+    pub answers: HashMap<CountQuery, Counts>,
+    /// Set while other queries are running: the number of records that a long count has read so far.
     pub counting: Option<u64>,
-    /// Why others are missing.
+    /// Why other results are missing.
     pub problem: Option<ClientError>,
-    /// The ages are exact and of today, because nothing is published of the chosen month.
+    /// Whether the ages are today's exact counts, because nothing is published for the chosen month.
     pub is_of_today: bool,
-    /// The people in the register now, if the reader may know only their number.
+    /// The current number of people in the registry, for a user who may see only that total.
     pub on_record: Option<u64>,
 }
 
-/// The known figures.
+/// An LRU cache of query results.
 pub struct FigureCache(watch::Sender<State>);
 
 #[derive(Default)]
 struct State {
-    /// Those used longest ago first.
-    known: VecDeque<(Question, Counts)>,
-    /// What the latest page lacks.
-    wanted: VecDeque<Question>,
-    /// Whether a task asks the nodes.
-    is_asking: bool,
+    /// Cached results, least recently used first.
+    known: VecDeque<(CountQuery, Counts)>,
+    /// Queries of the most recent page that are not cached yet.
+    pending: VecDeque<CountQuery>,
+    /// Whether the background task is running.
+    is_fetching: bool,
     records: u64,
-    /// Questions that got no figures at the last attempt.
-    failed: Vec<(Question, ClientError)>,
+    /// Queries whose last attempt failed.
+    failed: Vec<(CountQuery, ClientError)>,
 }
 
 impl FigureCache {
-    /// Without any figures.
+    /// Creates an empty cache.
     pub fn new() -> Arc<Self> {
         Arc::new(Self(watch::Sender::new(State::default())))
     }
 
-    /// Returns the answers that are known within `TIMEOUT`. A background task requests the others, in this order.
-    pub async fn find(self: &Arc<Self>, client: &Client, questions: &[Question]) -> Found {
+    /// Returns the results that are available within `TIMEOUT`. A background task fetches the rest, in the given order.
+    pub async fn find(self: &Arc<Self>, client: &Client, queries: &[CountQuery]) -> Fetched {
         let mut begins = false;
         self.0.send_modify(|state| {
-            let is_unknown = |question: &&Question| state.known.iter().all(|(known, _)| known != *question);
-            state.wanted = questions.iter().filter(is_unknown).copied().collect();
-            state.failed.retain(|(question, _)| state.wanted.contains(question));
-            begins = !state.is_asking && !state.wanted.is_empty();
-            state.is_asking |= begins;
+            let is_unknown = |query: &&CountQuery| state.known.iter().all(|(known, _)| known != *query);
+            state.pending = queries.iter().filter(is_unknown).copied().collect();
+            state.failed.retain(|(query, _)| state.pending.contains(query));
+            begins = !state.is_fetching && !state.pending.is_empty();
+            state.is_fetching |= begins;
         });
         if begins {
-            tokio::spawn(self.clone().ask(client.clone()));
+            tokio::spawn(self.clone().fetch(client.clone()));
         }
         let mut changes = self.0.subscribe();
-        // Without all figures after this time, the page shows those that are there.
-        let _ = timeout(TIMEOUT, changes.wait_for(|state| !state.is_asking)).await;
-        let mut found = Found::default();
+        // If some results are still missing after the timeout, the page shows the others.
+        let _ = timeout(TIMEOUT, changes.wait_for(|state| !state.is_fetching)).await;
+        let mut found = Fetched::default();
         self.0.send_if_modified(|state| {
-            found = state.find(questions);
+            found = state.find(queries);
             false
         });
         found
     }
 
-    /// Asks until nothing is wanted.
-    async fn ask(self: Arc<Self>, client: Client) {
-        while let Some(question) = self.next() {
-            let answer = question.ask(&client).await;
-            self.0.send_modify(|state| state.note(question, answer));
+    /// The background task: runs queries until none is pending.
+    async fn fetch(self: Arc<Self>, client: Client) {
+        while let Some(query) = self.next() {
+            let answer = query.fetch(&client).await;
+            self.0.send_modify(|state| state.store(query, answer));
         }
     }
 
-    fn next(&self) -> Option<Question> {
+    fn next(&self) -> Option<CountQuery> {
         let mut next = None;
         self.0.send_modify(|state| {
-            next = state.wanted.front().copied();
-            state.is_asking = next.is_some();
+            next = state.pending.front().copied();
+            state.is_fetching = next.is_some();
         });
         next
     }
 }
 
 impl State {
-    fn find(&mut self, questions: &[Question]) -> Found {
-        let (used, others) = self.known.drain(..).partition(|(known, _)| questions.contains(known));
+    fn find(&mut self, queries: &[CountQuery]) -> Fetched {
+        let (used, others) = self.known.drain(..).partition(|(known, _)| queries.contains(known));
         self.known = others;
         self.known.extend(used);
-        let answers = self.known.iter().filter(|(known, _)| questions.contains(known)).cloned();
-        let problem = self.failed.iter().find(|(question, _)| questions.contains(question));
-        Found {
+        let answers = self.known.iter().filter(|(known, _)| queries.contains(known)).cloned();
+        let problem = self.failed.iter().find(|(query, _)| queries.contains(query));
+        Fetched {
             answers: answers.collect(),
-            counting: self.is_asking.then_some(self.records),
+            counting: self.is_fetching.then_some(self.records),
             problem: problem.map(|(_, error)| error.clone()),
-            ..Found::default()
+            ..Fetched::default()
         }
     }
 
-    /// Keeps an answer: figures, or the number of records read so far.
-    fn note(&mut self, question: Question, answer: Result<Result<Counts, u64>, ClientError>) {
-        self.failed.retain(|(failed, _)| *failed != question);
+    /// Stores a response: either the counts, or the number of records read so far.
+    fn store(&mut self, query: CountQuery, answer: Result<Result<Counts, u64>, ClientError>) {
+        self.failed.retain(|(failed, _)| *failed != query);
         self.records = 0;
         match answer {
             Ok(Err(records)) => {
                 self.records = records;
                 return;
             }
-            Ok(Ok(counts)) => self.known.push_back((question, counts)),
+            Ok(Ok(counts)) => self.known.push_back((query, counts)),
             Err(error) => {
-                // A refusal is about this question alone. Without a node that answers, the others would only take as long.
-                if is_unanswered(&error) {
-                    self.wanted.clear();
+                // A rejection concerns only this query. If no node responds, however, the other queries would only time out too.
+                if is_retryable(&error) {
+                    self.pending.clear();
                 }
-                self.failed.push((question, error));
+                self.failed.push((query, error));
             }
         }
-        self.wanted.retain(|wanted| *wanted != question);
-        while self.known.iter().map(|(_, counts)| counts.len()).sum::<usize>() > MOST {
+        self.pending.retain(|pending| *pending != query);
+        while self.known.iter().map(|(_, counts)| counts.len()).sum::<usize>() > MAX_COUNTS {
             self.known.pop_front();
         }
     }
 }
 
-/// The figures of an answer, or the number of records read so far.
+/// The counts of a response or, if the node is still counting, the number of records read so far.
 fn counted(still_counting: u64, counts: Vec<StatisticsCount>) -> Result<Counts, u64> {
     if still_counting == 0 { Ok(counts.into()) } else { Err(still_counting) }
 }
 
-/// Whether no node gave an answer, so that it helps to ask again.
-pub fn is_unanswered(error: &ClientError) -> bool {
+/// Whether the call failed because no node could serve it, so that a retry may help.
+pub fn is_retryable(error: &ClientError) -> bool {
     matches!(Failure::from(error.clone()), Failure::Unavailable(_) | Failure::Fault(_))
 }
 
-impl Question {
-    /// Asks for the exact figures of now by province, gender and age, as [`Question::ask`] does.
+impl CountQuery {
+    /// Like [`CountQuery::fetch`], but fetches today's exact counts.
     ///
     /// # Errors
-    /// `OPERATION_NOT_PERMITTED` without a licence for statistics.
-    pub async fn ask_of_today(self, client: &Client) -> Result<Result<Counts, u64>, ClientError> {
+    /// `OPERATION_NOT_PERMITTED` without permission to read statistics.
+    pub async fn fetch_today(self, client: &Client) -> Result<Result<Counts, u64>, ClientError> {
         self.count_people(client, ReadOptions::default(), true).await
     }
 
-    /// Asks a node, which answers after a second at the latest: with figures, or the number of records read so far.
-    async fn ask(self, client: &Client) -> Result<Result<Counts, u64>, ClientError> {
+    /// Runs the query. A node responds within a second, with the counts or the number of records read so far.
+    async fn fetch(self, client: &Client) -> Result<Result<Counts, u64>, ClientError> {
         if self.subject != Subject::Events {
             let (consistency, as_of_ms) = (Consistency::AsOf.into(), self.month.start_ms());
             let options = ReadOptions { consistency, as_of_ms, ..ReadOptions::default() };
@@ -224,11 +225,11 @@ impl Question {
     }
 }
 
-/// Adds what the reader may see of today if nothing is published of a month: to an agency with a licence for statistics the
-/// exact figures, to an operator the number of people.
-pub async fn add(console: &Console, month: Month, edition: UnitEdition, found: &mut Found) {
-    let question = Question { subject: Subject::Ages, month, edition };
-    if found.answers.get(&question).is_none_or(|counts| !counts.is_empty()) {
+/// If nothing is published for the month, adds whatever the user may see of today's data: the exact counts for an agency that may
+/// read statistics, and the total number of people for an operator.
+pub async fn add_current_counts(console: &Console, month: Month, edition: UnitEdition, found: &mut Fetched) {
+    let query = CountQuery { subject: Subject::Ages, month, edition };
+    if found.answers.get(&query).is_none_or(|counts| !counts.is_empty()) {
         return;
     }
     if console.roles.operator {
@@ -237,13 +238,13 @@ pub async fn add(console: &Console, month: Month, edition: UnitEdition, found: &
     if !console.roles.agency {
         return;
     }
-    match soon(question.ask_of_today(&console.client)).await {
+    match with_timeout(query.fetch_today(&console.client)).await {
         Ok(Ok(counts)) if !counts.is_empty() => {
-            found.answers.insert(question, counts);
+            found.answers.insert(query, counts);
             found.is_of_today = true;
         }
         Ok(Err(records)) => found.counting = Some(records),
-        // Without a licence the page shows what everybody may see.
+        // Without that permission, the page shows what everyone may see.
         Ok(Ok(_)) | Err(_) => {}
     }
 }

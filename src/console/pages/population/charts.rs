@@ -1,4 +1,4 @@
-//! The charts of the page, each with its table, which a spreadsheet can open too.
+//! The charts of the population page. Each has a data table, which can also be downloaded as CSV.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -16,26 +16,26 @@ use super::summary::{Flow, Summary};
 use crate::chart::{Series, Steps, Tick, Tile, columns, map, pyramid, ranking};
 use crate::pages::table;
 
-/// Flows in the ranking.
+/// The number of migration flows in the ranking.
 const FLOWS: usize = 10;
 
-/// From this number of people in a province on, the map has thousands.
+/// If any province has at least this many people, the map shows thousands.
 const MILLION: i64 = 1_000_000;
 
 /// A chart with its table.
 pub struct Chart {
-    /// Its heading.
+    /// The heading.
     pub title: String,
-    /// The drawing; `None` while its figures are missing.
+    /// The rendered chart; `None` while its data is missing.
     pub drawing: Option<Markup>,
-    /// Its figures.
+    /// The chart's data.
     pub sheet: Sheet,
 }
 
-/// Draws a chart of the figures.
+/// Builds one chart from the statistics.
 type Draw = fn(&Summary) -> Chart;
 
-/// The charts by the names of their files, in the order of the page.
+/// The charts in page order, each with the name of its CSV file.
 pub const CHARTS: [(&str, Draw); 7] = [
     ("provinces", provinces),
     ("ages", ages),
@@ -46,7 +46,7 @@ pub const CHARTS: [(&str, Draw); 7] = [
     ("flows", flows),
 ];
 
-/// The address of the page with this choice.
+/// The URL of the page with this selection.
 pub fn link(choice: &Choice) -> String {
     format!("{}?{}", super::TAB.path, choice.query())
 }
@@ -77,7 +77,7 @@ fn provinces(summary: &Summary) -> Chart {
     Chart { drawing: Some(map_of(choice, &title, &figures)), title, sheet }
 }
 
-/// The map with the measure of the choice, by the codes of the provinces.
+/// Renders the map of the selected measure. `figures` is keyed by province code.
 fn map_of(choice: Choice, title: &str, figures: &HashMap<&str, Option<i64>>) -> Markup {
     let measure = choice.measure;
     let steps = Steps::of(figures.values().copied().flatten());
@@ -137,7 +137,7 @@ fn growth(summary: &Summary) -> Chart {
 }
 
 fn marriages(summary: &Summary) -> Chart {
-    // A couple counts twice if both are registered.
+    // A couple counts twice if both spouses are in the registry.
     let values = events(summary, PopulationEvent::Marriage);
     by_month(summary, tr("People who married"), &[Series { name: "people", values }])
 }
@@ -164,7 +164,7 @@ fn as_signed(people: u64) -> Option<i64> {
     people.try_into().ok()
 }
 
-/// Columns for the twelve months before the chosen one.
+/// A column chart of the twelve months before the selected one.
 fn by_month(summary: &Summary, title: &str, series: &[Series]) -> Chart {
     let months = summary.choice.year();
     let values = || series.iter().flat_map(|series| &series.values);
@@ -183,7 +183,7 @@ fn by_month(summary: &Summary, title: &str, series: &[Series]) -> Chart {
     Chart { title: title.to_owned(), drawing, sheet: Sheet { header, rows } }
 }
 
-/// The numbers of the months, with the year below each January and the first one, unless the two would touch.
+/// Labels the months by number. The year appears under each January, and under the first month unless the two labels would touch.
 fn ticks(months: &[Month]) -> Vec<Tick> {
     let tick = |(place, month): (usize, &Month)| {
         let date = month.date();
@@ -213,22 +213,22 @@ fn flows(summary: &Summary) -> Chart {
     Chart { title, drawing, sheet: Sheet { header: vec!["from province", "to province", "people"], rows } }
 }
 
-/// A value.
+/// A table cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cell {
     Text(String),
     Month(Month),
     Number(u64),
-    /// A difference.
+    /// A signed difference.
     Change(i64),
     /// Not known yet.
     Missing,
 }
 
-/// A table.
+/// The data table of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sheet {
-    /// The headings of its columns, in English.
+    /// The column headers, in English.
     pub header: Vec<&'static str>,
     pub rows: Vec<Vec<Cell>>,
 }
@@ -246,7 +246,7 @@ impl From<Option<i64>> for Cell {
 }
 
 impl Cell {
-    /// The value for people.
+    /// Formats the value for display.
     fn text(&self) -> String {
         match self {
             Self::Text(text) if text.is_empty() => tr("unknown").to_owned(),
@@ -258,7 +258,7 @@ impl Cell {
         }
     }
 
-    /// The value for programs. A text is never a formula.
+    /// Formats the value for CSV. Strings are escaped, so that a spreadsheet does not evaluate them as formulas.
     fn plain(&self) -> String {
         match self {
             Self::Text(text) => no_formula(text).into_owned(),
@@ -275,13 +275,13 @@ impl Cell {
 }
 
 impl Sheet {
-    /// Whether a number in it is not 0.
+    /// Whether the table has any nonzero number.
     pub fn has_figures(&self) -> bool {
         let is_figure = |cell: &Cell| matches!(cell, Cell::Number(1..) | Cell::Change(..=-1 | 1..));
         self.rows.iter().flatten().any(is_figure)
     }
 
-    /// The table on the page. The first column names the rows.
+    /// Renders the table as HTML. The first column holds the row headers.
     pub fn html(&self, name: &str) -> Markup {
         let first = self.rows.first();
         let is_text = |column: usize| first.and_then(|row| row.get(column)).is_none_or(Cell::is_text);
@@ -303,7 +303,7 @@ impl Sheet {
         table(name, "sheet", headings, rows)
     }
 
-    /// Comma-separated values.
+    /// Renders the table as CSV.
     pub fn csv(&self) -> String {
         let mut writer = csv::Writer::from_writer(UTF_8.as_bytes().to_vec());
         let rows = self.rows.iter().map(|row| row.iter().map(Cell::plain).collect());

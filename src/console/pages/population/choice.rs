@@ -1,5 +1,6 @@
-//! What the reader has chosen: a month, an edition of provinces, a province, what the map shows. The address of the page has it.
-//! The map shows of each province its people, or a rate, by which large and small provinces compare.
+//! The user's selection on the population page, which is stored in the query string: a month, an edition of the provinces, a
+//! province, and the measure that the map shows. A measure is either the population or a rate, which makes large and small
+//! provinces comparable.
 
 use dancu_domain::date;
 use dancu_domain::statistics::Month;
@@ -11,18 +12,18 @@ use dancu_ui::output::grouped;
 use dancu_ui::time;
 use dancu_ui::words::code_and_edition;
 
-use super::cache::{Question, Subject};
+use super::cache::{CountQuery, Subject};
 
-/// No register has figures of earlier years.
+/// No registry has statistics for earlier years.
 const FIRST_YEAR: u32 = 2000;
 
-/// Years of months in the list.
+/// How many years the month selector goes back.
 const YEARS: u32 = 5;
 
-/// A choice.
+/// The user's selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Choice {
-    /// The population is that of its first moment.
+    /// The population is counted at the start of this month.
     pub month: Month,
     /// The edition of provinces.
     pub edition: UnitEdition,
@@ -33,8 +34,8 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Reads `month=2026-12&edition=v63&map=births&province=24@v63`. What is absent or does not exist is the present month, the
-    /// present provinces, their people and the whole country.
+    /// Parses `month=2026-12&edition=v63&map=births&province=24@v63`. Missing or invalid parameters default to the current month,
+    /// the current provinces, the population and the whole country.
     pub fn of(query: Option<&str>, present: Month) -> Self {
         let measure = Measure::People;
         let mut choice = Self { month: present, edition: UnitEdition::V34, province: None, measure };
@@ -51,7 +52,7 @@ impl Choice {
                 _ => {}
             }
         }
-        // A province of the other edition stays chosen if it is one province in this one.
+        // A province of the other edition stays selected if it corresponds to exactly one province of this edition.
         choice.province = province.and_then(|unit| match units::convert(unit, choice.edition)[..] {
             [unit] => Some(unit),
             _ => None,
@@ -59,12 +60,12 @@ impl Choice {
         choice
     }
 
-    /// The same for a province, or the whole country.
+    /// The same selection for another province, or for the whole country.
     pub fn within(self, province: Option<&'static Unit>) -> Self {
         Self { province, ..self }
     }
 
-    /// The query of an address.
+    /// The selection as a query string.
     pub fn query(&self) -> String {
         let province = self.province_code().map(|code| format!("&province={code}")).unwrap_or_default();
         let (month, edition, map) = (key(self.month), word(self.edition), self.measure.key());
@@ -83,7 +84,7 @@ impl Choice {
         first.until(self.month).take(12).collect()
     }
 
-    /// The months in the list, the latest first, with the chosen one.
+    /// The options of the month selector, latest first. They always include the selected month.
     pub fn months(&self, present: Month) -> Vec<Month> {
         let PartialDate { year, month, .. } = present.date();
         let first = Month::of(&PartialDate { year: year.saturating_sub(YEARS), month, day: 0 });
@@ -95,9 +96,9 @@ impl Choice {
         months
     }
 
-    /// What the page asks the nodes, the most important first.
-    pub fn questions(&self) -> Vec<Question> {
-        let question = |subject, month| Question { subject, month, edition: self.edition };
+    /// The queries that the page needs, most important first.
+    pub fn queries(&self) -> Vec<CountQuery> {
+        let question = |subject, month| CountQuery { subject, month, edition: self.edition };
         let of_month = |month| [question(Subject::People, month), question(Subject::Events, month)];
         let year = self.year().into_iter().rev().flat_map(of_month);
         std::iter::once(question(Subject::Ages, self.month)).chain(year).collect()
@@ -131,24 +132,24 @@ fn unit(text: &str) -> Option<&'static Unit> {
     units::find(edition, code).filter(|unit| unit.code == code && code.len() == 2)
 }
 
-/// A measure. Rates are in tenths of a person for each thousand, which is hundredths of a percent.
+/// What the map shows. Rates are integers in units of 0.1 per thousand, which is 0.01%.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Measure {
-    /// People at the first moment of the month.
+    /// The population at the start of the month.
     People,
-    /// Growth since a year before.
+    /// Growth over the previous twelve months.
     Growth,
-    /// Births in the year before.
+    /// Births in the previous twelve months.
     Births,
-    /// Arrivals minus departures in the year before.
+    /// Arrivals minus departures in the previous twelve months.
     Moves,
 }
 
 impl Measure {
-    /// All of them, in the order of the page.
+    /// All measures, in page order.
     pub const ALL: [Self; 4] = [Self::People, Self::Growth, Self::Births, Self::Moves];
 
-    /// Its name in addresses.
+    /// The measure's name in the query string.
     pub fn key(self) -> &'static str {
         match self {
             Self::People => "people",
@@ -158,7 +159,7 @@ impl Measure {
         }
     }
 
-    /// Its name in English.
+    /// The measure's label, in English.
     pub fn name(self) -> &'static str {
         match self {
             Self::People => "People",
@@ -168,7 +169,7 @@ impl Measure {
         }
     }
 
-    /// A value for people, who see the name of the measure too.
+    /// Formats a value for display. The unit is omitted, because the measure's label includes it.
     pub fn text(self, value: i64) -> String {
         let (sign, number) = (if value < 0 { "−" } else { "+" }, value.unsigned_abs());
         let point = if is_vietnamese() { ',' } else { '.' };
@@ -239,8 +240,8 @@ mod tests {
     fn year_ends_before_the_chosen_month() {
         let year = chosen("month=2026-03").year();
         assert_eq!((year.len(), year[0], year[11]), (12, at(2025, 3), at(2026, 2)));
-        let questions = chosen("month=2026-03").questions();
-        assert_eq!((questions.len(), questions[0].month, questions[1].month), (25, at(2026, 3), at(2026, 2)));
+        let queries = chosen("month=2026-03").queries();
+        assert_eq!((queries.len(), queries[0].month, queries[1].month), (25, at(2026, 3), at(2026, 2)));
         let months = chosen("month=2011-03").months(at(2026, 12));
         assert_eq!((months[0], months[60], months[61]), (at(2026, 12), at(2021, 12), at(2011, 3)));
     }

@@ -1,15 +1,15 @@
-//! The population: a map, the pyramid of ages, births, deaths, marriages and moves.
+//! The population page: a map, the age pyramid, and charts of births, deaths, marriages and moves.
 //!
-//! | file | |
+//! | file | purpose |
 //! |---|---|
-//! | choice.rs | the month, the edition of provinces, the province and the measure of the map in the address |
-//! | cache.rs | asks the nodes in the background, and keeps their figures |
-//! | summary.rs | sums of the figures for the choice |
-//! | charts.rs | the charts, each with its table |
-//! | view.rs | the page |
+//! | choice.rs | the user's selection: month, edition of the provinces, province, and the map's measure |
+//! | cache.rs | fetches statistics in the background and caches them |
+//! | summary.rs | aggregates the statistics for the selection |
+//! | charts.rs | the charts, each with its data table |
+//! | view.rs | renders the page |
 //!
-//! Published figures, which every certificate may read and which tell nothing about single people; and exact ones on the days before
-//! there are any.
+//! The page shows published statistics, which any certificate may read and which reveal nothing about individuals. Until the
+//! first statistics are published, it shows exact counts to users who may read them.
 
 mod cache;
 mod charts;
@@ -29,13 +29,13 @@ use axum::{Extension, Router};
 use dancu_domain::statistics::Month;
 use dancu_runtime::machine::now_ms;
 
-use self::cache::{FigureCache, Found};
+use self::cache::{Fetched, FigureCache};
 use self::choice::Choice;
 use self::summary::Summary;
 use crate::frame::{Reader, Tab};
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/population", name: "Population", reader: Role::Any };
 
 pub fn routes() -> Router<Arc<Console>> {
@@ -57,16 +57,16 @@ async fn show(
     console.page(&reader, Some(TAB), || view::page(&Summary { choice, found: &found }, present))
 }
 
-/// The figures for a choice.
-async fn find(console: &Console, cache: &Arc<FigureCache>, choice: &Choice, present: Month) -> Found {
-    let mut found = cache.find(&console.client, &choice.questions()).await;
+/// Fetches the statistics for a selection.
+async fn find(console: &Console, cache: &Arc<FigureCache>, choice: &Choice, present: Month) -> Fetched {
+    let mut found = cache.find(&console.client, &choice.queries()).await;
     if choice.month == present {
-        cache::add(console, present, choice.edition, &mut found).await;
+        cache::add_current_counts(console, present, choice.edition, &mut found).await;
     }
     found
 }
 
-/// The table of a chart: `/population/ages.csv`.
+/// Serves a chart's data table as CSV, for example `/population/ages.csv`.
 async fn download(
     State(console): State<Arc<Console>>,
     Extension(cache): Extension<Arc<FigureCache>>,

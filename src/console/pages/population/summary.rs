@@ -1,4 +1,4 @@
-//! Sums of the known figures for a province or the whole country.
+//! Aggregates the fetched statistics for one province or the whole country.
 
 use std::collections::HashMap;
 
@@ -8,44 +8,44 @@ use dancu_proto::registry::{PopulationEvent, StatisticsCount, StatisticsProvince
 use dancu_ui::figures::Ages;
 use dancu_ui::language::fill;
 
-use super::cache::{Found, Question, Subject};
+use super::cache::{CountQuery, Fetched, Subject};
 use super::choice::{Choice, Measure};
 
-/// The figures for a choice.
+/// A view of the fetched statistics for one selection.
 #[derive(Clone, Copy)]
 pub struct Summary<'a> {
-    /// What the reader has chosen.
+    /// The user's selection.
     pub choice: Choice,
-    /// What is known.
-    pub found: &'a Found,
+    /// The statistics fetched so far.
+    pub found: &'a Fetched,
 }
 
 /// The former province, the new one, and the number of people who moved.
 pub type Flow = ([String; 2], u64);
 
 impl Summary<'_> {
-    /// The same for a province, or the whole country.
+    /// The same view for another province, or for the whole country.
     pub fn within(self, province: Option<&'static Unit>) -> Self {
         Self { choice: self.choice.within(province), ..self }
     }
 
     fn counts(&self, subject: Subject, month: Month) -> Option<&[StatisticsCount]> {
-        let question = Question { subject, month, edition: self.choice.edition };
-        self.found.answers.get(&question).map(AsRef::as_ref)
+        let query = CountQuery { subject, month, edition: self.choice.edition };
+        self.found.answers.get(&query).map(AsRef::as_ref)
     }
 
-    /// People at the first moment of a month.
+    /// The population at the start of a month.
     pub fn people(&self, month: Month) -> Option<u64> {
         let counts = self.counts(Subject::Ages, month).or_else(|| self.counts(Subject::People, month));
         Some(sum(counts?, |count| self.includes(count.province.as_ref())))
     }
 
-    /// Their growth from a month to the chosen one.
+    /// Population growth from `month` to the selected month.
     pub fn growth_since(&self, month: Month) -> Option<i64> {
         grown(self.people(self.choice.month)?, self.people(month)?)
     }
 
-    /// Their growth during a month.
+    /// Population growth during a month.
     pub fn growth(&self, month: Month) -> Option<i64> {
         grown(self.people(month.next())?, self.people(month)?)
     }
@@ -56,14 +56,14 @@ impl Summary<'_> {
         Some(Ages::of(counts.iter().filter(|count| self.includes(count.province.as_ref()))))
     }
 
-    /// Events of one kind in a month. A move counts where it leads.
+    /// Events of one kind in a month. A move counts in its destination province.
     pub fn events(&self, event: PopulationEvent, month: Month) -> Option<u64> {
         let is_counted =
             |count: &StatisticsCount| count.event() == event && self.includes(count.province.as_ref());
         Some(sum(self.counts(Subject::Events, month)?, is_counted))
     }
 
-    /// The same in the last twelve months, if they are all known.
+    /// Events of one kind in the last twelve months; `None` unless all twelve have been fetched.
     pub fn in_year(&self, event: PopulationEvent) -> Option<u64> {
         self.choice.year().into_iter().map(|month| self.events(event, month)).sum()
     }
@@ -83,7 +83,7 @@ impl Summary<'_> {
         Some(difference(self.in_year(PopulationEvent::Move)?, departures?))
     }
 
-    /// Moves between provinces in the last twelve months, the largest first: from or to the province of the choice.
+    /// Moves from or to the selected province in the last twelve months, by pair of provinces, largest first.
     pub fn flows(&self) -> Option<Vec<Flow>> {
         let months = self.choice.year().into_iter().map(|month| self.counts(Subject::Events, month));
         let months: Vec<_> = months.collect::<Option<_>>()?;
@@ -99,7 +99,7 @@ impl Summary<'_> {
         Some(flows)
     }
 
-    /// The value of the chosen measure, if its figures are known and anybody lives there.
+    /// The value of the selected measure; `None` if its data is missing or nobody lives there.
     pub fn measure(&self) -> Option<i64> {
         let people = self.people(self.choice.month).filter(|people| *people > 0)?;
         let rate = |events: i64, of: u64| i64::try_from(i128::from(events) * 10_000 / i128::from(of)).ok();
@@ -120,7 +120,8 @@ impl Summary<'_> {
         self.choice.province.is_none_or(|unit| province.is_some_and(|of| is_it(unit, of)))
     }
 
-    /// The name of a province. Of some people only the present province is known, which may have the name of a former one.
+    /// The display name of a province. For some people only the current province is known; it is marked as such, because it may
+    /// share its name with a former province.
     fn name(&self, province: Option<&StatisticsProvince>) -> String {
         match province {
             Some(of) if of.edition() != self.choice.edition && self.choice.edition == UnitEdition::V63 => {
@@ -136,7 +137,7 @@ fn sum(counts: &[StatisticsCount], is_counted: impl Fn(&StatisticsCount) -> bool
     counts.iter().filter(|count| is_counted(count)).map(|count| count.people).sum()
 }
 
-/// The growth from the earlier number of people to the later one. People who were loaded into an empty register are none.
+/// The growth from the earlier population to the later one. Loading people into an empty registry does not count as growth.
 fn grown(later: u64, earlier: u64) -> Option<i64> {
     (earlier > 0).then(|| difference(later, earlier))
 }

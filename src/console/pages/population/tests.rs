@@ -1,4 +1,4 @@
-//! The page with all figures, with some and without any, in both languages; and the questions to a node that counts for long.
+//! Tests the page in both languages with complete, partial and no statistics, and the cache against a node that counts slowly.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +18,7 @@ use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status};
 
-use super::cache::{FigureCache, Found, Question, Subject, is_unanswered};
+use super::cache::{CountQuery, Fetched, FigureCache, Subject, is_retryable};
 use super::charts::CHARTS;
 use super::choice::Choice;
 use super::summary::Summary;
@@ -33,7 +33,7 @@ fn province(code: &str, name: &str) -> Option<StatisticsProvince> {
 }
 
 /// Two provinces grow; people are born, die, marry and move between them.
-fn counts(question: &Question) -> Vec<StatisticsCount> {
+fn counts(question: &CountQuery) -> Vec<StatisticsCount> {
     let [hanoi, hue] = [province("01", "Hà Nội"), province("46", "<Huế>")];
     let older = u64::from(december().since(question.month));
     let count = |people, province: &Option<StatisticsProvince>| StatisticsCount {
@@ -60,36 +60,36 @@ fn counts(question: &Question) -> Vec<StatisticsCount> {
     ]
 }
 
-/// What a page knows.
-struct Known {
+/// A selection and the statistics fetched for it.
+struct PageData {
     choice: Choice,
-    found: Found,
+    found: Fetched,
 }
 
-impl Known {
-    fn new(query: &str, is_known: impl Fn(&Question) -> bool) -> Self {
+impl PageData {
+    fn new(query: &str, is_known: impl Fn(&CountQuery) -> bool) -> Self {
         let choice = Choice::of(Some(query), december());
-        let known = choice.questions().into_iter().filter(is_known);
+        let known = choice.queries().into_iter().filter(is_known);
         let answers = known.map(|question| (question, counts(&question).into())).collect();
-        Self { choice, found: Found { answers, ..Found::default() } }
+        Self { choice, found: Fetched { answers, ..Fetched::default() } }
     }
 
     fn summary(&self) -> Summary<'_> {
         Summary { choice: self.choice, found: &self.found }
     }
 
-    /// The page in English and Vietnamese, after the seconds until its renewal and its title.
+    /// The page in English and in Vietnamese, each prefixed with its refresh interval and its title.
     fn pages(&self) -> [String; 2] {
         [Language::En, Language::Vi].map(|language| {
             let page = within(language, || view::page(&self.summary(), december()));
-            format!("{} {} {}", page.renewed_after, page.title, page.body.into_string())
+            format!("{} {} {}", page.refresh_secs, page.title, page.body.into_string())
         })
     }
 }
 
 #[test]
 fn page_shows_all_figures() {
-    let [english, vietnamese] = Known::new("", |_| true).pages();
+    let [english, vietnamese] = PageData::new("", |_| true).pages();
     // 8,000,000 and 1,200,000 people, 10,000 more each month, 600 more births than deaths.
     for text in ["0 Population ", "9,200,000", "+10,000", "+120,000", "+1.32%", "+7,200", "<b>8,000</b>"] {
         assert!(english.contains(text), "{text} is missing in {english}");
@@ -107,7 +107,7 @@ fn page_shows_all_figures() {
 #[test]
 fn map_shows_rates() {
     let tile = |measure: &str| {
-        let [english, _] = Known::new(&format!("map={measure}"), |_| true).pages();
+        let [english, _] = PageData::new(&format!("map={measure}"), |_| true).pages();
         let hanoi = english.split("title=\"Hà Nội").nth(1).unwrap().to_owned();
         hanoi.split("<b>").nth(1).unwrap().split('<').next().unwrap().to_owned()
     };
@@ -117,7 +117,7 @@ fn map_shows_rates() {
 
 #[test]
 fn page_can_be_about_one_province() {
-    let known = Known::new("province=01@v34", |_| true);
+    let known = PageData::new("province=01@v34", |_| true);
     let hanoi = known.summary();
     let month = hanoi.choice.year()[11];
     assert_eq!((hanoi.people(december()), hanoi.growth(month)), (Some(8_000_000), Some(10_000)));
@@ -129,14 +129,14 @@ fn page_can_be_about_one_province() {
     assert!(english.contains("Population of Hà Nội") && english.contains("+480"), "{english}");
     assert!(english.contains("<b>1,200</b>") && english.contains("Whole country"), "the map stays whole");
     assert!(vietnamese.contains("Dân số Hà Nội") && vietnamese.contains("Cả nước"), "{vietnamese}");
-    let other = Known::new("province=12@v34", |_| true);
+    let other = PageData::new("province=12@v34", |_| true);
     let other = other.summary();
     assert_eq!((other.people(december()), other.flows()), (Some(0), Some(vec![])));
 }
 
 #[test]
 fn page_shows_what_is_there() {
-    let mut part = Known::new("", |question| question.subject == Subject::Ages);
+    let mut part = PageData::new("", |question| question.subject == Subject::Ages);
     part.found.counting = Some(12_345);
     let [english, vietnamese] = part.pages();
     assert!(english.starts_with("2 ") && english.contains("Records read so far: 12,345"), "{english}");
@@ -149,7 +149,7 @@ fn page_shows_what_is_there() {
 
 #[test]
 fn small_register_has_no_published_figures() {
-    let mut empty = Known::new("", |_| true);
+    let mut empty = PageData::new("", |_| true);
     empty.found.answers.values_mut().for_each(|counts| *counts = [].into());
     let [english, vietnamese] = empty.pages();
     assert!(english.starts_with("0 ") && english.contains("no group had 10 people"), "{english}");
@@ -159,7 +159,7 @@ fn small_register_has_no_published_figures() {
 
 #[test]
 fn first_month_has_the_figures_of_today() {
-    let mut loaded = Known::new("", |_| true);
+    let mut loaded = PageData::new("", |_| true);
     loaded.found.answers.values_mut().for_each(|counts| *counts = [].into());
     loaded.found.on_record = Some(1234);
     let [english, _] = loaded.pages();
@@ -167,19 +167,19 @@ fn first_month_has_the_figures_of_today() {
         english.contains("The register has 1,234 people today.") && !english.contains(".csv?"),
         "{english}"
     );
-    let ages = loaded.choice.questions()[0];
+    let ages = loaded.choice.queries()[0];
     loaded.found.answers.insert(ages, counts(&ages).into());
     loaded.found.is_of_today = true;
     let [english, vietnamese] = loaded.pages();
     assert!(english.contains("People today, ") && english.contains("9,200,000"), "{english}");
-    // Nobody was born yet, and what was loaded is no growth.
+    // There are no births yet, and the initial load does not count as growth.
     assert_eq!(english.matches(".csv?").count(), 2, "{english}");
     assert!(!english.contains("+9,200,000") && vietnamese.contains("Số dân hôm nay, "), "{vietnamese}");
 }
 
 #[test]
 fn tables_hold_the_figures_of_the_charts() {
-    let known = Known::new("", |_| true);
+    let known = PageData::new("", |_| true);
     let tables = CHARTS.map(|(name, chart)| (name, chart(&known.summary()).sheet.csv()));
     let table = |wanted| &tables.iter().find(|(name, _)| *name == wanted).unwrap().1;
     assert_eq!(table("provinces").lines().nth(1), Some("Hà Nội,8000000,120000,10800,480"));
@@ -190,7 +190,7 @@ fn tables_hold_the_figures_of_the_charts() {
     assert_eq!(table("flows").lines().nth(1), Some("<Huế>,Hà Nội,840"));
 }
 
-/// A node that reports its progress once, and then answers as soon as it may.
+/// A fake node that reports its progress once, and then responds as soon as the test allows it.
 #[derive(Clone)]
 struct Node {
     calls: Arc<AtomicU64>,
@@ -222,7 +222,7 @@ impl Statistics for Node {
         let options = request.into_inner().options.unwrap();
         let month = Month::of_instant(options.as_of_ms);
         assert_eq!(month.start_ms(), options.as_of_ms, "only first moments of months are published");
-        let counts = counts(&Question { subject: Subject::Ages, month, edition: UnitEdition::V34 });
+        let counts = counts(&CountQuery { subject: Subject::Ages, month, edition: UnitEdition::V34 });
         Ok(Response::new(CountPopulationResponse { counts, ..CountPopulationResponse::default() }))
     }
 
@@ -234,7 +234,7 @@ impl Statistics for Node {
         if month == Choice::of(None, december()).year()[0] {
             return Err(Status::out_of_range("the history begins later"));
         }
-        let counts = counts(&Question { subject: Subject::Events, month, edition: UnitEdition::V34 });
+        let counts = counts(&CountQuery { subject: Subject::Events, month, edition: UnitEdition::V34 });
         Ok(Response::new(CountEventsResponse { counts, ..CountEventsResponse::default() }))
     }
 }
@@ -243,30 +243,30 @@ impl Statistics for Node {
 async fn long_count_reports_its_progress_and_then_its_figures() {
     let (node, client) = Node::start().await;
     let (cache, choice) = (FigureCache::new(), Choice::of(None, december()));
-    let questions = choice.questions();
-    let found = cache.find(&client, &questions).await;
+    let queries = choice.queries();
+    let found = cache.find(&client, &queries).await;
     assert_eq!((found.counting, found.answers.len()), (Some(77), 0));
     node.may_answer.add_permits(1);
     let mut found = found;
     while found.counting.is_some() {
-        found = cache.find(&client, &questions).await;
+        found = cache.find(&client, &queries).await;
     }
-    // The month before the history is missing, and keeps no other out.
-    assert_eq!(found.answers.len(), questions.len() - 1);
+    // The month before the start of the history is missing, but does not block the others.
+    assert_eq!(found.answers.len(), queries.len() - 1);
     let problem = found.problem.unwrap();
-    assert!(!is_unanswered(&problem) && problem.to_string().contains("the history begins later"));
+    assert!(!is_retryable(&problem) && problem.to_string().contains("the history begins later"));
 
-    // Without a node, the page has what was loaded.
+    // If no node responds, the page shows what is cached.
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = ClientOptions { deadline: Duration::from_millis(100), ..ClientOptions::default() };
     let nobody = Client::connect(vec![listener.local_addr().unwrap().to_string()], options).unwrap();
-    let mut found = cache.find(&nobody, &questions).await;
+    let mut found = cache.find(&nobody, &queries).await;
     while found.counting.is_some() {
-        found = cache.find(&nobody, &questions).await;
+        found = cache.find(&nobody, &queries).await;
     }
-    assert_eq!(found.answers.len(), questions.len() - 1);
-    assert!(found.problem.as_ref().is_some_and(is_unanswered));
-    let [english, vietnamese] = Known { choice, found }.pages();
+    assert_eq!(found.answers.len(), queries.len() - 1);
+    assert!(found.problem.as_ref().is_some_and(is_retryable));
+    let [english, vietnamese] = PageData { choice, found }.pages();
     assert!(english.starts_with("10 ") && english.contains("Some figures are missing: "), "{english}");
     assert!(english.contains("9,200,000") && vietnamese.contains("Chưa có đủ số liệu: "), "{vietnamese}");
 }

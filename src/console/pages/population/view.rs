@@ -1,4 +1,4 @@
-//! The page: the choice, the most important figures, the charts.
+//! Renders the population page: the selection form, the key statistics and the charts.
 
 use dancu_domain::statistics::Month;
 use dancu_proto::registry::{PopulationEvent, UnitEdition};
@@ -9,34 +9,34 @@ use dancu_ui::output::{grouped, signed};
 use dancu_ui::time::local_date;
 use maud::{Markup, html};
 
-use super::cache::is_unanswered;
+use super::cache::is_retryable;
 use super::charts::{CHARTS, Chart, link};
 use super::choice::{self, Choice};
 use super::summary::{Summary, difference};
 use crate::frame::Content;
 
-/// Seconds until the page looks for further figures.
-const SOON: u32 = 2;
+/// Refresh interval while statistics are being fetched, in seconds.
+const FETCHING_REFRESH_SECS: u32 = 2;
 
-/// The same if no node answers.
-const LATER: u32 = 10;
+/// Refresh interval while no node responds, in seconds.
+const RETRY_REFRESH_SECS: u32 = 10;
 
-/// The most rows of a table on the page. Longer ones are for spreadsheets.
-const ROWS: usize = 70;
+/// Maximum number of rows of a table on the page. Longer tables are only offered as CSV.
+const MAX_ROWS: usize = 70;
 
-/// Writes the page.
+/// Renders the page.
 pub fn page(summary: &Summary, present: Month) -> Content {
     let (choice, found) = (&summary.choice, summary.found);
     let title = match choice.province {
         Some(province) => fill("Population of {}", &[&province.name]),
         None => tr("Population").to_owned(),
     };
-    let renewed_after = match &found.problem {
-        _ if found.counting.is_some() => SOON,
-        Some(problem) if is_unanswered(problem) => LATER,
+    let refresh_secs = match &found.problem {
+        _ if found.counting.is_some() => FETCHING_REFRESH_SECS,
+        Some(problem) if is_retryable(problem) => RETRY_REFRESH_SECS,
         _ => 0,
     };
-    // A chart of nothing says nothing: it comes with its first figures. Those that are on their way have a place.
+    // Empty charts are hidden, except that they keep a placeholder while results are still missing.
     let is_whole = found.counting.is_none() && found.problem.is_none();
     let charts = CHARTS.map(|(name, chart)| (name, chart(summary)));
     let body = html! {
@@ -52,10 +52,10 @@ pub fn page(summary: &Summary, present: Month) -> Content {
             (tr("Published figures: people are counted by province, gender and five years of age, each count is rounded to tens, and one under 10 is left out. So small groups are missing in totals."))
         } }
     };
-    Content { title, renewed_after, body }
+    Content { title, refresh_secs, body }
 }
 
-/// The month and the edition; a link back to the whole country.
+/// The form that selects the month and the edition, with a link back to the whole country.
 fn form(choice: &Choice, present: Month) -> Markup {
     let editions = [
         (UnitEdition::V34, "v34", "34 provinces, since July 2025"),
@@ -87,7 +87,7 @@ fn form(choice: &Choice, present: Month) -> Markup {
     }
 }
 
-/// Says why figures are missing.
+/// Explains why statistics are missing.
 fn state(summary: &Summary) -> Markup {
     let found = summary.found;
     let month = summary.choice.month;
@@ -115,7 +115,7 @@ fn state(summary: &Summary) -> Markup {
     }
 }
 
-/// The figures that a reader looks for first.
+/// The key statistics at the top of the page.
 fn figures(summary: &Summary) -> Markup {
     let (month, year) = (summary.choice.month, summary.choice.year());
     let plain = |text: String| (text, String::new());
@@ -145,7 +145,7 @@ fn figures(summary: &Summary) -> Markup {
     }
 }
 
-/// A figure with a remark; a dash while it is missing.
+/// A card with a value and a remark. It shows a dash while the value is missing.
 fn figure(name: &str, value: Option<(String, String)>) -> Markup {
     let (figure, remark) = value.unwrap_or_else(|| ("–".to_owned(), String::new()));
     html! {
@@ -171,7 +171,7 @@ fn card(name: &str, chart: Chart, summary: &Summary) -> Markup {
             @if let Some(drawing) = drawing {
                 (drawing)
                 div.sources {
-                    @if sheet.rows.len() <= ROWS { details id=(name) { summary { (tr("Table")) } (sheet.html(&title)) } }
+                    @if sheet.rows.len() <= MAX_ROWS { details id=(name) { summary { (tr("Table")) } (sheet.html(&title)) } }
                     a href=(address) download { (tr("Table for spreadsheets (CSV)")) }
                 }
             } @else {

@@ -1,5 +1,7 @@
-//! On whose behalf, what for and on which legal basis the register is asked. The options of `dancu console` say it; the reader can
-//! change it, and the forms take it along. The officer is remembered besides, for the pages that no form leads to.
+//! The request context of a clerk's calls: the officer, the purpose, the legal basis, the procedure and the consent.
+//!
+//! The options of `dancu console` set the defaults. The user can change them, and forms carry them from page to page. The officer
+//! is also kept in memory, for pages that are reached by a link rather than a form.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -20,28 +22,28 @@ use tonic::Code;
 use super::{TAB, field};
 use crate::Console;
 use crate::frame::{Content, Reader};
-use crate::pages::entries::{Entries, hidden};
+use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
 
-/// Time limit of a read, so that no page waits long for a node.
+/// Deadline of a read, so that no page waits long for a node.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The entries, without the dot before them.
+/// The names of the context's form fields, without their leading dot.
 const NAMES: [&str; 5] = ["officer", "purpose", "basis", "procedure", "consent"];
 
-/// The entry with the officer.
+/// The name of the officer's form field.
 pub const OFFICER: &str = ".officer";
 
-/// The most characters of it that the register takes.
+/// The registry's limit on the length of an officer id, in characters.
 const OFFICER_CHARS: usize = 20;
 
-/// The officer whom the reader entered last. A console has one reader.
+/// The officer that the user entered last. One value suffices, because a console has one user.
 #[derive(Default)]
-pub struct Memory(Mutex<String>);
+pub struct LastOfficer(Mutex<String>);
 
-impl Memory {
-    /// The context of the entries, with the officer of an earlier page if they name none.
-    pub fn context(&self, entries: &Entries, client: &Client) -> Context {
+impl LastOfficer {
+    /// The context from a submitted form. If the form has no officer field, the last officer is used.
+    pub fn context(&self, entries: &FormData, client: &Client) -> Context {
         let mut context = Context::of(entries, client);
         let mut officer = self.0.lock();
         if entries.has(OFFICER) {
@@ -53,13 +55,13 @@ impl Memory {
     }
 }
 
-/// The context of the calls.
+/// The values of the context's form fields, in the order of [`NAMES`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Context([String; 5]);
 
 impl Context {
-    /// What the reader entered, or the options of the console.
-    pub fn of(entries: &Entries, client: &Client) -> Self {
+    /// Takes each value from the submitted form, or else from the console's options.
+    pub fn of(entries: &FormData, client: &Client) -> Self {
         let options = client.options();
         let basis = word(options.legal_basis).to_owned();
         let stated =
@@ -89,10 +91,11 @@ impl Context {
         })
     }
 
-    /// Reads the present state. Without a majority it reads the copy of a node, however old.
+    /// Performs a linearizable read. If the cluster is unavailable, falls back to a bounded-stale read with the largest allowed
+    /// bound.
     ///
     /// # Errors
-    /// That of the first attempt.
+    /// The error of the linearizable read.
     pub async fn read<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
         client: &Client,
@@ -113,15 +116,15 @@ impl Context {
         }
     }
 
-    /// The entries for the next page, unseen.
+    /// Hidden form fields that carry the context to the next page.
     pub fn hidden(&self) -> Markup {
         html! {
             @for (name, value) in NAMES.iter().zip(&self.0) { (hidden(&format!(".{name}"), value)) }
         }
     }
 
-    /// What is wrong with the officer, whom every change needs.
-    pub fn without_officer(&self) -> Option<Mistake> {
+    /// The validation error for the officer, if any. Every write requires an officer.
+    pub fn officer_error(&self) -> Option<Mistake> {
         let length = self.0[0].chars().count();
         let text = match length {
             0 => tr("this is needed").to_owned(),
@@ -131,7 +134,7 @@ impl Context {
         Some(Mistake { field: OFFICER.to_owned(), row: 0, text })
     }
 
-    /// The officer, and the other entries, which are closed until the reader wants to see them or the register asks for them.
+    /// The context's visible form fields. All but the officer are collapsed, unless the user opens them or `asked_for` is set.
     pub fn fields(&self, asked_for: bool, mistakes: &[Mistake]) -> Markup {
         let bases = std::iter::once("").chain(LegalBasis::WORDS.iter().copied()).map(str::to_owned);
         let fields = [
@@ -156,43 +159,43 @@ impl Context {
     }
 }
 
-/// A request for a page about the person in its form.
-pub struct Visit {
+/// A request for a page about one person, who is identified in the submitted form.
+pub struct PersonRequest {
     pub console: Arc<Console>,
-    /// Who reads the page.
+    /// The user who requested the page.
     pub reader: Reader,
-    /// What the form sent.
-    pub entries: Entries,
+    /// The submitted form.
+    pub entries: FormData,
     /// The context of the calls.
     pub context: Context,
     pub key: PersonKey,
 }
 
-impl FromRequest<Arc<Console>> for Visit {
+impl FromRequest<Arc<Console>> for PersonRequest {
     type Rejection = Response;
 
     async fn from_request(request: Request, console: &Arc<Console>) -> Result<Self, Response> {
         let (mut parts, body) = request.into_parts();
         let Ok(reader) = Reader::from_request_parts(&mut parts, console).await;
-        let entries = Entries::from_request(Request::from_parts(parts, body), console).await;
+        let entries = FormData::from_request(Request::from_parts(parts, body), console).await;
         let entries = entries.map_err(IntoResponse::into_response)?;
-        // Without a person there is only the search.
+        // If the form identifies no person, redirect to the search.
         let key = entries.get("key").parse().map_err(|_| Redirect::to(TAB.path).into_response())?;
-        let context = console.memory.context(&entries, &console.client);
+        let context = console.last_officer.context(&entries, &console.client);
         Ok(Self { console: console.clone(), reader, entries, context, key })
     }
 }
 
-impl Visit {
+impl PersonRequest {
     /// The client for calls in the context of the form.
     pub fn client(&self) -> Client {
         self.context.client(&self.console.client)
     }
 
-    /// Reads about the person: see [`Context::read`].
+    /// Reads data about the person; see [`Context::read`].
     ///
     /// # Errors
-    /// That of the first attempt.
+    /// The error of the linearizable read.
     pub async fn read<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
         read: impl Fn(Client, PersonKey, ReadOptions) -> F,
@@ -201,7 +204,7 @@ impl Visit {
         self.context.read(&self.console.client, read).await
     }
 
-    /// The page at this path, with what was read or the error.
+    /// Renders the page at `path` with the result of a read, or with its error.
     pub fn page<T>(
         &self,
         (path, title): (&str, &str),
@@ -214,20 +217,20 @@ impl Visit {
     }
 }
 
-/// A failed read, with a form that repeats it.
-fn failed(path: &str, entries: &Entries, context: &Context, error: &ClientError) -> Markup {
+/// Renders a failed read, with a form that retries it.
+fn failed(path: &str, entries: &FormData, context: &Context, error: &ClientError) -> Markup {
     html! {
-        (problem::told(error))
+        (problem::error_box(error))
         form.card method="post" action=(path) {
             (entries.hidden())
-            (context.fields(problem::asks_for_context(error), &[]))
+            (context.fields(problem::needs_other_context(error), &[]))
             p.actions { button { (tr("Try again")) } a.button.second href="/register" { (tr("Find a person")) } }
         }
     }
 }
 
-/// Says how old an answer is if it may not be the present state.
-pub fn age(meta: Option<&ResponseMeta>) -> Markup {
+/// Warns how stale a response may be, if it came from a bounded-stale read.
+pub fn stale_read_warning(meta: Option<&ResponseMeta>) -> Markup {
     let meta = meta.filter(|meta| meta.consistency_served() == Consistency::BoundedStale);
     let seconds = meta.map(|meta| u64::from(meta.staleness_bound_ms).div_ceil(1000));
     html! {

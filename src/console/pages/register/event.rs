@@ -1,5 +1,6 @@
-//! The form of a life event. Before anything is written, a page says in words what will be recorded. Then the event is recorded once,
-//! and a page says how it went: recorded, refused, doubtful or unknown.
+//! The form for a life event. Before anything is written, a confirmation page describes what will be recorded. The event is then
+//! recorded at most once, and a result page shows the outcome: recorded, rejected, held back by a plausibility warning, or
+//! unknown.
 
 use std::sync::Arc;
 
@@ -20,49 +21,49 @@ use super::people::Named;
 use super::{PERSON, TAB, field, people};
 use crate::Console;
 use crate::frame::{Content, Reader};
-use crate::pages::entries::{Entries, hidden};
+use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
 
-/// A form as the reader filled it in.
-pub struct Sheet {
+/// A life event form with the user's input.
+pub struct Submission {
     pub form: Form,
-    /// What was entered.
-    pub entries: Entries,
+    /// The submitted fields.
+    pub entries: FormData,
     /// The context of the calls.
     pub context: Context,
-    /// The idempotency key of the write: made with the form, so that a form that is sent twice is recorded once.
+    /// The idempotency key of the write. It is generated with the form, so that a form that is submitted twice is recorded once.
     pub request_id: String,
-    /// The revision at which the reader saw the people in it; empty before that.
+    /// The revision at which the user saw the people involved; empty until then.
     pub seen: String,
 }
 
-/// A part of an event that one field makes.
+/// The part of an event that comes from one form field.
 struct Part<'a> {
     field: &'a Field,
     row: usize,
-    /// Its name in the event, which says what the value means.
+    /// The part's field name in the event, which determines how the value is formatted.
     name: String,
     value: Value,
 }
 
-/// The empty form.
+/// Serves the empty form.
 pub async fn empty(console: State<Arc<Console>>, kind: Path<String>, reader: Reader) -> Response {
-    answer(console, kind, reader, Entries::default()).await
+    answer(console, kind, reader, FormData::default()).await
 }
 
-/// The next step of a form: more fields, the check, or the record.
+/// Handles a submitted form: adds more fields, shows the confirmation page, or records the event.
 pub async fn answer(
     State(console): State<Arc<Console>>,
     Path(kind): Path<String>,
     reader: Reader,
-    entries: Entries,
+    entries: FormData,
 ) -> Response {
     let Some(form) = reader.write(|| Form::of(&kind)) else { return console.not_found(&reader) };
-    let context = console.memory.context(&entries, &console.client);
+    let context = console.last_officer.context(&entries, &console.client);
     let request_id =
         Some(entries.get(".request")).filter(|id| !id.is_empty()).map_or_else(request_id, str::to_owned);
     let seen = entries.get(".seen").to_owned();
-    let sheet = Sheet { form, entries, context, request_id, seen };
+    let sheet = Submission { form, entries, context, request_id, seen };
     match sheet.entries.get(".do") {
         "check" => check(&console, &reader, sheet).await,
         "record" => record(&console, &reader, sheet).await,
@@ -70,17 +71,17 @@ pub async fn answer(
     }
 }
 
-/// What a change says.
+/// A description of a change for the confirmation page.
 #[derive(Default)]
 pub struct Facts {
-    /// Each field with its value in words.
+    /// The label and the formatted value of each field.
     stated: Vec<(String, String)>,
-    /// The revision at which the people in it were read; 0 without any.
+    /// The revision at which the people involved were read; 0 if there are none.
     revision: u64,
 }
 
-/// Says what will be recorded, or what is wrong with the entries.
-pub async fn check(console: &Console, reader: &Reader, mut sheet: Sheet) -> Response {
+/// Shows the confirmation page, or the form with its validation errors.
+pub async fn check(console: &Console, reader: &Reader, mut sheet: Submission) -> Response {
     let change = match reader.write(|| sheet.change()) {
         Ok(change) => change,
         Err(mistakes) => return sheet.page(console, reader, &mistakes, None),
@@ -89,21 +90,21 @@ pub async fn check(console: &Console, reader: &Reader, mut sheet: Sheet) -> Resp
         Ok(facts) => facts,
         Err(mistakes) => return sheet.page(console, reader, &mistakes, None),
     };
-    // A form that did not begin at a record: this page is the first that shows these people.
+    // If the form was not opened from a record, this page is the first on which the user sees these people.
     if facts.revision != 0 && sheet.seen.is_empty() {
         sheet.seen = facts.revision.to_string();
     }
     console.page(reader, Some(TAB), || Content::new(sheet.form.title.clone(), sheet.summary(&change, &facts)))
 }
 
-/// The facts of a change, with the names of the people in it.
+/// Describes a change, looking up the names of the people involved.
 ///
 /// # Errors
-/// People who are not in the register.
+/// One error for each person who is not in the registry.
 pub async fn facts(
     console: &Console,
     reader: &Reader,
-    sheet: &Sheet,
+    sheet: &Submission,
     change: &Change,
 ) -> Result<Facts, Vec<Mistake>> {
     let parts = sheet.parts(&serde_json::to_value(change).unwrap_or_default());
@@ -131,7 +132,7 @@ pub async fn facts(
     Ok(Facts { stated, revision })
 }
 
-/// The mistake of naming a person who is not there. Without an answer the number alone is shown.
+/// The validation error for a person who does not exist. If the lookup failed for another reason, the page shows only the number.
 fn unknown(part: &Part<'_>, person: &Result<Named, ErrorReason>) -> Option<Mistake> {
     use ErrorReason as R;
     let reason = *person.as_ref().err()?;
@@ -141,16 +142,16 @@ fn unknown(part: &Part<'_>, person: &Result<Named, ErrorReason>) -> Option<Mista
     is_wrong.contains(&reason).then(|| Mistake { field: part.field.name.clone(), row: part.row, text })
 }
 
-impl Sheet {
-    /// The address of the form.
+impl Submission {
+    /// The URL path of the form.
     pub fn path(&self) -> String {
         format!("/register/event/{}", self.form.kind)
     }
 
-    /// The change, by the rules that need no register. An officer stands behind each.
+    /// Parses the change, and validates it by the rules that do not need the registry. Every change requires an officer.
     fn change(&self) -> Result<Change, Vec<Mistake>> {
         let read = self.form.read(&self.entries.entered()).and_then(|change| self.valid(change));
-        match (read, self.context.without_officer()) {
+        match (read, self.context.officer_error()) {
             (Ok(change), None) => Ok(change),
             (read, officer) => Err(read.err().into_iter().flatten().chain(officer).collect()),
         }
@@ -164,16 +165,16 @@ impl Sheet {
         Ok(change)
     }
 
-    /// A rejection as a mistake of the field that it names.
+    /// Converts a rejection to a validation error on the form field that it refers to.
     pub fn mistake(&self, reason: ErrorReason, path: &str, detail: &str) -> Mistake {
-        // How somebody returns to a household is said by the role.
+        // On the form, a person's return to a household is expressed by the role field.
         let path = if path.ends_with(".household") { format!("{path}.role") } else { path.to_owned() };
         let at = self.form.field_at(&path).map(|(field, row)| (field.name.clone(), row));
         let (field, row) = at.unwrap_or_default();
         Mistake { field, row, text: problem::in_detail(reason, detail) }
     }
 
-    /// The parts of an event in the order of the fields.
+    /// Splits an event into its parts, in the order of the form fields.
     fn parts(&self, event: &Value) -> Vec<Part<'_>> {
         let mut parts = Vec::new();
         self.collect("", event, &mut parts);
@@ -204,7 +205,7 @@ impl Sheet {
         }
     }
 
-    /// The form with its entries, and what is wrong with them.
+    /// Renders the page with the form, the user's input and any errors.
     pub fn page(
         &self,
         console: &Console,
@@ -216,15 +217,15 @@ impl Sheet {
             Content::new(
                 self.form.title.clone(),
                 html! {
-                    @if let Some(error) = error { (problem::told(error)) }
-                    (self.fields(mistakes, error.is_some_and(problem::asks_for_context)))
+                    @if let Some(error) = error { (problem::error_box(error)) }
+                    (self.fields(mistakes, error.is_some_and(problem::needs_other_context)))
                 },
             )
         })
     }
 
-    /// The form itself.
-    pub fn fields(&self, mistakes: &[Mistake], asks_for_context: bool) -> Markup {
+    /// Renders the form.
+    pub fn fields(&self, mistakes: &[Mistake], needs_other_context: bool) -> Markup {
         let people = self.form.fields.iter().find(|field| field.repeated).map(|field| &field.name);
         let is_general =
             |mistake: &&Mistake| mistake.field != OFFICER && self.form.field(&mistake.field).is_none();
@@ -248,9 +249,9 @@ impl Sheet {
                             @for row in 0..self.rows() { (self.person(row, mistakes)) }
                         }
                     }
-                    (self.context.fields(asks_for_context, mistakes))
+                    (self.context.fields(needs_other_context, mistakes))
                 }
-                // The key Enter presses the first button.
+                // The Enter key activates the first button.
                 p.actions {
                     button name=".do" value="check" { (tr("Check")) }
                     @if people.is_some() { button.second name=".do" value="more" { (tr("One more person")) } }
@@ -260,14 +261,14 @@ impl Sheet {
         }
     }
 
-    /// How many people the form has room for.
+    /// The number of people for whom the form shows fields.
     fn rows(&self) -> usize {
         let repeated = self.form.fields.iter().filter(|field| field.repeated);
         let filled = repeated.map(|field| self.entries.all(&field.name).count()).max().unwrap_or(0);
         filled.max(1) + usize::from(self.entries.get(".do") == "more")
     }
 
-    /// The fields about one of several people.
+    /// The fields for one of several people.
     fn person(&self, row: usize, mistakes: &[Mistake]) -> Markup {
         html! {
             fieldset.whole {
@@ -281,7 +282,7 @@ impl Sheet {
         }
     }
 
-    /// What will be recorded, with the button that does it.
+    /// The confirmation page: what will be recorded, and the button that records it.
     fn summary(&self, change: &Change, facts: &Facts) -> Markup {
         let (event, warning) = (serde_json::to_string(change).unwrap_or_default(), change.warning());
         html! {
@@ -295,7 +296,8 @@ impl Sheet {
         }
     }
 
-    /// Everything that the next page needs: the event as it was shown, and the entries in case they have to be changed.
+    /// Hidden form fields with everything that the next page needs: the event as it was shown, and the input in case the user
+    /// goes back to change it.
     pub fn carried(&self, request_id: &str, event: &str) -> Markup {
         html! {
             (self.entries.hidden()) (self.context.hidden())
@@ -305,13 +307,13 @@ impl Sheet {
     }
 }
 
-/// What will be recorded.
+/// Renders the description of a change.
 pub fn listed(facts: &Facts) -> Markup {
     html! { dl.facts { @for (label, value) in &facts.stated { dt { (label) } dd { (value) } } } }
 }
 
-/// The buttons below what will be recorded. The first one is the main one, which the key Enter presses: where something looks like a
-/// mistake, it leads back.
+/// The buttons of the confirmation page. The first is the default button, which the Enter key activates; if there is a warning,
+/// it leads back to the form.
 pub fn decision(is_doubtful: bool) -> Markup {
     let (record, change) = (("record", tr("Record it")), ("change", tr("Change the entries")));
     let checked = ("record", tr("It was checked: record it all the same"));
@@ -324,10 +326,10 @@ pub fn decision(is_doubtful: bool) -> Markup {
     }
 }
 
-/// Records the event that the reader has confirmed.
-pub async fn record(console: &Console, reader: &Reader, mut sheet: Sheet) -> Response {
+/// Records the event that the user has confirmed.
+pub async fn record(console: &Console, reader: &Reader, mut sheet: Submission) -> Response {
     let change = json::read::<Change>(sheet.entries.get(".event").as_bytes()).ok();
-    let change = change.filter(|_| sheet.context.without_officer().is_none());
+    let change = change.filter(|_| sheet.context.officer_error().is_none());
     let Some(change) = change.and_then(|change| change.checked().ok()) else {
         return check(console, reader, sheet).await;
     };
@@ -353,9 +355,9 @@ pub async fn record(console: &Console, reader: &Reader, mut sheet: Sheet) -> Res
             )
         });
     }
-    // The answer to this id is final: what is sent next is another request.
+    // The response for this request id is final, so the next submission needs a new one.
     sheet.request_id = request_id();
-    // The reader learns what has changed, and may still replace it.
+    // The user is now told that the record has changed, and may still overwrite it.
     sheet.seen = error.current_record_revision().map_or(sheet.seen, |revision| revision.to_string());
     let mistake = reader.write(|| sheet.mistake(error.reason(), error.field(), problem::detail(&error)));
     if mistake.field.is_empty() {
@@ -364,14 +366,19 @@ pub async fn record(console: &Console, reader: &Reader, mut sheet: Sheet) -> Res
     sheet.page(console, reader, &[mistake], None)
 }
 
-/// The doubts that the reader has confirmed.
-fn confirmed(sheet: &Sheet) -> Vec<i32> {
+/// The plausibility warnings that the user has confirmed.
+fn confirmed(sheet: &Submission) -> Vec<i32> {
     let named = sheet.entries.all(".confirm").filter_map(json::named::<Doubt>);
     named.map(Into::into).collect()
 }
 
-/// The event is in the register.
-async fn recorded(console: &Console, reader: &Reader, sheet: &Sheet, answer: &WriteResponse) -> Response {
+/// The result page for an event that was recorded.
+async fn recorded(
+    console: &Console,
+    reader: &Reader,
+    sheet: &Submission,
+    answer: &WriteResponse,
+) -> Response {
     let written = answer.written.clone().unwrap_or_default();
     let uids: Vec<u64> = std::iter::once(written.person_uid).chain(written.others).collect();
     let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
@@ -409,8 +416,8 @@ async fn recorded(console: &Console, reader: &Reader, sheet: &Sheet, answer: &Wr
     })
 }
 
-/// The answer was lost. The same form again gives it.
-fn unknown_outcome(sheet: &Sheet, error: &ClientError) -> Markup {
+/// The result page for a lost response. Submitting the same form again returns the outcome.
+fn unknown_outcome(sheet: &Submission, error: &ClientError) -> Markup {
     html! {
         div.finding.warning role="alert" {
             strong { (tr("It is not known whether this was recorded.")) }
@@ -425,8 +432,8 @@ fn unknown_outcome(sheet: &Sheet, error: &ClientError) -> Markup {
     }
 }
 
-/// The register asks whether this is a mistake. A confirmed event is another request.
-fn doubts(sheet: &Sheet, facts: &Facts, error: &ClientError) -> Markup {
+/// The result page for plausibility warnings. Confirming them sends the event with a new request id.
+fn doubts(sheet: &Submission, facts: &Facts, error: &ClientError) -> Markup {
     let doubts = error.doubts();
     let all = doubts.iter().map(|doubt| *doubt as i32).chain(confirmed(sheet));
     let words: Vec<&str> = all.filter_map(|doubt| Doubt::try_from(doubt).ok()).map(json::word).collect();

@@ -1,17 +1,17 @@
-//! One field of a form, with its label, help and mistakes.
+//! Renders one form field with its label, help text and validation error.
 
 use dancu_forms::{Field, Input, Mistake};
 use dancu_ui::language::tr;
 use dancu_ui::words;
 use maud::{Markup, html};
 
-/// A field that no option stands for.
+/// Defines a field that belongs to the console and has no matching command-line option.
 pub fn own(name: &str, label: &str, help: &str, input: Input) -> Field {
     let [name, label, help] = [name, label, help].map(str::to_owned);
     Field { name, label, help, required: false, repeated: false, input }
 }
 
-/// The field with the value that was entered; `row` is its place among those of the same name.
+/// Renders a field with its submitted value. `row` is its index among the fields with the same name.
 pub fn shown(field: &Field, row: usize, value: &str, mistakes: &[Mistake]) -> Markup {
     let id = format!("{}-{row}", field.name);
     let mistake = mistakes.iter().find(|mistake| mistake.field == field.name && mistake.row == row);

@@ -1,22 +1,23 @@
-//! The page of a clerk: finds a person, shows the record and its history, and records life events.
+//! The clerk's pages: find a person, show the record and its history, and record life events.
 //!
-//! | file | |
+//! | file | purpose |
 //! |---|---|
-//! | search.rs | finds people by a number or by name |
-//! | record.rs | a person's record in words, what changed in it, and who lives with the person |
-//! | desk.rs | the events that fit a person, as buttons |
-//! | paper.rs | a page to print for the person, and who asked about them |
-//! | event.rs | the form of a life event, the check of what was entered, and how it went |
-//! | context.rs | officer, purpose and legal basis of the calls |
-//! | field.rs | one field of a form |
-//! | people.rs | names of people who are mentioned |
+//! | search.rs | finds people by number or by name |
+//! | record.rs | a person's record, its history, and the household |
+//! | event_buttons.rs | buttons for the events that can apply to a person |
+//! | paper.rs | a printable record for the person, and the list of who accessed it |
+//! | event.rs | the form for a life event, its confirmation page and its result |
+//! | context.rs | the officer, purpose and legal basis of the calls |
+//! | field.rs | one form field |
+//! | people.rs | looks up the names of people whom a page mentions |
 //!
-//! Forms carry everything from page to page, so this process keeps nothing about citizens, and addresses and titles, which browsers
-//! remember, have no personal data. The console's own entries begin with a dot, which no option does.
+//! Forms carry all state from page to page. This process therefore stores nothing about citizens, and URLs and page titles, which
+//! browsers remember, contain no personal data. The names of the console's internal form fields start with a dot, so they cannot
+//! collide with the fields that mirror command-line options.
 
 mod context;
-mod desk;
 mod event;
+mod event_buttons;
 mod field;
 mod paper;
 mod people;
@@ -31,31 +32,31 @@ use axum::Router;
 use axum::response::Redirect;
 use axum::routing::get;
 
-pub use self::context::{Context, Memory};
-pub use self::people::called;
+pub use self::context::{Context, LastOfficer};
+pub use self::people::display_name;
 use crate::frame::Tab;
 use crate::{Console, Role};
 
-/// Its place in the menu.
+/// This page's menu entry.
 pub const TAB: Tab = Tab { path: "/register", name: "Register", reader: Role::Agency };
 
 /// A person's record.
 const PERSON: &str = "/register/person";
 
-/// What changed in it.
+/// The history of a record.
 const HISTORY: &str = "/register/history";
 
-/// Who belongs to the household.
+/// The members of a person's household.
 const HOUSEHOLD: &str = "/register/household";
 
-/// The record as a page to print.
+/// The printable record.
 const PAPER: &str = "/register/paper";
 
-/// Who asked about the person.
+/// The accesses to a person's data.
 const ASKED: &str = "/register/asked";
 
 pub fn routes() -> Router<Arc<Console>> {
-    // The link to the other language leads here without a form.
+    // The link that switches the language requests these paths with GET, without a form.
     let start = || async { Redirect::to(TAB.path) };
     Router::new()
         .route(TAB.path, get(search::show).post(search::find))

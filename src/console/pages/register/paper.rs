@@ -1,4 +1,4 @@
-//! What a clerk hands to a citizen: the record as a page to print, and who asked about the person.
+//! Pages that a clerk hands to a citizen: the printable record, and the list of who accessed the person's data.
 
 use axum::response::Response;
 use dancu_client::ClientError;
@@ -10,27 +10,27 @@ use dancu_ui::language::{fill, tr};
 use dancu_ui::time;
 use maud::{Markup, html};
 
-use super::context::Visit;
+use super::context::PersonRequest;
 use super::{ASKED, PERSON, people, record};
 use crate::frame::Content;
 
-/// Accesses on a page.
+/// Maximum number of accesses on a page.
 const ACCESSES: u32 = 100;
 
-/// The record without menu and buttons. The browser offers to print it.
-pub async fn print(visit: Visit) -> Response {
+/// Serves the record without the menu and buttons. The browser opens its print dialog.
+pub async fn print(visit: PersonRequest) -> Response {
     let (answer, names) = match record::read(&visit).await {
         Ok(read) => read,
         Err(error) => return record::page(&visit, Err(&error)),
     };
-    // Without a licence to tell it, the page is printed without this part.
+    // If the agency may not disclose accesses, the page is printed without them.
     let asked = find(&visit).await.ok();
     visit.console.paper(&visit.reader, || {
         let person = answer.person.clone().unwrap_or_default();
         Content::new(
             tr("What the population register holds about a person"),
             html! {
-                p { (fill("{}, printed on {}", &[&people::called(&person), &time::local(now_ms())])) }
+                p { (fill("{}, printed on {}", &[&people::display_name(&person), &time::local(now_ms())])) }
                 (record::groups(&person, &names, false))
                 @if let Some(asked) = &asked { h2 { (tr("Who asked about this person")) } (table(asked)) }
             },
@@ -38,8 +38,8 @@ pub async fn print(visit: Visit) -> Response {
     })
 }
 
-/// Who asked about a person, for the clerk.
-pub async fn asked(visit: Visit) -> Response {
+/// Serves the list of who accessed a person's data, for the clerk's screen.
+pub async fn asked(visit: PersonRequest) -> Response {
     visit.page((ASKED, "Who asked about this person"), find(&visit).await.as_ref(), |found| {
         html! {
             form.card method="post" action=(PERSON) {
@@ -51,8 +51,8 @@ pub async fn asked(visit: Visit) -> Response {
     })
 }
 
-/// The accesses that the person may learn of.
-async fn find(visit: &Visit) -> Result<DiscloseAccessesResponse, ClientError> {
+/// Fetches the accesses that may be disclosed to the person.
+async fn find(visit: &PersonRequest) -> Result<DiscloseAccessesResponse, ClientError> {
     visit.client().disclose_accesses(visit.key.clone(), ACCESSES, bytes::Bytes::new()).await
 }
 
@@ -82,7 +82,7 @@ fn table(found: &DiscloseAccessesResponse) -> Markup {
     }
 }
 
-/// The purpose with its grounds.
+/// The purpose of an access, with its legal basis and procedure.
 fn purpose(access: &AccessInWords) -> String {
     let parts = [&access.purpose, &access.basis, &access.procedure];
     let parts: Vec<&str> = parts.into_iter().map(String::as_str).filter(|part| !part.is_empty()).collect();

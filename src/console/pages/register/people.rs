@@ -1,4 +1,5 @@
-//! Names of people whom a page mentions. Only name and birth date are read, since the audit trail of these people shows it.
+//! Looks up the names of people whom a page mentions. It reads only the name and the date of birth, because each read appears in
+//! that person's audit trail.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -13,38 +14,38 @@ use tokio::time::timeout;
 
 use crate::frame::Reader;
 
-/// What people are known by.
-const KNOWN_BY: [PersonField; 2] = [PersonField::BirthName, PersonField::BirthDate];
+/// The fields that identify a person on a page.
+const NAME_FIELDS: [PersonField; 2] = [PersonField::BirthName, PersonField::BirthDate];
 
-/// Time limit for all names of a page.
+/// Timeout for all the lookups of one page.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Reads at the same time.
-const TOGETHER: usize = 8;
+/// Maximum number of concurrent reads.
+const CONCURRENCY: usize = 8;
 
-/// The most people whose names a page looks up.
-const MOST: usize = 64;
+/// Maximum number of people whose names a page looks up.
+const MAX_LOOKUPS: usize = 64;
 
-/// A person as a page mentions one.
+/// The display name of a person.
 pub struct Named {
     /// Name and date of birth.
     pub name: String,
-    /// The revision at which they were read.
+    /// The revision at which the name was read.
     pub revision: u64,
 }
 
 /// Names of people by their uids.
 pub type Names = HashMap<u64, String>;
 
-/// The names of the people with these uids for a reader, as far as the reader may know them; 0 means none.
+/// Looks up names by uid, omitting those that the user may not read. A uid of 0 means no person and is skipped.
 pub async fn by_uid(client: &Client, reader: &Reader, uids: BTreeSet<u64>, options: ReadOptions) -> Names {
-    let uids: Vec<u64> = uids.into_iter().filter(|uid| *uid != 0).take(MOST).collect();
+    let uids: Vec<u64> = uids.into_iter().filter(|uid| *uid != 0).take(MAX_LOOKUPS).collect();
     let keys = uids.iter().copied().map(|uid| Key::PersonUid(uid).into()).collect();
     let names = named(client, reader, keys, options).await;
     uids.into_iter().zip(names).filter_map(|(uid, person)| Some((uid, person.ok()?.name))).collect()
 }
 
-/// The names of these people for a reader, or why there is none.
+/// Looks up the name for each key, or returns the reason why the lookup failed.
 pub async fn named(
     client: &Client,
     reader: &Reader,
@@ -53,20 +54,20 @@ pub async fn named(
 ) -> Vec<Result<Named, ErrorReason>> {
     let count = keys.len();
     let reads = keys.into_iter().map(|key| read(client.clone(), key, options));
-    let reads = stream::iter(reads).buffered(TOGETHER).collect::<Vec<_>>();
+    let reads = stream::iter(reads).buffered(CONCURRENCY).collect::<Vec<_>>();
     let people = timeout(TIMEOUT, reads).await.unwrap_or_else(|_| vec![Err(ErrorReason::Deadline); count]);
-    let known = |(person, revision): (Person, u64)| Named { name: called(&person), revision };
+    let known = |(person, revision): (Person, u64)| Named { name: display_name(&person), revision };
     reader.write(|| people.into_iter().map(|person| person.map(known)).collect())
 }
 
-/// A person, and the revision at which it was read.
+/// Reads a person's identifying fields, and returns them with the revision of the read.
 async fn read(client: Client, key: PersonKey, options: ReadOptions) -> Result<(Person, u64), ErrorReason> {
-    let answer = client.read_attributes(key, &KNOWN_BY, options).await.map_err(|error| error.reason())?;
+    let answer = client.read_attributes(key, &NAME_FIELDS, options).await.map_err(|error| error.reason())?;
     Ok((answer.person.unwrap_or_default(), answer.meta.map_or(0, |meta| meta.revision)))
 }
 
 /// A person's name and date of birth, or else the personal id.
-pub fn called(person: &Person) -> String {
+pub fn display_name(person: &Person) -> String {
     let name = person.birth_name.as_ref().map(full_name).unwrap_or_default();
     let parts = [name, person.birth_date.map(words::date).unwrap_or_default()];
     let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();

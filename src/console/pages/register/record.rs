@@ -1,7 +1,7 @@
-//! A person's record in words and groups, with the events that can be recorded for this person.
+//! The page with a person's record, in groups of fields, and with buttons for the events that can be recorded for this person.
 //!
-//! Buttons there lead to what changed in the record, in the words of `dancu person history`, and to the household, with the form with
-//! which all of its members move.
+//! It links to two more pages in this file: the record's history, worded as in `dancu person history`, and the household, with a
+//! button that moves all of its members.
 
 use axum::response::Response;
 use dancu_client::{Client, ClientError};
@@ -17,13 +17,13 @@ use dancu_ui::{history, time, words};
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
-use super::context::{Context, Visit, age};
+use super::context::{Context, PersonRequest, stale_read_warning};
 use super::people::Names;
-use super::{ASKED, HISTORY, HOUSEHOLD, PAPER, PERSON, desk, people};
+use super::{ASKED, HISTORY, HOUSEHOLD, PAPER, PERSON, event_buttons, people};
 use crate::pages::entries::hidden;
 use crate::pages::{captioned, headings, table};
 
-/// The groups of a record, and their fields. The first one has those that no other group names.
+/// The groups of a record and their fields. The first group takes every field that no other group lists.
 pub const GROUPS: [(&str, &[&str]); 4] = [
     ("Identity", &[]),
     (
@@ -43,28 +43,28 @@ pub const GROUPS: [(&str, &[&str]); 4] = [
     ("Papers", &["credentials", "eid_account", "extensions", "provenance"]),
 ];
 
-/// Fields that tell a reader nothing.
+/// Internal fields that mean nothing to a clerk.
 const TECHNICAL: [&str; 2] = ["uid", "record_revision"];
 
 /// Shows the record of the person in the form.
-pub async fn show(visit: Visit) -> Response {
+pub async fn show(visit: PersonRequest) -> Response {
     page(&visit, read(&visit).await.as_ref())
 }
 
-/// The page with a record, or why it was not read.
-pub fn page(visit: &Visit, read: Result<&(ReadPersonResponse, Names), &ClientError>) -> Response {
+/// Renders a record, or the error that prevented reading it.
+pub fn page(visit: &PersonRequest, read: Result<&(ReadPersonResponse, Names), &ClientError>) -> Response {
     visit.page((PERSON, "A person's record"), read, |(answer, names)| body(&visit.context, answer, names))
 }
 
-/// A record with the names of the relatives in it.
+/// Reads a record and the names of the relatives in it.
 ///
 /// # Errors
-/// If the register does not show it.
-pub async fn read(visit: &Visit) -> Result<(ReadPersonResponse, Names), ClientError> {
+/// If the record cannot be read.
+pub async fn read(visit: &PersonRequest) -> Result<(ReadPersonResponse, Names), ClientError> {
     let answer = visit.read(whole_or_permitted).await?;
     let relatives = answer.person.iter().flat_map(|person| &person.relations);
     let relatives = relatives.map(|relative| relative.person_uid).collect();
-    // The node that answered has this state, so that the names need no majority.
+    // The node that responded has this revision, so the names can be read without a quorum.
     let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
     let options =
         ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
@@ -72,7 +72,7 @@ pub async fn read(visit: &Visit) -> Result<(ReadPersonResponse, Names), ClientEr
     Ok((answer, names))
 }
 
-/// The whole record, or what the procedure of the call may read.
+/// Reads the whole record or, if that is not permitted, the fields that the call's procedure may read.
 async fn whole_or_permitted(
     client: Client,
     key: PersonKey,
@@ -88,23 +88,23 @@ async fn whole_or_permitted(
     }
 }
 
-/// Everything below the heading.
+/// Renders the body of the record page.
 pub fn body(context: &Context, answer: &ReadPersonResponse, names: &Names) -> Markup {
     let person = answer.person.clone().unwrap_or_default();
     let resolution = answer.resolution.clone().unwrap_or_default();
     let (key, how) = (format!("uid={}", person.uid), resolution_text(&resolution));
     html! {
-        (age(answer.meta.as_ref()))
+        (stale_read_warning(answer.meta.as_ref()))
         @if !how.is_empty() { p.finding.warning.sentence { (how) } }
         form method="post" action=(PERSON) {
             (context.hidden())
-            (hidden(".about", &people::called(&person)))
+            (hidden(".about", &people::display_name(&person)))
             (hidden(".seen", &answer.meta.as_ref().map_or(0, |meta| meta.revision).to_string()))
-            // The form of contacts begins with those that are there.
+            // Prefill the contact form with the current contacts.
             (hidden("phone", &person.phone_numbers.join(", ")))
             (hidden("email", &person.email_addresses.join(", ")))
             div.card {
-                h2 { (people::called(&person)) }
+                h2 { (people::display_name(&person)) }
                 p.actions {
                     @if !person.residence_file_no.is_empty() {
                         button.second formaction=(HOUSEHOLD) name="key" value=(key) { (tr("People of the household")) }
@@ -114,14 +114,14 @@ pub fn body(context: &Context, answer: &ReadPersonResponse, names: &Names) -> Ma
                     button.second formaction=(PAPER) formtarget="_blank" name="key" value=(key) { (tr("Print for the person")) }
                 }
                 h3 { (tr("Record an event")) }
-                (desk::of(&person, &resolution))
+                (event_buttons::of(&person, &resolution))
             }
             (groups(&person, names, true))
         }
     }
 }
 
-/// All groups of a record. Relatives are links to their records, or names alone, as on paper.
+/// Renders all groups of a record. Relatives link to their records if `has_links` is set; a printed page shows only their names.
 pub fn groups(person: &Person, names: &Names, has_links: bool) -> Markup {
     let fields = json::fields(person);
     html! {
@@ -156,7 +156,7 @@ fn group(title: &str, record: &Map<String, Value>, names: (&Names, bool)) -> Mar
     }
 }
 
-/// One item of a list: a relative with a record leads to it.
+/// Renders one item of a list field. A relative who has a record links to it.
 fn one(field: &str, item: &Value, (names, has_links): (&Names, bool)) -> Markup {
     let uid = item.get("person_uid").and_then(Value::as_u64);
     html! {
@@ -173,11 +173,11 @@ fn one(field: &str, item: &Value, (names, has_links): (&Names, bool)) -> Markup 
     }
 }
 
-/// Versions on the page. One more is read, to tell the change of the last one.
+/// Versions per page. One more is read, to compute what the oldest one changed.
 const VERSIONS: u32 = 100;
 
 /// Shows the history of the person in the form.
-pub async fn show_changes(visit: Visit) -> Response {
+pub async fn show_changes(visit: PersonRequest) -> Response {
     let read =
         |client: Client, key, options| async move { client.history(key, options, VERSIONS + 1, 0).await };
     let answer = visit.read(read).await;
@@ -188,12 +188,12 @@ pub async fn show_changes(visit: Visit) -> Response {
     })
 }
 
-/// Everything below the heading.
+/// Renders the body of the history page.
 pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse, names: &Names) -> Markup {
     let titles = [time::TIME, "change", "agency", "officer"];
     let (versions, before) = answer.versions.split_at(answer.versions.len().min(VERSIONS as usize));
     html! {
-        (age(answer.meta.as_ref()))
+        (stale_read_warning(answer.meta.as_ref()))
         form.card method="post" action=(PERSON) {
             (context.hidden())
             p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }
@@ -211,18 +211,18 @@ pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse,
 }
 
 /// Shows the household of the person in the form.
-pub async fn show_household(visit: Visit) -> Response {
+pub async fn show_household(visit: PersonRequest) -> Response {
     let read = |client: Client, key, options| async move { client.household(key, options).await };
     visit.page((HOUSEHOLD, "People of the household"), visit.read(read).await.as_ref(), |found| {
         household(&visit.context, visit.entries.get("key"), found)
     })
 }
 
-/// Everything below the heading.
+/// Renders the body of the household page.
 pub fn household(context: &Context, key: &str, found: &ReadHouseholdResponse) -> Markup {
     let seen = found.meta.as_ref().map_or(0, |meta| meta.revision).to_string();
     html! {
-        (age(found.meta.as_ref()))
+        (stale_read_warning(found.meta.as_ref()))
         form.card method="post" action=(PERSON) {
             (context.hidden())
             p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }

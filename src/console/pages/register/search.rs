@@ -1,4 +1,4 @@
-//! Finds people: by a number, which leads to the record, or by name, which may lead to several.
+//! The search page. A search by number opens the record; a search by name lists the matching people.
 
 use std::sync::Arc;
 
@@ -16,15 +16,15 @@ use dancu_ui::words;
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
-use super::context::{Context, Visit, age};
-use super::{PERSON, TAB, desk, field, record};
+use super::context::{Context, PersonRequest, stale_read_warning};
+use super::{PERSON, TAB, event_buttons, field, record};
 use crate::Console;
 use crate::frame::{Content, Reader};
-use crate::pages::entries::{Entries, hidden};
+use crate::pages::entries::{FormData, hidden};
 use crate::pages::{captioned, problem};
 
-/// Fields that may tell people of one name apart. Those that differ are shown.
-const APART: [&str; 8] = [
+/// Fields that may distinguish people with the same name. The results show those that differ.
+const DISTINGUISHING_FIELDS: [&str; 8] = [
     "gender",
     "personal_id",
     "old_id_numbers",
@@ -35,28 +35,30 @@ const APART: [&str; 8] = [
     "person_status",
 ];
 
-/// People on a page.
-const PAGE: u32 = 50;
+/// Results per page.
+const PAGE_SIZE: u32 = 50;
 
-/// The empty form.
+/// Serves the empty search form.
 pub async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
-    let entries = Entries::default();
+    let entries = FormData::default();
     page(&console, &reader, &entries, &[], || html! {})
 }
 
-/// Looks for what was entered.
-pub async fn find(State(console): State<Arc<Console>>, reader: Reader, entries: Entries) -> Response {
-    let context = console.memory.context(&entries, &console.client);
+/// Runs the submitted search.
+pub async fn find(State(console): State<Arc<Console>>, reader: Reader, entries: FormData) -> Response {
+    let context = console.last_officer.context(&entries, &console.client);
     if !entries.get("number").is_empty() {
         let Some(key) = number(&entries) else {
             let text = || tr("expected a personal id of 12 digits or a CMND number of 9 digits").to_owned();
             let mistake = Mistake { field: "number".to_owned(), row: 0, text: reader.write(text) };
             return page(&console, &reader, &entries, &[mistake], || html! {});
         };
-        let visit = Visit { console, reader, entries, context, key };
+        let visit = PersonRequest { console, reader, entries, context, key };
         return match record::read(&visit).await {
             Ok(read) => record::page(&visit, Ok(&read)),
-            Err(error) => page(&visit.console, &visit.reader, &visit.entries, &[], || problem::told(&error)),
+            Err(error) => {
+                page(&visit.console, &visit.reader, &visit.entries, &[], || problem::error_box(&error))
+            }
         };
     }
     let request = match reader.write(|| request(&entries)) {
@@ -69,12 +71,12 @@ pub async fn find(State(console): State<Arc<Console>>, reader: Reader, entries: 
     });
     match found.await {
         Ok(found) => page(&console, &reader, &entries, &[], || results(&entries, &context, &found)),
-        Err(error) => page(&console, &reader, &entries, &[], || problem::told(&error)),
+        Err(error) => page(&console, &reader, &entries, &[], || problem::error_box(&error)),
     }
 }
 
-/// The person with the entered number.
-fn number(entries: &Entries) -> Option<PersonKey> {
+/// Parses the entered number as a person key.
+fn number(entries: &FormData) -> Option<PersonKey> {
     let number: String = entries.get("number").split_whitespace().collect();
     match entries.get("paper") {
         "" => number.parse().ok(),
@@ -82,8 +84,8 @@ fn number(entries: &Entries) -> Option<PersonKey> {
     }
 }
 
-/// The search by name.
-fn request(entries: &Entries) -> Result<FindPersonsRequest, Vec<Mistake>> {
+/// Builds the request for a search by name.
+fn request(entries: &FormData) -> Result<FindPersonsRequest, Vec<Mistake>> {
     let mut mistakes = Vec::new();
     let mut wrong = |field: &str, text: &str| {
         mistakes.push(Mistake { field: field.to_owned(), row: 0, text: text.to_owned() });
@@ -92,7 +94,7 @@ fn request(entries: &Entries) -> Result<FindPersonsRequest, Vec<Mistake>> {
         wrong("name", tr("enter a number above, or a name here"));
     }
     let mut request =
-        FindPersonsRequest { name: entries.get("name").to_owned(), limit: PAGE, ..Default::default() };
+        FindPersonsRequest { name: entries.get("name").to_owned(), limit: PAGE_SIZE, ..Default::default() };
     if !entries.get("born").is_empty() {
         let date = typed("birth_date", entries.get("born")).ok();
         request.birth_date = date.and_then(|date| date.as_str()?.parse().ok());
@@ -110,15 +112,15 @@ fn request(entries: &Entries) -> Result<FindPersonsRequest, Vec<Mistake>> {
     if mistakes.is_empty() { Ok(request) } else { Err(mistakes) }
 }
 
-/// The page of the search, with what was found.
+/// Renders the search page with its results.
 fn page(
     console: &Console,
     reader: &Reader,
-    entries: &Entries,
+    entries: &FormData,
     mistakes: &[Mistake],
     found: impl FnOnce() -> Markup,
 ) -> Response {
-    let context = console.memory.context(entries, &console.client);
+    let context = console.last_officer.context(entries, &console.client);
     console.page(reader, Some(TAB), || {
         let found = found();
         let body = html! {
@@ -130,7 +132,7 @@ fn page(
     })
 }
 
-fn form(entries: &Entries, context: &Context, mistakes: &[Mistake]) -> Markup {
+fn form(entries: &FormData, context: &Context, mistakes: &[Mistake]) -> Markup {
     let papers = std::iter::once("").chain(CredentialType::WORDS.iter().copied()).map(str::to_owned);
     let number = [
         ("number", tr("Number"), tr("personal id, CMND number, or that of another paper"), Input::Text),
@@ -165,17 +167,17 @@ fn form(entries: &Entries, context: &Context, mistakes: &[Mistake]) -> Markup {
     }
 }
 
-/// The people found, with what tells them apart.
-fn results(entries: &Entries, context: &Context, found: &FindPersonsResponse) -> Markup {
+/// Renders the people found, with the fields that distinguish them.
+fn results(entries: &FormData, context: &Context, found: &FindPersonsResponse) -> Markup {
     let records = found.persons.iter().map(|found| fields(&found.person.clone().unwrap_or_default()));
     let records: Vec<Map<String, Value>> = records.collect();
-    let columns = ["birth_date", "permanent_residence"].into_iter().chain(apart(&records));
+    let columns = ["birth_date", "permanent_residence"].into_iter().chain(differing_fields(&records));
     let columns: Vec<&str> = columns.collect();
     let titles = html! { th scope="col" { (tr("name")) } @for column in &columns { th scope="col" { (words::name(column)) } } };
     let cell =
         |record: &Map<String, Value>, field: &str| record.get(field).map(|value| words::line(field, value));
     html! {
-        (age(found.meta.as_ref()))
+        (stale_read_warning(found.meta.as_ref()))
         @if records.is_empty() {
             p.finding.warning role="status" { (tr("Nobody was found. Enter the whole name, or leave out the date or the place.")) }
         } @else {
@@ -208,20 +210,20 @@ fn results(entries: &Entries, context: &Context, found: &FindPersonsResponse) ->
     }
 }
 
-/// The fields in which these people differ.
-fn apart(records: &[Map<String, Value>]) -> impl Iterator<Item = &'static str> {
+/// Up to four fields in which these people differ.
+fn differing_fields(records: &[Map<String, Value>]) -> impl Iterator<Item = &'static str> {
     let differs = |field: &&str| records.iter().any(|record| record.get(*field) != records[0].get(*field));
-    let differing: Vec<&str> = APART.into_iter().filter(differs).collect();
+    let differing: Vec<&str> = DISTINGUISHING_FIELDS.into_iter().filter(differs).collect();
     differing.into_iter().take(4)
 }
 
-/// The events that can be recorded without a record to begin with.
+/// The buttons that record an event without starting from a person's record.
 fn events(context: &Context) -> Markup {
     html! {
         form.card method="post" action=(TAB.path) {
             (context.hidden())
             h2 { (tr("Record an event")) }
-            (desk::all())
+            (event_buttons::all())
         }
     }
 }
@@ -233,7 +235,7 @@ mod tests {
     #[test]
     fn numbers_are_read_as_they_are_written() {
         let key = |body: &str| {
-            number(&Entries::read(body.as_bytes())).map(|key| serde_json::to_value(key).unwrap())
+            number(&FormData::read(body.as_bytes())).map(|key| serde_json::to_value(key).unwrap())
         };
         assert_eq!(key("number=001+190+000+001").unwrap()["personal_id"], "001190000001");
         assert_eq!(key("number=271450001&paper=").unwrap()["old_id_number"], "271450001");
@@ -243,7 +245,7 @@ mod tests {
 
     #[test]
     fn search_needs_a_name_and_understands_dates_and_places() {
-        let read = |body: &str| request(&Entries::read(body.as_bytes()));
+        let read = |body: &str| request(&FormData::read(body.as_bytes()));
         let full =
             read("name=Lan&born=17%2F05%2F1990&place=Ho%C3%A0n+Ki%E1%BA%BFm%2C+H%C3%A0+N%E1%BB%99i").unwrap();
         assert_eq!((full.birth_date.unwrap().day, full.unit.unwrap().unit_code.as_str()), (17, "00070"));
@@ -260,7 +262,7 @@ mod tests {
         let record = |id: &str| {
             serde_json::json!({ "gender": "female", "personal_id": id }).as_object().cloned().unwrap()
         };
-        assert_eq!(apart(&[record("1"), record("2")]).collect::<Vec<_>>(), ["personal_id"]);
-        assert_eq!(apart(&[record("1")]).count() + apart(&[]).count(), 0);
+        assert_eq!(differing_fields(&[record("1"), record("2")]).collect::<Vec<_>>(), ["personal_id"]);
+        assert_eq!(differing_fields(&[record("1")]).count() + differing_fields(&[]).count(), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! The pages without a register: all fields are there, text stays text, nothing that was entered is lost.
+//! Tests the clerk's pages without a cluster: all fields are shown, strings are escaped, and no input is lost.
 
 use std::collections::HashMap;
 
@@ -12,22 +12,22 @@ use dancu_ui::json::Fields as _;
 use dancu_ui::language::spelling::english;
 use dancu_ui::language::{Language, within};
 
-use super::context::{Context, Memory};
-use super::event::{Sheet, decision};
+use super::context::{Context, LastOfficer};
+use super::event::{Submission, decision};
 use super::record::{self, GROUPS};
-use crate::pages::entries::Entries;
+use crate::pages::entries::FormData;
 
-/// Text that would be markup, an option or a separate entry if it were not only text.
+/// A string that would be interpreted as markup, an option or a separate form field if it were not escaped.
 const HOSTILE: &str = "--help\"'><script>alert(1)</script>&amp;=\n; ` {} %00 \u{202e}";
 
 fn context() -> Context {
     let client = Client::connect(vec!["127.0.0.1:1".to_owned()], ClientOptions::default()).unwrap();
-    Context::of(&Entries::default(), &client)
+    Context::of(&FormData::default(), &client)
 }
 
-fn sheet(kind: &str, entries: Entries) -> Sheet {
+fn sheet(kind: &str, entries: FormData) -> Submission {
     let (form, seen) = (Form::of(kind).unwrap(), entries.get(".seen").to_owned());
-    Sheet { form, entries, context: context(), request_id: "one".to_owned(), seen }
+    Submission { form, entries, context: context(), request_id: "one".to_owned(), seen }
 }
 
 #[tokio::test]
@@ -37,7 +37,7 @@ async fn hostile_text_stays_text_in_every_field() {
         for field in &form.fields {
             body.append_pair(&field.name, HOSTILE).append_pair(&field.name, HOSTILE);
         }
-        let entries = Entries::read(body.append_pair(".purpose", HOSTILE).finish().as_bytes());
+        let entries = FormData::read(body.append_pair(".purpose", HOSTILE).finish().as_bytes());
         let sheet = sheet(&form.kind, entries);
         let mistakes = sheet.form.read(&sheet.entries.entered()).unwrap_err();
         let page = sheet.fields(&mistakes, true).into_string() + &sheet.carried("one", HOSTILE).into_string();
@@ -51,7 +51,7 @@ async fn hostile_text_stays_text_in_every_field() {
 
 #[tokio::test]
 async fn form_keeps_its_request_id_and_has_room_for_more_people() {
-    let more = sheet("move", Entries::read(b"id=uid%3D1&id=uid%3D2&role=head&role=child&.do=more"));
+    let more = sheet("move", FormData::read(b"id=uid%3D1&id=uid%3D2&role=head&role=child&.do=more"));
     let page = more.fields(&[], false).into_string();
     assert_eq!((page.matches("<fieldset").count(), page.matches("name=\"role\"").count()), (3, 3), "{page}");
     assert!(page.contains("name=\".request\" value=\"one\"") && page.contains("value=\"uid=2\""), "{page}");
@@ -118,28 +118,28 @@ async fn household_moves_as_a_whole() {
     let page = within(Language::Vi, || record::household(&context(), "uid=7", &found)).into_string();
     assert!(english(&page.replace("HK1", "")).is_empty(), "{page}");
     assert!(page.contains("value=\"uid=8\">Hai</button>") && page.contains("vợ hoặc chồng"), "{page}");
-    // What the button sends is the form for all of them.
+    // The button submits the move form with all members filled in.
     let (_, form) = page.split_once("/register/event/move").unwrap();
     let ids: Vec<&str> = form.split("name=\"id\" value=\"").skip(1).map(|rest| &rest[..5]).collect();
     assert_eq!(ids, ["uid=7", "uid=8"]);
-    let form = sheet("move", Entries::read(b"id=uid%3D7&id=uid%3D8"));
+    let form = sheet("move", FormData::read(b"id=uid%3D7&id=uid%3D8"));
     assert_eq!(form.fields(&[], false).into_string().matches("<fieldset").count(), 2);
 }
 
 #[tokio::test]
 async fn form_asks_for_the_officer_and_remembers_the_answer() {
     let client = Client::connect(vec!["127.0.0.1:1".to_owned()], ClientOptions::default()).unwrap();
-    let memory = Memory::default();
-    let nobody = memory.context(&Entries::default(), &client);
-    assert_eq!(nobody.without_officer().map(|mistake| mistake.field).as_deref(), Some(".officer"));
+    let last_officer = LastOfficer::default();
+    let nobody = last_officer.context(&FormData::default(), &client);
+    assert_eq!(nobody.officer_error().map(|mistake| mistake.field).as_deref(), Some(".officer"));
     let long = format!(".officer={}", "a".repeat(21));
-    assert!(memory.context(&Entries::read(long.as_bytes()), &client).without_officer().is_some());
-    let named = memory.context(&Entries::read(b".officer=Hoa"), &client);
-    assert!(named.without_officer().is_none());
+    assert!(last_officer.context(&FormData::read(long.as_bytes()), &client).officer_error().is_some());
+    let named = last_officer.context(&FormData::read(b".officer=Hoa"), &client);
+    assert!(named.officer_error().is_none());
     // The next page comes from a link, without a form.
-    let next = memory.context(&Entries::default(), &client);
+    let next = last_officer.context(&FormData::default(), &client);
     assert!(
-        next.without_officer().is_none() && next.fields(false, &[]).into_string().contains("value=\"Hoa\"")
+        next.officer_error().is_none() && next.fields(false, &[]).into_string().contains("value=\"Hoa\"")
     );
 }
 

@@ -1,4 +1,4 @@
-//! Rates, changes and bounds of the history.
+//! Tests the history's rates, events and memory bound.
 
 use dancu_proto::cluster::Member;
 
@@ -25,7 +25,7 @@ use NodeState::{Follower, Leader, Unspecified as Gone};
 #[test]
 fn rates_stay_right_over_restarts_and_silences() {
     let (begun, mut history) = (Instant::now(), History::default());
-    // Seconds, and the start and writes of the node, if it answers.
+    // Each row: the time in seconds; the node's start time and write counter, if it responds; the expected rate.
     let rounds = [
         (0, Some((1, 1_000_000)), None),
         (2, Some((1, 1_000_020)), Some(10.0)),
@@ -36,7 +36,7 @@ fn rates_stay_right_over_restarts_and_silences() {
     ];
     for (second, calls, expected) in rounds {
         let state = if calls.is_some() { Leader } else { Gone };
-        history.note(&[node(1, state, calls)], begun + Duration::from_secs(second), second);
+        history.record(&[node(1, state, calls)], begun + Duration::from_secs(second), second);
         let newest = history.samples.back().unwrap();
         assert_eq!(newest.rate(None, |calls| calls.writes), expected, "after {second} s");
         let verifications = newest.rate(None, |calls| calls.verifications);
@@ -49,7 +49,7 @@ fn rates_stay_right_over_restarts_and_silences() {
 fn versions_without_counters_have_no_rates() {
     let mut history = History::default();
     for _round in 0..2 {
-        history.note(&[node(1, Leader, None)], Instant::now(), 1);
+        history.record(&[node(1, Leader, None)], Instant::now(), 1);
     }
     assert_eq!(history.present(|sample| sample.rate(None, |calls| calls.writes)), None);
     assert_eq!(history.present(|sample| sample.lag(None).map(|lag| lag as f64)), Some(0.0));
@@ -59,12 +59,12 @@ fn versions_without_counters_have_no_rates() {
 fn changes_are_noticed_once() {
     let (now, mut history) = (Instant::now(), History::default());
     let calls = Some((1, 0));
-    let mut note = |nodes: &[NodeStatus], at_ms| history.note(nodes, now, at_ms);
-    note(&[node(1, Leader, calls), node(2, Follower, calls)], 1);
-    note(&[node(1, Gone, None), node(2, Leader, calls)], 2);
-    note(&[node(1, Gone, None), node(2, Leader, calls)], 3);
-    note(&[node(1, Follower, calls), node(2, Leader, calls), node(3, Follower, calls)], 4);
-    note(&[node(2, Leader, calls), node(3, Follower, Some((5, 0)))], 5);
+    let mut record = |nodes: &[NodeStatus], at_ms| history.record(nodes, now, at_ms);
+    record(&[node(1, Leader, calls), node(2, Follower, calls)], 1);
+    record(&[node(1, Gone, None), node(2, Leader, calls)], 2);
+    record(&[node(1, Gone, None), node(2, Leader, calls)], 3);
+    record(&[node(1, Follower, calls), node(2, Leader, calls), node(3, Follower, calls)], 4);
+    record(&[node(2, Leader, calls), node(3, Follower, Some((5, 0)))], 5);
     let told: Vec<(u64, String)> = history.events().map(|event| (event.at_ms, event.text())).collect();
     let expected = [
         (5, "n1 is no longer a member"),
@@ -83,7 +83,7 @@ fn memory_is_bounded_and_gaps_interrupt_lines() {
     let (begun, mut history) = (Instant::now(), History::default());
     for second in (0..1200).step_by(2).chain([1260, 1262]) {
         let state = if second % 4 == 0 { Leader } else { Gone };
-        history.note(&[node(1, state, None)], begun + Duration::from_secs(second), second);
+        history.record(&[node(1, state, None)], begun + Duration::from_secs(second), second);
     }
     assert!(history.samples.len() < 302 && history.events.len() == EVENTS);
     let line = history.line(|_| Some(1.0));

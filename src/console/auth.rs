@@ -1,17 +1,17 @@
-//! Admits requests of one browser: the one with the link of the terminal.
+//! Session authentication: only a browser that has opened the one-time link printed in the terminal may use the console.
 //!
-//! | a request | answer |
+//! | request | response |
 //! |---|---|
-//! | for another host than 127.0.0.1 or localhost with this port: a website whose name leads here | 421 |
-//! | with the token of the link, which works once | the cookie of the session; the next link is printed |
-//! | without the cookie | 403, with the way to a link |
-//! | below the path of the session | the page, with links below that path |
-//! | that changes something, from a page of another site | 403 |
+//! | `Host` is not 127.0.0.1 or localhost with this port (DNS rebinding) | 421 |
+//! | has the link's one-time token | sets the session cookie; a new link is printed |
+//! | has no session cookie | 403, with instructions for getting a link |
+//! | is for a URL under the session path | the page, with its links rewritten to that path |
+//! | changes something and comes from another site's page (CSRF) | 403 |
 //!
-//! A browser sends a cookie to every port of a host, so also to a server of another user of this machine. It does not send it to
-//! other paths: the path of the session is random, and the cookie is for that path alone. The path is no secret of its own.
+//! Browsers send a cookie to every port of a host, and so also to a server run by another user of this machine. They do not send
+//! it to other paths, however, so the cookie is scoped to a random session path. The path alone does not grant access.
 //!
-//! Every answer forbids scripts, styles, images and frames of others, and caches.
+//! Every response has headers that forbid caching, framing, and scripts, styles and images from other origins.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -33,22 +33,22 @@ use tower::ServiceExt;
 use super::Console;
 use super::frame::language_of;
 
-/// Who may enter.
-pub struct Door {
+/// The secrets that authenticate a browser.
+pub struct SessionAuth {
     address: SocketAddr,
-    /// The token in the link that was printed last.
+    /// The one-time token in the most recently printed link.
     token: Mutex<String>,
-    /// The value of the cookie.
+    /// The value of the session cookie.
     session: String,
-    /// The path of the cookie, which the pages are below.
+    /// The random session path. The cookie is scoped to it, and the pages are served under it.
     path: String,
 }
 
-/// The attributes in which a page names another one by its path.
-const LINKS: [&str; 4] = [" href=\"/", " src=\"/", " action=\"/", " formaction=\"/"];
+/// The HTML attributes that hold absolute paths, which must be prefixed with the session path.
+const LINK_ATTRIBUTES: [&str; 4] = [" href=\"/", " src=\"/", " action=\"/", " formaction=\"/"];
 
-/// The headers of every answer.
-const HEADERS: [(&str, &str); 7] = [
+/// The security headers of every response.
+const SECURITY_HEADERS: [(&str, &str); 7] = [
     (
         "content-security-policy",
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; \
@@ -62,42 +62,42 @@ const HEADERS: [(&str, &str); 7] = [
     ("x-frame-options", "DENY"),
 ];
 
-/// The decision about a request.
+/// The result of authorizing a request.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
-    /// It is answered.
+    /// The request is served.
     Admitted,
-    /// It brought the token.
-    Entered,
-    /// It gets this status and text.
+    /// The request has the one-time token, so the browser is signed in.
+    SignedIn,
+    /// The request is refused with this status and message.
     Refused(StatusCode, &'static str),
 }
 
-impl Door {
-    /// The door of a console that listens at this address.
+impl SessionAuth {
+    /// Generates the secrets for a console that listens at `address`.
     pub fn new(address: SocketAddr) -> Self {
         let path = format!("/{}", request_id());
         Self { address, token: Mutex::new(request_id()), session: request_id(), path }
     }
 
-    /// The link that lets one browser in.
+    /// The one-time link that signs a browser in.
     pub fn link(&self) -> String {
         format!("http://{}/?once={}", self.address, self.token.lock())
     }
 
-    fn judge(&self, request: &Request) -> Verdict {
+    fn authorize(&self, request: &Request) -> Verdict {
         let header = |name: HeaderName| request.headers().get(name).and_then(|value| value.to_str().ok());
         let (ours, local) = (self.address.to_string(), format!("localhost:{}", self.address.port()));
         if ![ours.as_str(), &local].contains(&header(HOST).unwrap_or_default()) {
             let text = "This is a console of dancu. Open it by the link that it printed.";
             return Verdict::Refused(StatusCode::MISDIRECTED_REQUEST, text);
         }
-        if request.method() == Method::GET && self.takes_token(request.uri().query()) {
-            return Verdict::Entered;
+        if request.method() == Method::GET && self.consume_token(request.uri().query()) {
+            return Verdict::SignedIn;
         }
         let cookies = header(COOKIE).unwrap_or_default().split("; ");
         let mut ours = cookies.filter_map(|cookie| cookie.strip_prefix(self.cookie().as_str()));
-        if !ours.any(|session| is_same(session, &self.session)) {
+        if !ours.any(|session| secrets_match(session, &self.session)) {
             let text = "This browser is not signed in. Open the link that `dancu console` printed last; each link works once.";
             return Verdict::Refused(StatusCode::FORBIDDEN, text);
         }
@@ -109,25 +109,25 @@ impl Door {
         Verdict::Admitted
     }
 
-    /// Whether the query has the token. Then the token is replaced.
-    fn takes_token(&self, query: Option<&str>) -> bool {
+    /// Returns whether the query string has the one-time token, and replaces the token if so.
+    fn consume_token(&self, query: Option<&str>) -> bool {
         let Some(given) = query.and_then(|query| query.strip_prefix("once=")) else { return false };
         let mut token = self.token.lock();
-        let is_it = is_same(given, &token);
+        let is_it = secrets_match(given, &token);
         if is_it {
             *token = request_id();
         }
         is_it
     }
 
-    /// The name of the cookie, with `=`. Cookies are not separated by ports, so the port is in the name.
+    /// The cookie name followed by `=`. The name includes the port, because browsers share cookies between ports.
     fn cookie(&self) -> String {
         format!("dancu-{}=", self.address.port())
     }
 
-    /// The answer that signs a browser in. The page asks for the next one itself, because a browser holds back a strict cookie if a
-    /// link of another program led here.
-    fn welcome(&self) -> Response {
+    /// The response that signs a browser in. It uses a meta refresh instead of an HTTP redirect, because a browser withholds a
+    /// `SameSite=Strict` cookie if the navigation started from a link in another program.
+    fn sign_in_response(&self) -> Response {
         let Self { session, path, .. } = self;
         let cookie = format!("{}{session}; HttpOnly; SameSite=Strict; Path={path}", self.cookie());
         let page =
@@ -135,8 +135,8 @@ impl Door {
         ([(SET_COOKIE, cookie)], Html(page)).into_response()
     }
 
-    /// The address of a page as the pages know it, if the request is for one below the path.
-    fn inner(&self, uri: &Uri) -> Option<Uri> {
+    /// Strips the session path from a URI. Returns `None` if the URI is not under that path.
+    fn strip_session_path(&self, uri: &Uri) -> Option<Uri> {
         let rest = uri.path_and_query()?.as_str().strip_prefix(&self.path)?;
         match rest.chars().next() {
             None => Some(Uri::from_static("/")),
@@ -146,8 +146,8 @@ impl Door {
         }
     }
 
-    /// Leads the links of an answer below the path.
-    async fn led(&self, answer: Response) -> Response {
+    /// Prefixes the links and the redirect target of a response with the session path.
+    async fn prefix_links(&self, answer: Response) -> Response {
         let (mut parts, body) = answer.into_parts();
         let to = parts.headers.get(LOCATION).and_then(|to| to.to_str().ok()).filter(|to| to.starts_with('/'));
         if let Some(Ok(to)) = to.map(|to| HeaderValue::try_from(format!("{}{to}", self.path))) {
@@ -157,12 +157,12 @@ impl Door {
         if !kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/html")) {
             return Response::from_parts(parts, body);
         }
-        // The pages are in memory, and hold what a person can look at.
+        // No size limit is needed: pages are already in memory, and hold only as much as a person can read.
         let Ok(page) = to_bytes(body, usize::MAX).await else {
             return StatusCode::INTERNAL_SERVER_ERROR.into_response();
         };
         let page = String::from_utf8_lossy(&page).into_owned();
-        let page = LINKS.iter().fold(page, |page, link| {
+        let page = LINK_ATTRIBUTES.iter().fold(page, |page, link| {
             page.replace(link, &format!("{}{}/", link.trim_end_matches('/'), self.path))
         });
         parts.headers.remove(CONTENT_LENGTH);
@@ -170,31 +170,32 @@ impl Door {
     }
 }
 
-/// Compares secrets by their hashes, so that the time it takes says nothing about them.
-fn is_same(given: &str, secret: &str) -> bool {
+/// Compares secrets by their hashes, so that the timing reveals nothing about them.
+fn secrets_match(given: &str, secret: &str) -> bool {
     Sha256::digest(given) == Sha256::digest(secret)
 }
 
-/// Stands before all pages. A program that sends the cookie by itself finds them without the path too.
+/// The handler in front of all pages. A non-browser client that sends the cookie can also reach the pages without the session
+/// path.
 pub async fn guard(State((console, pages)): State<(Arc<Console>, Router)>, mut request: Request) -> Response {
-    let (door, language) = (&console.door, language_of(request.headers()));
-    let mut answer = match door.judge(&request) {
+    let (auth, language) = (&console.auth, language_of(request.headers()));
+    let mut answer = match auth.authorize(&request) {
         Verdict::Admitted => {
-            let inner = door.inner(request.uri());
+            let inner = auth.strip_session_path(request.uri());
             let is_below = inner.is_some();
             if let Some(inner) = inner {
                 *request.uri_mut() = inner;
             }
             let Ok(answer) = pages.oneshot(request).await;
-            if is_below { door.led(answer).await } else { answer }
+            if is_below { auth.prefix_links(answer).await } else { answer }
         }
-        Verdict::Entered => {
-            eprintln!("{}", fill("A browser is signed in. For another one: {}", &[&door.link()]));
-            door.welcome()
+        Verdict::SignedIn => {
+            eprintln!("{}", fill("A browser is signed in. For another one: {}", &[&auth.link()]));
+            auth.sign_in_response()
         }
         Verdict::Refused(status, text) => (status, within(language, || tr(text))).into_response(),
     };
-    for (name, value) in HEADERS {
+    for (name, value) in SECURITY_HEADERS {
         answer.headers_mut().insert(name, HeaderValue::from_static(value));
     }
     answer
@@ -214,25 +215,25 @@ mod tests {
 
     #[test]
     fn link_works_once() {
-        let door = Door::new(([127, 0, 0, 1], 7000).into());
-        let link = door.link();
+        let auth = SessionAuth::new(([127, 0, 0, 1], 7000).into());
+        let link = auth.link();
         let query = link.strip_prefix("http://127.0.0.1:7000").unwrap();
-        let enter = |host: &str| door.judge(&request("GET", query, &[("host", host)]));
+        let enter = |host: &str| auth.authorize(&request("GET", query, &[("host", host)]));
         assert!(matches!(enter("evil.example:7000"), Verdict::Refused(StatusCode::MISDIRECTED_REQUEST, _)));
-        assert_eq!(enter("127.0.0.1:7000"), Verdict::Entered);
+        assert_eq!(enter("127.0.0.1:7000"), Verdict::SignedIn);
         assert!(matches!(enter("127.0.0.1:7000"), Verdict::Refused(StatusCode::FORBIDDEN, _)));
-        assert_ne!(door.link(), link);
+        assert_ne!(auth.link(), link);
     }
 
     #[tokio::test]
-    async fn session_is_for_a_path_that_no_other_server_has() {
-        let door = Door::new(([127, 0, 0, 1], 7000).into());
-        let path = door.path.as_str();
-        assert_ne!(path, Door::new(door.address).path);
-        let entered = door.welcome();
+    async fn session_cookie_is_scoped_to_a_random_path() {
+        let auth = SessionAuth::new(([127, 0, 0, 1], 7000).into());
+        let path = auth.path.as_str();
+        assert_ne!(path, SessionAuth::new(auth.address).path);
+        let entered = auth.sign_in_response();
         let cookie = entered.headers()[SET_COOKIE].to_str().unwrap();
         assert!(cookie.ends_with(&format!("; Path={path}")) && path.len() > 20, "{cookie}");
-        let inner = |of: String| door.inner(&of.parse().unwrap()).map(|uri| uri.to_string());
+        let inner = |of: String| auth.strip_session_path(&of.parse().unwrap()).map(|uri| uri.to_string());
         assert_eq!(inner(format!("{path}/nodes?id=1")).as_deref(), Some("/nodes?id=1"));
         assert_eq!(inner(format!("{path}/")).as_deref(), Some("/"));
         assert_eq!((inner(path.to_owned()).as_deref(), inner(format!("{path}x"))), (Some("/"), None));
@@ -240,27 +241,27 @@ mod tests {
 
         let page =
             "<a href=\"/nodes\">&quot; href=&quot;/</a><input value=\"/12\"><button formaction=\"/x\">";
-        let led = door.led(Html(page).into_response()).await;
+        let led = auth.prefix_links(Html(page).into_response()).await;
         let led = to_bytes(led.into_body(), usize::MAX).await.unwrap();
         let expected = format!(
             "<a href=\"{path}/nodes\">&quot; href=&quot;/</a><input value=\"/12\"><button formaction=\"{path}/x\">"
         );
         assert_eq!(led, expected);
-        let moved = door.led(axum::response::Redirect::to("/register").into_response()).await;
+        let moved = auth.prefix_links(axum::response::Redirect::to("/register").into_response()).await;
         assert_eq!(moved.headers()[LOCATION], format!("{path}/register").as_str());
     }
 
     #[test]
-    fn only_the_own_pages_are_admitted() {
-        let door = Door::new(([127, 0, 0, 1], 7000).into());
-        let cookie = format!("other=1; dancu-7000={}", door.session);
-        let judge = |method: &str, host: &str, cookie: &str, origin: &str| {
+    fn foreign_hosts_cookies_and_origins_are_refused() {
+        let auth = SessionAuth::new(([127, 0, 0, 1], 7000).into());
+        let cookie = format!("other=1; dancu-7000={}", auth.session);
+        let authorize = |method: &str, host: &str, cookie: &str, origin: &str| {
             let headers = [("host", host), ("cookie", cookie), ("origin", origin)];
             let given: Vec<_> = headers.into_iter().filter(|(_, value)| !value.is_empty()).collect();
-            door.judge(&request(method, "/nodes", &given)) == Verdict::Admitted
+            auth.authorize(&request(method, "/nodes", &given)) == Verdict::Admitted
         };
-        assert!(judge("GET", "127.0.0.1:7000", &cookie, ""));
-        assert!(judge("POST", "localhost:7000", &cookie, "http://localhost:7000"));
+        assert!(authorize("GET", "127.0.0.1:7000", &cookie, ""));
+        assert!(authorize("POST", "localhost:7000", &cookie, "http://localhost:7000"));
         let refused = [
             ("GET", "", cookie.as_str(), ""),
             ("GET", "127.0.0.1", &cookie, ""),
@@ -274,7 +275,7 @@ mod tests {
             ("POST", "127.0.0.1:7000", &cookie, "http://127.0.0.1:8000"),
         ];
         for (method, host, cookie, origin) in refused {
-            assert!(!judge(method, host, cookie, origin), "{method} {host} {origin}");
+            assert!(!authorize(method, host, cookie, origin), "{method} {host} {origin}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The events that can be recorded, as buttons: the frequent ones first, then those that correct records.
+//! The buttons that open the life event forms: frequent events first, then those that correct records.
 
 use dancu_forms::{Form, Input};
 use dancu_proto::registry::{
@@ -10,20 +10,20 @@ use maud::{Markup, html};
 
 use super::people;
 
-/// Events of every day. The others stand below them.
+/// Frequent events. The others are in a collapsed section below them.
 const DAILY: [&str; 7] = ["birth", "death", "marriage", "divorce", "adoption", "move", "correct"];
 
-/// The fields for a man and for a woman in forms that have one for each.
+/// The form fields for a man and for a woman, in forms that have one for each.
 const OF_MEN: [&str; 2] = ["one", "father"];
 const OF_WOMEN: [&str; 2] = ["other", "mother"];
 
-/// The buttons of all events, for a reader who begins without a record.
+/// The buttons for all events, for a user who does not start from a person's record.
 pub fn all() -> Markup {
     let buttons = Form::all().into_iter().map(|form| (form.kind.clone(), button(&form, None)));
     grouped(buttons.collect())
 }
 
-/// The buttons of the events that can happen to this person, who is then filled in.
+/// The buttons for the events that can apply to this person. Each one fills the person into its form.
 pub fn of(person: &Person, how: &KeyResolution) -> Markup {
     let forms = Form::all().into_iter().filter(|form| fits(&form.kind, person, how));
     let button = |form: Form| {
@@ -54,7 +54,7 @@ fn button(form: &Form, entry: Option<(String, String)>) -> Markup {
     }
 }
 
-/// Whether an event can happen to this person, as far as the record tells.
+/// Whether an event can apply to this person, judging by the record.
 fn fits(kind: &str, person: &Person, how: &KeyResolution) -> bool {
     let status = person.physical_status.as_ref().map(PhysicalStatus::kind).unwrap_or_default();
     let is_alive = status != PhysicalStatusKind::Deceased;
@@ -74,7 +74,7 @@ fn fits(kind: &str, person: &Person, how: &KeyResolution) -> bool {
     }
 }
 
-/// The field of a form for this person, with its value.
+/// The name and value of the form field that is prefilled with this person.
 fn entry(person: &Person, how: &KeyResolution, form: &Form) -> Option<(String, String)> {
     match form.kind.as_str() {
         "annul-merge" => {
@@ -85,7 +85,7 @@ fn entry(person: &Person, how: &KeyResolution, form: &Form) -> Option<(String, S
         _ => {}
     }
     let own: &[&str] = match person.gender() {
-        // An adopted child has a record more often than not.
+        // An adopted child usually has a record already.
         _ if form.field("child").is_some() => &["child"],
         Gender::Male => &OF_MEN,
         Gender::Female => &OF_WOMEN,
