@@ -1,7 +1,7 @@
-//! Lists of people in workbooks, CSV and JSON: reads them, maps their columns to fields, imports them or checks them against the
-//! register, and writes the results back.
+//! Lists of people in workbooks, CSV and JSON. This crate reads them, maps their columns to fields, imports them ([`import`]) or
+//! compares them with the registry ([`check`]), and writes the results back.
 //!
-//! This crate reaches a cluster only through the client. It must not know a node's internals or the console.
+//! It reaches a cluster only through the client, and must not depend on a node's internals or on the console.
 
 pub mod check;
 pub mod import;

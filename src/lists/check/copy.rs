@@ -1,4 +1,4 @@
-//! Writes the list again, with the finding of each row behind its cells.
+//! Writes the output of a check: a copy of the list in which each row's results follow its original cells.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -18,8 +18,8 @@ use super::journal::Journal;
 use super::list::List;
 use super::summary::{Summary, name};
 
-/// The rows of a sheet.
-const SHEET_ROWS: u32 = 1_048_576;
+/// Maximum number of rows in a worksheet.
+const MAX_SHEET_ROWS: u32 = 1_048_576;
 
 /// The format of a copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,12 +27,12 @@ pub enum Format {
     Workbook,
     /// Comma-separated values.
     Csv,
-    /// A JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
 impl Format {
-    /// The format that a list has itself.
+    /// The format that matches the list's own.
     pub fn of_list(list: &List) -> Self {
         let name = list.path().extension().and_then(|name| name.to_str()).unwrap_or_default();
         match name.to_lowercase().as_str() {
@@ -42,10 +42,10 @@ impl Format {
         }
     }
 
-    /// The format that the name of a copy asks for.
+    /// The format that the copy's file extension selects.
     ///
     /// # Errors
-    /// For another name.
+    /// If the extension is not supported.
     pub fn of_copy(copy: &Path) -> Result<Self, Failure> {
         match copy.extension().and_then(|name| name.to_str()).unwrap_or_default().to_lowercase().as_str() {
             "xlsx" => Ok(Self::Workbook),
@@ -58,7 +58,7 @@ impl Format {
         }
     }
 
-    /// The copy beside a list.
+    /// The default path of the copy, next to the list.
     pub fn beside(self, list: &Path) -> PathBuf {
         list.with_extension(match self {
             Self::Workbook => "checked.xlsx",
@@ -68,7 +68,8 @@ impl Format {
     }
 }
 
-/// Writes the copy of a list, and gives the summary its rows. The copy appears when it is complete, and only its owner can read it.
+/// Writes the copy of a list, and stores the rows that need attention in the summary. The copy is renamed into place once it is
+/// complete, and only its owner can read it.
 ///
 /// # Errors
 /// If the list cannot be read, or the copy cannot be written.
@@ -80,9 +81,10 @@ pub fn write(
     summary: &mut Summary,
 ) -> Result<(), Failure> {
     let failed = |e: io::Error| file_failure("write", path, &e);
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = NamedTempFile::new_in(folder).map_err(failed)?;
-    let added = Added { tokens: summary.has_tokens, attributes: summary.attributes().collect() };
+    let directory =
+        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let mut file = NamedTempFile::new_in(directory).map_err(failed)?;
+    let added = ExtraColumns { tokens: summary.has_tokens, attributes: summary.attributes().collect() };
     let mut copy = Copy::new(format, file.as_file_mut(), source.titles(), &added).map_err(failed)?;
     for finding in journal.findings()? {
         let row = source.next_row()?.filter(|row| row.line() == finding.line);
@@ -98,13 +100,13 @@ pub fn write(
     file.persist(path).map(drop).map_err(|e| failed(e.error))
 }
 
-/// The columns that a copy has behind those of the list, after the result and the note.
-struct Added {
+/// The columns that a copy appends after the result and note columns.
+struct ExtraColumns {
     tokens: bool,
     attributes: Vec<i32>,
 }
 
-/// A copy in progress.
+/// A copy that is being written.
 enum Copy<'f> {
     Csv(Box<csv::Writer<&'f mut File>>),
     Json(BufWriter<&'f mut File>),
@@ -118,7 +120,7 @@ enum Copy<'f> {
 }
 
 impl<'f> Copy<'f> {
-    fn new(format: Format, file: &'f mut File, titles: &[String], added: &Added) -> io::Result<Self> {
+    fn new(format: Format, file: &'f mut File, titles: &[String], added: &ExtraColumns) -> io::Result<Self> {
         let verdicts = added.attributes.iter().map(|attribute| word(name(*attribute)));
         let token = added.tokens.then_some("token");
         let found = ["result", "note"].into_iter().chain(token).map(|title| tr(title).to_owned());
@@ -141,7 +143,7 @@ impl<'f> Copy<'f> {
         (in_sheet, line): (String, u64),
         row: &Row,
         finding: &Finding,
-        Added { tokens, attributes }: &Added,
+        ExtraColumns { tokens, attributes }: &ExtraColumns,
     ) -> io::Result<()> {
         let verdicts =
             attributes.iter().map(|attribute| finding.cells.get(attribute).map_or("", |cell| cell.word()));
@@ -175,7 +177,7 @@ impl<'f> Copy<'f> {
                     put(new, 0, header).map_err(io::Error::other)?;
                     (*sheet, *rows) = (Some(in_sheet), 1);
                 }
-                if *rows == SHEET_ROWS {
+                if *rows == MAX_SHEET_ROWS {
                     return Err(io::Error::other(
                         "a sheet has no more rows: name a copy that ends with .csv",
                     ));
@@ -197,7 +199,7 @@ impl<'f> Copy<'f> {
     }
 }
 
-/// Writes a row of texts: a text is never a formula, and a number keeps its zeros.
+/// Writes a row as string cells, so that nothing is evaluated as a formula and numbers keep their leading zeros.
 fn put(sheet: &mut Worksheet, row: u32, texts: &[String]) -> Result<(), XlsxError> {
     for (column, text) in (0..).zip(texts).filter(|(_, text)| !text.is_empty()) {
         sheet.write_string(row, column, text)?;

@@ -1,30 +1,30 @@
-//! What the register says of a row.
+//! The result of comparing one row with the registry: an overall outcome, and a verdict for each compared cell.
 
 use std::collections::BTreeMap;
 
 use dancu_proto::registry::{Attribute, SubjectResult, Verdict};
 use serde::{Deserialize, Serialize};
 
-/// What the register says of a row, the most urgent first.
+/// The overall result for a row. The variants are ordered by urgency, most urgent first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Outcome {
-    /// No record fits.
+    /// No record matches.
     NotFound,
-    /// The token is malformed, another agency's, or void.
+    /// The token is malformed, belongs to another agency, or is no longer valid.
     UnknownToken,
     /// The number belongs to a person with another name and another birth date.
     OtherPerson,
-    /// Several records fit.
+    /// Several records match.
     Ambiguous,
     /// The person is dead or missing, and the list does not say so.
     DeadOrMissing,
-    /// The number was cancelled.
+    /// The number was canceled.
     CancelledNumber,
     /// A value differs.
     Differs,
     /// The row cannot be read as a person.
     Unreadable,
-    /// The register gives no answer, for example after too many wrong claims.
+    /// The registry refused to verify the row, for example because the guess budget is exhausted.
     Refused,
     /// No value could be compared.
     NotCompared,
@@ -38,7 +38,7 @@ impl Outcome {
         self < Self::NotCompared
     }
 
-    /// Its words in text and JSON.
+    /// The outcome's name in text and JSON output.
     pub fn word(self) -> &'static str {
         match self {
             Self::NotFound => "not_found",
@@ -56,24 +56,24 @@ impl Outcome {
     }
 }
 
-/// The verdict on a cell, the best first: of several values in one cell the worst counts.
+/// The verdict on a cell, ordered from best to worst. If a cell has several values, the worst verdict counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Cell {
-    /// The register has the same value.
+    /// The registry has the same value.
     Same,
-    /// It has none, or one that leaves the answer open.
+    /// The registry has no value, or one that is not conclusive.
     NotKnown,
-    /// The agency has no licence for this attribute.
+    /// The agency is not authorized to verify this attribute.
     NotLicensed,
-    /// It has another value.
+    /// The registry has a different value.
     Other,
 }
 
 impl Cell {
-    /// All of them, in order.
+    /// All verdicts, in display order.
     pub const ALL: [Self; 4] = [Self::Same, Self::Other, Self::NotKnown, Self::NotLicensed];
 
-    /// Its words in text and JSON.
+    /// The verdict's name in text and JSON output.
     pub fn word(self) -> &'static str {
         match self {
             Self::Same => "same",
@@ -86,7 +86,7 @@ impl Cell {
     fn of(verdict: Verdict) -> Self {
         match verdict {
             Verdict::Match => Self::Same,
-            // A malformed value is in no record.
+            // A malformed value cannot match any record.
             Verdict::NoMatch | Verdict::InvalidInput => Self::Other,
             Verdict::NotPermitted => Self::NotLicensed,
             Verdict::NotAvailable | Verdict::Unsupported | Verdict::Unspecified => Self::NotKnown,
@@ -94,15 +94,15 @@ impl Cell {
     }
 }
 
-/// The finding of a row. It has no value of the list, and of the register only the number that replaced a cancelled one, and the
-/// agency's token.
+/// The result for one row. It contains no values from the list. From the registry it contains only the agency's token and the
+/// number that replaced a canceled one.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Finding {
     /// The first line of the row.
     pub line: u64,
-    /// What is most urgent about it.
+    /// The most urgent outcome that applies.
     pub outcome: Outcome,
-    /// An explanation in words; the new number for a cancelled one.
+    /// A readable explanation or, for a canceled number, its replacement.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub note: String,
     /// The person's token, if the agency has tokens.
@@ -119,8 +119,8 @@ impl Finding {
         Self { line, outcome, note: note.into(), token: String::new(), cells: BTreeMap::new() }
     }
 
-    /// The finding from the verdicts on a person. `confirmed` is the attribute that the key was, and `says_status` whether the list
-    /// says that the person is alive or not.
+    /// Builds a finding from the verdicts on a person. `confirmed` is the attribute that was used as the key, and `says_status`
+    /// is whether the list states if the person is alive.
     pub fn of(line: u64, result: &SubjectResult, confirmed: Attribute, says_status: bool) -> Self {
         let how = result.resolution.clone().unwrap_or_default();
         let mut cells = BTreeMap::new();

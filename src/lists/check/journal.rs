@@ -1,4 +1,5 @@
-//! The findings so far, one JSON object a line, in a file beside the copy. Only its owner can read it.
+//! The journal that makes a check resumable. It holds the findings so far, one JSON object per line, in a file next to the output
+//! copy. Only its owner can read it.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Seek as _, SeekFrom, Write as _};
@@ -11,18 +12,18 @@ use dancu_ui::failure::file_failure;
 use super::finding::Finding;
 use super::summary::Summary;
 
-/// The findings of a list.
+/// The open journal of one check.
 pub struct Journal {
     path: PathBuf,
     file: File,
 }
 
 impl Journal {
-    /// Opens the journal of a copy for one command, and counts what it has. `name` identifies the list and the caller: other findings
-    /// are dropped.
+    /// Opens and locks the journal for a copy, and summarizes the findings that it already has. `name` identifies the list and
+    /// the caller; a journal with a different name is discarded.
     ///
     /// # Errors
-    /// If it cannot be written, or another command writes it.
+    /// If the journal cannot be written, or another command has locked it.
     pub fn open(copy: &Path, name: &str) -> Result<(Self, Summary), Failure> {
         let mut path = copy.as_os_str().to_owned();
         path.push(".part");
@@ -66,7 +67,7 @@ impl Journal {
         Ok(lines.map_while(|line| serde_json::from_str(&line).ok()))
     }
 
-    /// Deletes it, once the copy is complete.
+    /// Deletes the journal. Call this once the copy is complete.
     ///
     /// # Errors
     /// If it cannot be deleted.
@@ -75,7 +76,7 @@ impl Journal {
     }
 }
 
-/// Reads whole lines up to the first incomplete one, which an interruption left, and drops the rest.
+/// Reads the journal up to the first incomplete line, which an interruption may have left, and truncates the file there.
 fn resume(file: &mut File, name: &str) -> io::Result<Summary> {
     let mut summary = Summary::default();
     let mut reader = BufReader::new(&mut *file);

@@ -1,7 +1,8 @@
-//! Opens a list, whose titles or mapping say what its columns are.
+//! Opens a list to be checked. A mapping file or the column headers determine what each column means.
 //!
-//! **A column of tokens** names people in place of their numbers. A person has no field for a token, so it is read as the name of an
-//! extension without a value: no person has such a one, and extensions are not compared.
+//! **Token columns.** A list may identify people by the agency's tokens instead of their numbers. `Person` has no field for a
+//! token, so the token is read into the name of an extension that has no value. No real person has such an extension, and
+//! extensions are not compared.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,16 +17,17 @@ use serde_json::{Value, json};
 
 use super::super::import::{Corrections, Input, Mapping, Reader, Reject, Row, Source, Understood};
 
-/// What a mapping and a JSON list call a token.
+/// The field name of a token in a mapping and in a JSON list.
 pub const TOKEN: &str = "token";
 
-/// Where it stands in a person, behind the extensions that a list may have.
-const HELD: &str = "\"extensions[15].name\"";
+/// The path, quoted for TOML, at which a token is stored in a person. It comes after any extensions that the list may have.
+const TOKEN_PATH: &str = "\"extensions[15].name\"";
 
-/// How the title of a column of tokens ends, without case, diacritics, spaces and signs; also in copies of this command.
-const TITLES: [&str; 2] = ["token", "mathaythe"];
+/// Header suffixes that identify a token column, without case, diacritics, spaces and punctuation. They also match the header in
+/// this command's own output.
+const TOKEN_HEADER_SUFFIXES: [&str; 2] = ["token", "mathaythe"];
 
-/// The line of a mapping above its columns.
+/// The line of a mapping that starts its columns section.
 const COLUMNS: &str = "\n[columns]\n";
 
 /// An open list.
@@ -33,20 +35,20 @@ pub struct List {
     path: PathBuf,
     /// Its rows.
     pub source: Source,
-    /// What its titles say of its columns; none for JSON, and where a mapping names the columns.
+    /// The columns as inferred from their headers; empty for JSON, and if a mapping lists the columns.
     pub columns: Vec<Understood>,
 }
 
 impl List {
-    /// Opens a list. Without a mapping, the titles of a table say what its columns are.
+    /// Opens a list. Without a mapping, a table's columns are inferred from their headers.
     ///
     /// # Errors
-    /// If it cannot be read, or not twice.
+    /// If the list cannot be read, or cannot be read twice (a pipe, for example).
     pub fn open(path: &Path, mapping: Option<&Path>) -> Result<Self, Failure> {
         Self::corrected(path, mapping, &Corrections::new())
     }
 
-    /// Opens a list some of whose titles mean something else than they say.
+    /// Like [`List::open`], with corrections that override the meaning of some column headers.
     ///
     /// # Errors
     /// As [`List::open`].
@@ -77,12 +79,12 @@ impl List {
         Ok(Self { path: path.to_path_buf(), source, columns })
     }
 
-    /// Where it is.
+    /// The path of the list.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The columns that cannot be compared although their titles are known, and why.
+    /// The columns that cannot be compared although their headers are recognized, each with the reason.
     pub fn unread_columns(&self) -> Vec<(String, &'static str)> {
         let unread = self.columns.iter().filter(|column| !column.why.is_empty());
         unread.map(|column| (column.column.clone(), column.why)).collect()
@@ -94,41 +96,42 @@ fn read_mapping(path: &Path) -> Result<Mapping, Failure> {
     Mapping::parse(path.display().to_string(), with_token_fields(read_text(path)?))
 }
 
-/// Replaces the field `token` in the columns of a mapping. Lines stay where they are, so that errors name the right ones.
+/// Replaces the field `token` in a mapping's columns with its storage path. Line numbers are preserved, so that errors point to
+/// the right line.
 fn with_token_fields(text: String) -> String {
     #[derive(Deserialize)]
     struct File {
         #[serde(default)]
         columns: BTreeMap<String, toml::Spanned<toml::Value>>,
     }
-    // The parser of mappings says what is wrong with another text.
+    // If this is not valid TOML, leave it to the mapping parser to report the error.
     let toml = text.trim_start_matches('\u{FEFF}').to_owned();
     let Ok(File { columns }) = toml::from_str(&toml) else { return text };
     let tokens = columns.into_values().filter(|field| field.get_ref().as_str() == Some(TOKEN));
     let mut places: Vec<_> = tokens.map(|field| field.span()).collect();
     places.sort_by_key(|place| Reverse(place.start));
     places.into_iter().fold(toml, |mut toml, place| {
-        toml.replace_range(place, HELD);
+        toml.replace_range(place, TOKEN_PATH);
         toml
     })
 }
 
-/// Adds the column of tokens, if there is one, to a mapping that was made from the titles.
+/// Adds the token column, if there is one, to a mapping that was inferred from the column headers.
 fn with_tokens(text: String, columns: &mut [Understood], corrections: &Corrections) -> String {
     let is_of_tokens = |column: &&mut Understood| match corrections.get(&column.column) {
         Some(field) => field == TOKEN,
         None => {
             let title: String = plain(&column.column).collect();
-            TITLES.iter().any(|end| title.ends_with(end))
+            TOKEN_HEADER_SUFFIXES.iter().any(|end| title.ends_with(end))
         }
     };
     let Some(column) = columns.iter_mut().find(is_of_tokens) else { return text };
     TOKEN.clone_into(&mut column.field);
     let title = toml::Value::String(column.column.clone());
-    text.replacen(COLUMNS, &format!("{COLUMNS}{title} = {HELD}\n"), 1)
+    text.replacen(COLUMNS, &format!("{COLUMNS}{title} = {TOKEN_PATH}\n"), 1)
 }
 
-/// The person of a row, and the token that names them.
+/// Parses a row into a person and the token that identifies them, if any.
 ///
 /// # Errors
 /// Why the row is not a valid person.
@@ -139,7 +142,7 @@ pub fn person(reader: &Reader, row: Row) -> Result<(Person, Option<String>), Box
     Ok((person, token))
 }
 
-/// A row of a JSON list, with its token where that of a table is.
+/// Moves the token of a JSON row into an extension, where a table row has it too.
 fn with_token(row: Row) -> Row {
     let Value::Object(mut fields) = row.object() else { return row };
     let Some(token) = fields.remove(TOKEN) else { return row };

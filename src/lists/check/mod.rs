@@ -1,27 +1,27 @@
-//! `dancu check`: compares a list of people with the register, and writes the list again with a verdict for each cell.
+//! `dancu check`: compares a list of people with the registry, and writes a copy of the list with a verdict for each cell.
 //!
 //! ```text
-//! list           -> question    a row -> the person's key, and a claim for each cell
-//!                -> asking      1,000 rows a call -> the finding of each row -> journal
+//! list           -> claims      a row -> the person's key, and a claim for each cell
+//!                -> verifier    1,000 rows per call -> the result ("finding") for each row -> journal
 //! journal, list  -> copy        LIST.checked.xlsx, .csv or .ndjson
 //! finding        -> summary     counts, and the rows to look at first
 //! ```
 //!
-//! **Only verdicts are asked for**, so an agency needs no licence to read. A wrong value counts against its allowance of wrong claims,
-//! as with `dancu verify`.
+//! **The check only requests verdicts**, so an agency needs no permission to read records. A wrong value counts against the
+//! agency's guess budget, as with `dancu verify`.
 //!
-//! **Resumable.** The journal beside the copy keeps the findings until the copy is complete. The same command after an interruption
-//! asks only for the rest, if on the same day the same agency asks for the same purpose about the same list.
+//! **The check is resumable.** A journal next to the copy holds the findings until the copy is complete. After an interruption,
+//! the same command verifies only the remaining rows, provided that the list, the agency, the purpose and the day are the same.
 
-mod asking;
+mod claims;
 mod copy;
 mod finding;
 mod journal;
 mod list;
-mod question;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod verifier;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -31,13 +31,13 @@ use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
 use prost::Message as _;
 
-use self::asking::Asking;
+pub use self::claims::FIELDS;
 pub use self::copy::Format;
 pub use self::finding::{Cell, Finding};
 use self::journal::Journal;
 pub use self::list::{List, TOKEN, person};
-pub use self::question::FIELDS;
 pub use self::summary::{Summary, name};
+use self::verifier::Verifier;
 use dancu_client::Client;
 use dancu_proto::registry::{ReadOptions, RequestContext};
 use dancu_sha256::{Sha256, hex};
@@ -48,11 +48,11 @@ use dancu_ui::{Failure, time};
 
 use super::import::{Row, Source, progress_bar};
 
-/// Rows in a call.
-const ROWS: usize = 1_000;
+/// Rows per call.
+const BATCH_ROWS: usize = 1_000;
 
-/// Calls at the same time.
-const CALLS: usize = 4;
+/// Maximum number of calls in flight.
+const CONCURRENT_CALLS: usize = 4;
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -71,10 +71,10 @@ pub struct Args {
     connect: Connect,
 }
 
-/// Checks the list; 0 if the register agrees with every row, otherwise 1.
+/// Checks the list. The exit code is 0 if the registry agrees with every row, and 1 otherwise.
 ///
 /// # Errors
-/// See [`Failure`]. The same command continues after a failure.
+/// See [`Failure`]. After a failure, the same command resumes the check.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { list, mapping, output: copy, freshness, connect } = args;
     let opened = List::open(&list, mapping.as_deref())?;
@@ -88,12 +88,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     };
     let compared = compare(opened, &copy, connect.client()?, freshness.options(), told).await;
     bar.finish_and_clear();
-    let summary = compared.map_err(|failure| continued(failure, asked))?;
+    let summary = compared.map_err(|failure| with_resume_hint(failure, asked))?;
     output.result(|| summary.json(&copy), || summary.text(&copy, &reader))?;
     Ok(yes_or_no(summary.agrees()))
 }
 
-/// How far a list is compared.
+/// The progress of a comparison.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Progress {
     /// The bytes of the list that were read.
@@ -102,10 +102,10 @@ pub struct Progress {
     pub rows: u64,
 }
 
-/// Compares a list with the register, and writes its copy.
+/// Compares a list with the registry, and writes the copy with the results.
 ///
 /// # Errors
-/// See [`Failure`]. The same call continues after a failure.
+/// See [`Failure`]. After a failure, the same call resumes the comparison.
 pub async fn compare(
     mut list: List,
     copy: &Path,
@@ -114,13 +114,13 @@ pub async fn compare(
     told: impl FnMut(Progress),
 ) -> Result<Summary, Failure> {
     let format = Format::of_copy(copy)?;
-    if is_same(copy, list.path()) {
+    if is_same_file(copy, list.path()) {
         return Err(Failure::Input("--output names the list itself: name another file".to_owned()));
     }
-    let asking = Asking { client, reader: list.source.reader(), options };
-    let name = format!("{} {}", list.source.name()?, caller(&asking));
+    let verifier = Verifier { client, reader: list.source.reader(), options };
+    let name = format!("{} {}", list.source.name()?, caller_hash(&verifier));
     let (mut journal, mut summary) = Journal::open(copy, &name)?;
-    ask(&mut list.source, Arc::new(asking), &mut journal, &mut summary, told).await?;
+    verify_remaining(&mut list.source, Arc::new(verifier), &mut journal, &mut summary, told).await?;
     list.source.rewind()?;
     copy::write(format, copy, &mut list.source, &journal, &mut summary)?;
     journal.remove()?;
@@ -128,18 +128,18 @@ pub async fn compare(
     Ok(summary)
 }
 
-/// What the findings depend on besides the list: who asks, for what purpose, in which read mode, and the day.
-fn caller(asking: &Asking) -> String {
-    let context = RequestContext { request_id: String::new(), ..asking.client.context() };
+/// A hash of everything besides the list that the findings depend on: the caller, the purpose, the read mode and the day.
+fn caller_hash(verifier: &Verifier) -> String {
+    let context = RequestContext { request_id: String::new(), ..verifier.client.context() };
     let day = time::today();
-    let all = [context.encode_to_vec(), asking.options.encode_to_vec(), day.encode_to_vec()].concat();
+    let all = [context.encode_to_vec(), verifier.options.encode_to_vec(), day.encode_to_vec()].concat();
     hex(&Sha256::digest(all))
 }
 
-/// Asks for the rows whose findings the journal lacks.
-async fn ask(
+/// Verifies the rows that have no finding in the journal yet.
+async fn verify_remaining(
     source: &mut Source,
-    asking: Arc<Asking>,
+    verifier: Arc<Verifier>,
     journal: &mut Journal,
     summary: &mut Summary,
     mut told: impl FnMut(Progress),
@@ -150,13 +150,13 @@ async fn ask(
     told(Progress { position: source.position(), rows: summary.rows() });
     let mut calls = FuturesOrdered::new();
     loop {
-        while calls.len() < CALLS {
+        while calls.len() < CONCURRENT_CALLS {
             let rows = next_rows(source)?;
             if rows.is_empty() {
                 break;
             }
-            let asking = asking.clone();
-            calls.push_back(tokio::spawn(async move { asking.findings(rows).await }));
+            let verifier = verifier.clone();
+            calls.push_back(tokio::spawn(async move { verifier.findings(rows).await }));
         }
         let Some(answer) = calls.next().await else { break };
         let findings = answer.map_err(|panic| Failure::Fault(panic.to_string()))??;
@@ -169,7 +169,7 @@ async fn ask(
 
 fn next_rows(source: &mut Source) -> Result<Vec<Row>, Failure> {
     let mut rows = Vec::new();
-    while rows.len() < ROWS
+    while rows.len() < BATCH_ROWS
         && let Some(row) = source.next_row()?
     {
         rows.push(row);
@@ -177,8 +177,8 @@ fn next_rows(source: &mut Source) -> Result<Vec<Row>, Failure> {
     Ok(rows)
 }
 
-/// A failure after some rows, with what to do next.
-fn continued(failure: Failure, rows: u64) -> Failure {
+/// Adds a hint that the check can be resumed to a failure, if some rows are already done.
+fn with_resume_hint(failure: Failure, rows: u64) -> Failure {
     if rows == 0 {
         return failure;
     }
@@ -186,7 +186,7 @@ fn continued(failure: Failure, rows: u64) -> Failure {
     failure.reworded(|text| format!("{}. {next}", told(&text)))
 }
 
-fn is_same(one: &Path, other: &Path) -> bool {
+fn is_same_file(one: &Path, other: &Path) -> bool {
     let real = |path: &Path| std::fs::canonicalize(path).ok();
     real(one).is_some_and(|one| real(other) == Some(one))
 }

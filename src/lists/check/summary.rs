@@ -12,24 +12,24 @@ use serde_json::{Value, json};
 use super::super::import::{Reader, Row};
 use super::finding::{Cell, Finding, Outcome};
 
-/// Rows that are kept for each outcome.
-const KEPT: usize = 50;
+/// Maximum number of findings that are kept for each outcome.
+const MAX_KEPT: usize = 50;
 
-/// Those of them that the text names.
-const NAMED: usize = 5;
+/// Maximum number of rows per outcome that the text summary lists.
+const MAX_LISTED: usize = 5;
 
 /// The counts of a list.
 #[derive(Default)]
 pub struct Summary {
-    /// By outcome: the number of rows, and the first of them.
+    /// For each outcome, the number of rows and the first findings.
     outcomes: BTreeMap<Outcome, (u64, Vec<Finding>)>,
     /// By attribute: the number of cells by verdict, in the order of [`Cell::ALL`].
     cells: BTreeMap<i32, [u64; 4]>,
-    /// By line: the rows that need attention, as far as their findings are kept. Complete once the copy is written.
+    /// The rows that need attention and whose findings are kept, by line. Complete once the copy is written.
     rows: BTreeMap<u64, Row>,
-    /// Whether the agency got tokens.
+    /// Whether the registry returned tokens.
     pub has_tokens: bool,
-    /// The columns that were not compared although their titles are known, and why.
+    /// The columns that were not compared although their headers are recognized, each with the reason.
     pub unread_columns: Vec<(String, &'static str)>,
 }
 
@@ -43,7 +43,7 @@ impl Summary {
         let (rows, named) = self.outcomes.entry(finding.outcome).or_default();
         *rows += 1;
         self.has_tokens |= !finding.token.is_empty();
-        if named.len() < KEPT {
+        if named.len() < MAX_KEPT {
             named.push(finding.clone());
         }
         for (attribute, cell) in &finding.cells {
@@ -52,7 +52,7 @@ impl Summary {
         }
     }
 
-    /// Keeps a row if it needs attention and its finding is kept. Rows come in their order.
+    /// Keeps a row if it needs attention and its finding was kept. Rows must be passed in order.
     pub fn keep(&mut self, finding: &Finding, row: Row) {
         let kept = self.outcomes.get(&finding.outcome).and_then(|(_, kept)| kept.last());
         if finding.outcome.needs_attention() && kept.is_some_and(|last| finding.line <= last.line) {
@@ -60,12 +60,12 @@ impl Summary {
         }
     }
 
-    /// Takes the row of a finding that is kept.
+    /// Removes and returns the kept row of a finding.
     pub fn take(&mut self, finding: &Finding) -> Option<Row> {
         self.rows.remove(&finding.line)
     }
 
-    /// By outcome, the most urgent first: the number of rows, and the first of them.
+    /// For each outcome, most urgent first, the number of rows and the first findings.
     pub fn outcomes(&self) -> impl DoubleEndedIterator<Item = (Outcome, u64, &[Finding])> {
         self.outcomes.iter().map(|(outcome, (rows, kept))| (*outcome, *rows, kept.as_slice()))
     }
@@ -80,7 +80,7 @@ impl Summary {
         self.outcomes.values().map(|(rows, _)| rows).sum()
     }
 
-    /// Whether the register agrees with every row.
+    /// Whether the registry agrees with every row.
     pub fn agrees(&self) -> bool {
         self.outcomes.keys().all(|outcome| *outcome == Outcome::Same)
     }
@@ -125,7 +125,7 @@ impl Summary {
             parts.push(format!("{}\n{columns}", tr("Columns that were not compared:")));
         }
         let urgent = self.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
-        let urgent = urgent.flat_map(|(_, _, kept)| kept.iter().take(NAMED));
+        let urgent = urgent.flat_map(|(_, _, kept)| kept.iter().take(MAX_LISTED));
         let urgent: Vec<_> = urgent.map(|finding| urgent_row(finding, reader)).collect();
         if !urgent.is_empty() {
             parts.push(format!(

@@ -1,4 +1,4 @@
-//! Tests of the list and the journal; `tests/it/check_list.rs` has those with a register.
+//! Unit tests of list parsing and the journal. The tests against a cluster are in `tests/it/check_list.rs`.
 
 use std::path::Path;
 
@@ -77,11 +77,11 @@ fn token_is_found_by_its_title_a_mapping_or_the_name_of_its_field() {
     let text = "\u{FEFF}[columns]\n\"Tên\" = \"birth_name\"\n\"Khách\" = 'token' # theirs\n";
     std::fs::write(&mapping, text).unwrap();
     assert_eq!(tokens(&list, Some(&mapping)), expected);
-    // Errors name the line in the file.
+    // Errors report the line number in the original file.
     std::fs::write(&mapping, format!("{text}colour = 1\n[colours]\n")).unwrap();
     let refused = List::open(&list, Some(&mapping)).err().unwrap().to_string();
     assert!(refused.contains("line 4") || refused.contains("line 5"), "{refused}");
-    // A mapping without columns leaves them to their titles.
+    // If a mapping lists no columns, they are inferred from their headers.
     std::fs::write(&mapping, "dates = [\"yyyy\"]\n").unwrap();
     std::fs::write(&list, "Token,Họ và tên\nperson_1,An\n,Mai\n").unwrap();
     assert_eq!(tokens(&list, Some(&mapping)), expected);

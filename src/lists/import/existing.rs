@@ -1,9 +1,10 @@
-//! People who are registered already: how a file differs from their records, and which differences to write.
+//! Handles people who are already registered: finds their records, computes how the file differs from them, and decides which
+//! differences to write.
 //!
-//! A value that the file lacks is not a difference: most lists have only a few columns. Neither is one that says less than the
-//! record: a year instead of a day, a province instead of a commune.
+//! A value that the file lacks is not a difference, because most lists have only a few columns. Neither is a value that is less
+//! precise than the record's, such as a year instead of a full date, or a province instead of a commune.
 //!
-//! Their records are found by personal id, or by name, birth date and gender if either side has none.
+//! A record is matched by personal id or, if the row or the record has none, by name, birth date and gender.
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::may_be_one;
@@ -11,7 +12,7 @@ use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
 use dancu_proto::error::rejection;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     Address, ChangeCredential, Credential, ErrorReason, FindPersonsRequest, PatchPerson, Person, PersonKey,
@@ -37,7 +38,7 @@ pub enum Policy {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Difference {
     pub field: String,
-    /// The register's value; null if it has none.
+    /// The registry's value; null if it has none.
     pub before: Value,
     /// The new value.
     pub after: Value,
@@ -48,7 +49,7 @@ pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
     let (held, stated) = (fields(held), fields(stated));
     let mut found = Vec::new();
     for (field, value) in &stated {
-        // What has operations of its own, and what does not distinguish people.
+        // Skip fields that only dedicated operations may change, and the provenance, which does not describe the person.
         let is_kept = Person::MESSAGE.fields.iter().any(|known| known.is_kept && known.name == field);
         if is_kept || field == "provenance" {
             continue;
@@ -57,11 +58,11 @@ pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
         let after = match field.as_str() {
             "relations" => relations(&before, value),
             "old_id_numbers" | "other_names" | "extensions" | "cancelled_personal_ids" => {
-                united(&before, value)
+                union_of(&before, value)
             }
             // ALIVE is the default of a record without a status.
             "physical_status" if before.is_null() => continue,
-            _ => finer(field, &before, value),
+            _ => more_precise(field, &before, value),
         };
         if after != before {
             found.push(Difference { field: field.clone(), before, after });
@@ -71,13 +72,13 @@ pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
 }
 
 /// Credentials that the record lacks, and credentials that differ from the record.
-pub fn papers(held: &Person, stated: &Person) -> (Vec<Credential>, Vec<Credential>) {
+pub fn credential_changes(held: &Person, stated: &Person) -> (Vec<Credential>, Vec<Credential>) {
     let (mut missing, mut other) = (Vec::new(), Vec::new());
     for credential in &stated.credentials {
         match held.credential(credential.r#type, &credential.number) {
             None => missing.push(credential.clone()),
             Some(held) => {
-                let merged = over(json!(held), &json!(credential));
+                let merged = overlay(json!(held), &json!(credential));
                 match json::read_value::<Credential>(&merged) {
                     Ok(merged) if merged != *held => other.push(merged),
                     _ => {}
@@ -91,7 +92,7 @@ pub fn papers(held: &Person, stated: &Person) -> (Vec<Credential>, Vec<Credentia
 /// The writes for a policy, with the fields that change.
 pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, Vec<Difference>) {
     let mut found = differences(held, stated);
-    let (missing, mut other) = papers(held, stated);
+    let (missing, mut other) = credential_changes(held, stated);
     match policy {
         Policy::Keep => return (Vec::new(), Vec::new()),
         Policy::Fill => {
@@ -134,7 +135,7 @@ fn is_list_that_grows(difference: &Difference) -> bool {
 }
 
 /// The union of two lists.
-fn united(before: &Value, more: &Value) -> Value {
+fn union_of(before: &Value, more: &Value) -> Value {
     let mut items = before.as_array().cloned().unwrap_or_default();
     items.extend(
         more.as_array()
@@ -147,8 +148,8 @@ fn united(before: &Value, more: &Value) -> Value {
     Value::Array(items)
 }
 
-/// The relations of the record, updated from the file. A link to a record stays, because it says more than the name on
-/// a list.
+/// The record's relations, updated from the file. A relation that links to another record is kept, because it is more precise
+/// than a name in a list.
 fn relations(before: &Value, stated: &Value) -> Value {
     let mut items = before.as_array().cloned().unwrap_or_default();
     for relation in stated.as_array().into_iter().flatten() {
@@ -156,7 +157,7 @@ fn relations(before: &Value, stated: &Value) -> Value {
         let same =
             |item: &Value| item["kind"] == relation["kind"] && (single || item["name"] == relation["name"]);
         match items.iter_mut().find(|item| same(item)) {
-            Some(held) if held.get("person_uid").is_none() => *held = over(held.clone(), relation),
+            Some(held) if held.get("person_uid").is_none() => *held = overlay(held.clone(), relation),
             Some(_) => {}
             None => items.push(relation.clone()),
         }
@@ -164,16 +165,16 @@ fn relations(before: &Value, stated: &Value) -> Value {
     Value::Array(items)
 }
 
-/// An object with the fields of another one written over its own.
-fn over(mut under: Value, fields: &Value) -> Value {
+/// Overlays `fields` on an object.
+fn overlay(mut under: Value, fields: &Value) -> Value {
     for (name, value) in fields.as_object().into_iter().flatten() {
-        under[name.as_str()] = finer(name, &under[name.as_str()], value);
+        under[name.as_str()] = more_precise(name, &under[name.as_str()], value);
     }
     under
 }
 
-/// The value of the file, or that of the record where the file says less.
-fn finer(field: &str, held: &Value, stated: &Value) -> Value {
+/// The file's value, or the record's if that is more precise.
+fn more_precise(field: &str, held: &Value, stated: &Value) -> Value {
     match field {
         _ if json::kind_of(field) == Some(json::Kind::Date) => {
             let (held_text, stated_text) =
@@ -181,13 +182,16 @@ fn finer(field: &str, held: &Value, stated: &Value) -> Value {
             let more = held_text.strip_prefix(stated_text).is_some_and(|more| more.starts_with('-'));
             if more { held.clone() } else { stated.clone() }
         }
-        _ if ADDRESS_FIELDS.contains(&field) => finer_address(held, stated).unwrap_or_else(|| stated.clone()),
+        _ if ADDRESS_FIELDS.contains(&field) => {
+            more_precise_address(held, stated).unwrap_or_else(|| stated.clone())
+        }
         _ => stated.clone(),
     }
 }
 
-/// The address to keep, if the record has a smaller unit or the only detail of the same place.
-fn finer_address(held: &Value, stated: &Value) -> Option<Value> {
+/// The address to keep if the record describes the same place more precisely: with a smaller unit, or with a detail that the file
+/// lacks.
+fn more_precise_address(held: &Value, stated: &Value) -> Option<Value> {
     let read = |value: &Value| json::read_value::<Address>(value).ok();
     let (known, new) = (read(held)?, read(stated)?);
     let is_larger = new.unit_code.len() < known.unit_code.len();
@@ -204,29 +208,29 @@ fn finer_address(held: &Value, stated: &Value) -> Option<Value> {
 }
 
 /// Concurrent searches by name.
-const SEARCHES: usize = 16;
+const CONCURRENT_SEARCHES: usize = 16;
 
-/// The most namesakes (same name and birth date) that are compared.
-const NAMESAKES: u32 = 200;
+/// Maximum number of namesakes (same name and birth date) that are compared.
+const MAX_NAMESAKES: u32 = 200;
 
-/// The registry's record of a person in a file.
+/// The result of looking up a person from a file in the registry.
 pub enum Held {
-    /// There is none.
+    /// The registry has no such record.
     Nobody,
     Record(Box<Person>),
-    /// There is one that cannot be compared, with the reason.
+    /// A record exists but cannot be compared, for this reason.
     Refused(Rejection),
 }
 
 impl Held {
-    /// A person whose personal id is no longer the active one.
+    /// The result for a person whose personal id has been canceled.
     pub fn cancelled() -> Self {
         let detail = "this number was cancelled, and the person has another one now";
         Self::Refused(rejection(ErrorReason::IdentifierTaken, "person.personal_id", detail))
     }
 
-    /// The record that may belong to this person, among people with the same name and birth date. If there are several,
-    /// the only one without any difference.
+    /// Picks the record that may belong to `person` from people with the same name and birth date. If several may, it picks the
+    /// only one without differences, and otherwise reports an ambiguity.
     pub fn among(people: impl IntoIterator<Item = Person>, person: &Person) -> Self {
         let may_be = |held: &Person| held.birth_date == person.birth_date && may_be_one(held, person);
         let mut records: Vec<Person> = people.into_iter().filter(may_be).collect();
@@ -246,7 +250,7 @@ impl Held {
     }
 }
 
-/// The registry's record of each of these people, at most 1,000.
+/// Looks up the records of at most 1,000 people.
 ///
 /// # Errors
 /// If they cannot be read.
@@ -270,7 +274,7 @@ pub async fn held(client: &Client, people: &[Person]) -> Result<Vec<Held>, Clien
             held => Ok(held),
         }
     });
-    complete.buffered(SEARCHES).try_collect().await
+    complete.buffered(CONCURRENT_SEARCHES).try_collect().await
 }
 
 fn key(person: &Person) -> PersonKey {
@@ -282,9 +286,9 @@ fn by_personal_id(result: PersonResult) -> Held {
         return Held::cancelled();
     }
     match result.result {
-        Some(Found::Person(person)) => Held::Record(Box::new(person)),
-        Some(Found::Missing(why)) if why.reason() == ErrorReason::PersonNotFound => Held::Nobody,
-        Some(Found::Missing(why)) => Held::Refused(why),
+        Some(LookupResult::Person(person)) => Held::Record(Box::new(person)),
+        Some(LookupResult::Missing(why)) if why.reason() == ErrorReason::PersonNotFound => Held::Nobody,
+        Some(LookupResult::Missing(why)) => Held::Refused(why),
         None => Held::Refused(Rejection::default()),
     }
 }
@@ -295,7 +299,7 @@ async fn by_name(client: &Client, person: &Person) -> Result<Held, ClientError> 
         name: person.full_name(),
         birth_date: person.birth_date,
         options: Some(ReadOptions::default()),
-        limit: NAMESAKES,
+        limit: MAX_NAMESAKES,
         ..FindPersonsRequest::default()
     };
     match client.find(request).await {
@@ -346,7 +350,7 @@ mod tests {
             (at("01", "Số 151"), at("00292", "Số 151"), written("00292", "Số 151")),
             (at("01", "Số 151, Phường Bạch Mai, Hà Nội"), at("00292", ""), written("00292", "Số 151")),
             (at("00292", "Số 151"), at("00070", "Số 2"), written("00070", "Số 2")),
-            // Another province is no larger unit around the commune.
+            // A different province does not contain the commune, so it is a real difference.
             (at("00292", "Số 151"), at("24", "Số 2"), written("24", "Số 2")),
         ] {
             assert_eq!(after(held.clone(), stated.clone()), expected, "{held} and {stated}");
@@ -381,7 +385,7 @@ mod tests {
         // After the changes are written, there are none left.
         let after: Map<String, Value> =
             found.into_iter().filter(|f| f.field != "credentials").map(|f| (f.field, f.after)).collect();
-        let written = person(over(json!(held()), &Value::Object(after)));
+        let written = person(overlay(json!(held()), &Value::Object(after)));
         assert_eq!(differences(&written, &list), []);
     }
 }

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 
 use super::columns::Mapping;
 use super::reading::csv::Csv;
-use super::reading::header::{By, Header};
+use super::reading::header::{Header, Layout};
 use super::reading::lines::Lines;
 use super::reading::objects;
 use super::reading::survey::Survey;
@@ -23,7 +23,7 @@ pub fn csv(text: &[u8]) {
     let Ok(Some((line, Ok(titles)))) = csv.next(&mut Lines::of(text.to_vec())) else { return };
     let titles: Vec<String> = titles.iter().map(|cell| String::from_utf8_lossy(cell).into_owned()).collect();
     let header =
-        Header { by: By::Delimiter(b','), line, titles, above: Vec::new(), known: 0, more: Vec::new() };
+        Header { by: Layout::Delimiter(b','), line, titles, above: Vec::new(), known: 0, more: Vec::new() };
     let columns = header.titles.len();
     let table = || Table::of(Lines::of(text.to_vec()), csv.clone(), &header);
     let Ok(survey) = table().and_then(|mut table| Survey::of(&mut table, columns)) else { return };

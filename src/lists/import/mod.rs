@@ -1,38 +1,45 @@
-//! `dancu import`: adds the people of a file, in chunks, over one stream.
+//! `dancu import`: adds the people in a file to the registry, in chunks over one stream.
 //!
-//! ```text
-//! reading/  file -> rows of cells, or JSON objects        legacy/   text from before Unicode
-//! columns/  row -> fields of a person                     values/   cell -> value
-//! open      detects the kind of a file and the start of its table
-//! source    people -> chunks: the same chunks for the same file, run after run
-//! row       a row -> its person; rejects with the input's names
-//! session   chunks -> client's import session -> answers  existing    differences of file and record
-//! update    updates registered people from a file         unnumbered  people of a file without personal ids
-//! tally     counts, progress, FILE.rejects.ndjson         understand  generates a mapping for a table
-//! ```
+//! | module | purpose |
+//! |---|---|
+//! | `open` | detects the kind of a file and where its table starts |
+//! | `reading` | reads a file as rows of cells or as JSON objects |
+//! | `legacy` | converts text in encodings that predate Unicode |
+//! | `columns` | maps a row to the fields of a person |
+//! | `values` | converts a cell to a value |
+//! | `row` | converts a row to a person, and reports errors with the input's column names |
+//! | `unnumbered` | detects duplicates among people without a personal id |
+//! | `source` | splits the people into chunks; the same file always yields the same chunks |
+//! | `session` | sends the chunks through the client's import session, and handles the responses |
+//! | `existing` | computes the differences between the file and existing records |
+//! | `update` | updates existing records from a file |
+//! | `tally` | counts, progress, and FILE.rejects.ndjson |
+//! | `infer_mapping` | generates a mapping for a table |
 //!
-//! **An invalid row affects only itself.** It is listed with its line, the invalid field or column, the reason, and the
-//! format of the value; the import continues. Rules on a record alone are checked before anything is sent, by the
+//! **An invalid row affects only itself.** It is listed with its line, the invalid field or column, the reason, and the format of
+//! the value, and the import continues. Rules that concern a single record are checked before the row is sent, using the
 //! registry's own code. Rules that depend on other records are checked by the registry.
 //!
-//! **What is not taken as the file says is shown first.** Communes that are not known, roles without a household and hidden rows are
-//! counted before anything is sent, and listed in FILE.remarks.ndjson.
+//! **Values that are not imported as written are reported first.** Unknown communes, roles without a household, and hidden rows
+//! produce *remarks*, which are counted before anything is sent and listed in FILE.remarks.ndjson.
 //!
-//! **Nothing is guessed.** Text in an old encoding, numbers without leading zeros, and dates with the month first are
-//! detected from the whole file. They are converted if the mapping says so; otherwise the message names the cause and
-//! the remedy.
+//! **Nothing is guessed.** Text in a legacy encoding, numbers that lost their leading zeros, and dates with the month first are
+//! detected by examining the whole file. They are converted if the mapping says so; otherwise the error message gives the cause
+//! and the remedy.
 //!
-//! **Resumable.** The import's name is a hash of the file, the mapping and the chunk size, and each chunk is applied at
-//! most once under its name and number. A second run after an interruption sends all chunks again. Chunks that were
-//! applied before are answered from the request table; after their entries expire, their people count as existing.
+//! **An import is resumable.** Its name is a hash of the file, the mapping and the chunk size, and the registry applies each
+//! chunk at most once per name and chunk number. A rerun after an interruption sends all chunks again. For a chunk that was
+//! already applied, the registry returns the result stored in its request table; once that entry has expired, the chunk's people
+//! count as existing.
 //!
-//! **Text is normalised to NFC** before it is sent: sources use both Unicode forms of Vietnamese, which are equivalent
-//! by definition, but the registry accepts only NFC. The number of affected people is reported.
+//! **Text is normalized to NFC** before it is sent. Sources use both Unicode forms of Vietnamese, which are equivalent by
+//! definition, but the registry accepts only NFC. The number of affected people is reported.
 
 mod columns;
 mod existing;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzz;
+mod infer_mapping;
 mod legacy;
 mod open;
 mod reading;
@@ -42,7 +49,6 @@ mod source;
 mod tally;
 #[cfg(test)]
 mod tests;
-mod understand;
 mod unnumbered;
 mod update;
 mod values;
@@ -58,16 +64,16 @@ pub use self::columns::titles::{Corrections, Understood, fields_of_titles};
 pub use self::columns::{FieldPath, Mapping};
 pub use self::existing::Held;
 use self::existing::Policy;
+use self::infer_mapping::infer_mapping;
 pub use self::open::Input;
-pub use self::reading::archive::PACKED as LARGEST_WORKBOOK;
+pub use self::reading::archive::MAX_PACKED_BYTES as LARGEST_WORKBOOK;
 pub use self::row::{Origin, Reader, Reject, Row};
 use self::session::Import;
 pub use self::session::{compared, is_known};
 pub use self::source::Source;
 pub use self::tally::{Tally, progress_bar};
-use self::understand::understand;
 pub use self::unnumbered::Unnumbered;
-use self::update::{How, Update};
+use self::update::{Update, UpdateMode};
 pub use self::values::typed::{address, typed};
 use dancu_client::{Client, request_id};
 pub use dancu_domain::units::is_called;
@@ -80,7 +86,7 @@ use dancu_ui::output::{Output, paragraphs};
 /// The example of a mapping, with comments.
 const MAPPING: &str = concat!("An example of a mapping:\n\n", include_str!("mapping.toml"));
 
-/// The example in English and in Vietnamese, each with the titles of such a list.
+/// The example mapping in English and in Vietnamese, each with column headers in that language.
 pub const EXAMPLES: [&str; 2] = [include_str!("mapping.toml"), include_str!("mapping.vi.toml")];
 
 /// The exit code that shells use for a program ended by Ctrl-C.
@@ -107,10 +113,10 @@ pub struct Args {
     apply: bool,
 }
 
-/// The most characters of an import's name.
+/// Maximum length of an import's name, in characters.
 const NAME_CHARS: usize = 28;
 
-/// A name for an import that no other run continues.
+/// A random import name, so that no other run resumes this import.
 pub fn new_name() -> String {
     let mut name = request_id();
     name.truncate(NAME_CHARS);
@@ -176,10 +182,11 @@ impl Job {
     }
 }
 
-/// Imports or checks the file; 0 if the registry agrees with the file for all people, 1 if some were rejected.
+/// Imports or checks the file. The exit code is 0 if the registry agrees with the file for all people, and 1 if some were
+/// rejected.
 ///
 /// # Errors
-/// See [`Failure`]. Acknowledged people stay registered after a failure; the same command continues.
+/// See [`Failure`]. Acknowledged people stay registered after a failure, and the same command resumes the import.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { connect, mut job, check: only_check, existing, apply } = args;
     if apply && existing == Policy::Keep {
@@ -190,21 +197,21 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let mut shown = String::new();
     let (name, tally) = if only_check {
         if job.mapping.is_none() {
-            (understood, shown) = understand(&mut job)?;
+            (understood, shown) = infer_mapping(&mut job)?;
         }
         check(&job)?
     } else if existing == Policy::Keep {
         import(&connect.client()?, job, &interrupted()).await?
     } else {
-        let how = How { policy: existing, apply };
+        let how = UpdateMode { policy: existing, apply };
         let (name, tally, changes, text) = update(&connect.client()?, &job, how, &interrupted()).await?;
         (understood, shown) = (changes, text);
         (name, tally)
     };
-    // If changes are only shown, no created people can be counted.
+    // A dry run creates nobody, so there are no counts to show.
     let only_shown = existing != Policy::Keep && !apply && !only_check && tally.rejected() == 0;
     let counts = if only_shown { String::new() } else { tally.text() };
-    // An import has shown them before it sent anything.
+    // An import has already printed the remarks before it sent anything.
     let remarks = if only_check { tally.remarks() } else { String::new() };
     let text = paragraphs(&[shown, remarks, counts, tally.causes()]);
     output.result(|| joined(tally.json(&name), understood), || language::told(&text).into_owned())?;
@@ -235,7 +242,7 @@ fn check(job: &Job) -> Result<(String, Tally), Failure> {
     Ok((source.name()?, tally))
 }
 
-/// Shows what is not taken as the file says, before anything is sent.
+/// Prints the remarks, before anything is sent.
 fn warn(tally: &Tally) {
     let remarks = tally.remarks();
     if !remarks.is_empty() {
@@ -244,7 +251,7 @@ fn warn(tally: &Tally) {
 }
 
 /// Imports the file, with a progress bar on a terminal, and returns the import's name and its counts.
-/// It ends early when the token is cancelled.
+/// It ends early when the token is canceled.
 ///
 /// # Errors
 /// As [`run`].
@@ -272,7 +279,7 @@ pub async fn import(client: &Client, job: Job, stop: &CancellationToken) -> Resu
 async fn update(
     client: &Client,
     job: &Job,
-    how: How,
+    how: UpdateMode,
     stop: &CancellationToken,
 ) -> Result<(String, Tally, Value, String), Failure> {
     let (mut source, mut tally) = job.open()?;

@@ -1,4 +1,4 @@
-//! Opens a file of people: detects its kind, and the start of its table.
+//! Opens a file of people: detects whether it is JSON or a table, and finds the table's header.
 
 use std::collections::HashSet;
 use std::io;
@@ -13,7 +13,7 @@ use super::columns::titles::{self, Corrections};
 use super::columns::{LOST_LETTERS, Mapping, written_in};
 use super::legacy;
 use super::reading::bytes::{self, Encoding, Kind};
-use super::reading::header::{self, Beginning, Header};
+use super::reading::header::{self, FirstRows, Header};
 use super::reading::lines::Lines;
 use super::reading::marks::Marks;
 use super::reading::sheet;
@@ -24,22 +24,22 @@ use super::reading::table::{self, Table};
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
 /// A file that holds a table.
-pub struct Tabular {
+pub struct TableFile {
     /// Its path. It is read several times.
     path: PathBuf,
     /// Its name, for messages.
     name: String,
     /// Its encoding; `None` for a workbook.
     encoding: Option<Encoding>,
-    /// The copy of input from a pipe.
+    /// A temporary copy of the input, if it came from a pipe.
     _copy: Option<NamedTempFile>,
 }
 
-/// A file of people, by its content.
+/// A file of people, classified by its content.
 pub enum Input {
     /// JSON objects.
     Objects(Lines),
-    Table(Tabular),
+    Table(TableFile),
 }
 
 impl Input {
@@ -47,7 +47,7 @@ impl Input {
     /// otherwise must be JSON.
     ///
     /// # Errors
-    /// If it cannot be read, or has neither JSON nor a table; the message names the remedy.
+    /// If the file cannot be read, or contains neither JSON nor a table. The message gives the remedy.
     pub fn open(path: &Path, as_table: bool) -> Result<Self, Failure> {
         let failed = |e: io::Error| file_failure("read", path, &e);
         let stdin = path == Path::new("-");
@@ -90,12 +90,12 @@ impl Input {
             Some(encoding) if bytes::is_one_line(&sample, encoding) => Err(Failure::Input(format!(
                 "{name}: this is one line of several megabytes, and a table has a line for each person: save it again at its source"
             ))),
-            encoding => Ok(Input::Table(Tabular { path: path.to_path_buf(), name, encoding, _copy: copy })),
+            encoding => Ok(Input::Table(TableFile { path: path.to_path_buf(), name, encoding, _copy: copy })),
         }
     }
 }
 
-/// The objects from a pipe, which must begin with one.
+/// Opens JSON input from a pipe, which must start with an object or a list.
 fn objects(path: &Path, lines: Lines) -> Result<Input, Failure> {
     let mut lines = lines.in_pieces();
     let first = lines.next()?;
@@ -120,7 +120,7 @@ fn copied(path: &Path) -> io::Result<NamedTempFile> {
 
 /// A table whose columns are known. It can be read several times.
 pub struct Opened {
-    file: Tabular,
+    file: TableFile,
     header: Header,
     marks: Marks,
     /// The rows that the mapping leaves out because of their marks.
@@ -139,7 +139,7 @@ impl Opened {
         Ok(table.without(self.left_out.clone()))
     }
 
-    /// The titles of the columns.
+    /// The column headers.
     pub fn titles(&self) -> &[String] {
         &self.header.titles
     }
@@ -155,7 +155,7 @@ impl Opened {
     }
 }
 
-/// Sheets with the titles of the first one are one table.
+/// Combines the sheets that have the same column headers as the first sheet into one table.
 fn joined(headers: Vec<Header>) -> Option<Header> {
     let mut headers = headers.into_iter();
     let mut first = headers.next()?;
@@ -165,31 +165,32 @@ fn joined(headers: Vec<Header>) -> Option<Header> {
     Some(first)
 }
 
-/// The sheets with at least two usual titles in a row.
-fn with_people(beginnings: &[Beginning]) -> Vec<String> {
-    let has_people = |beginning: &&Beginning| beginning.rows.iter().any(|(_, row)| titles::known(row) > 1);
-    beginnings.iter().filter(has_people).filter_map(|beginning| beginning.by.sheet()).cloned().collect()
+/// The sheets that have a row with at least two well-known column headers.
+fn with_people(first_rows: &[FirstRows]) -> Vec<String> {
+    let has_people = |beginning: &&FirstRows| beginning.rows.iter().any(|(_, row)| titles::known(row) > 1);
+    first_rows.iter().filter(has_people).filter_map(|beginning| beginning.by.sheet()).cloned().collect()
 }
 
 fn quoted(names: &[String]) -> String {
     names.iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ")
 }
 
-impl Tabular {
-    /// Opens the table, and binds the mapping to its columns. A mapping without columns gets those that the titles name.
+impl TableFile {
+    /// Opens the table, and binds the mapping to its columns. If the mapping lists no columns, they are inferred from the
+    /// headers.
     ///
     /// # Errors
-    /// If no row has the mapping's titles, or they do not match.
+    /// If no row has the mapping's column headers, or they do not match.
     pub fn table(self, mapping: &mut Mapping) -> Result<Opened, Failure> {
         if mapping.has_no_columns() {
             mapping.complete(&self.guess(&mapping.sheets, &Corrections::new())?.text)?;
         }
-        let beginnings = self.beginnings(mapping.delimiter)?;
-        let mut unread = with_people(&beginnings);
-        let beginnings = self.wanted(beginnings, &mapping.sheets)?;
-        let headers = header::find(&beginnings, |row| mapping.known(row));
+        let first_rows = self.first_rows(mapping.delimiter)?;
+        let mut unread = with_people(&first_rows);
+        let first_rows = self.wanted(first_rows, &mapping.sheets)?;
+        let headers = header::find(&first_rows, |row| mapping.known(row));
         let header = self.one(headers, &mapping.sheets)?;
-        let header = header.ok_or_else(|| self.without_header(&beginnings, &|row| mapping.known(row)))?;
+        let header = header.ok_or_else(|| self.without_header(&first_rows, &|row| mapping.known(row)))?;
         if header.titles.iter().any(|name| legacy::has_lost_letters(name)) {
             return Err(self.refuse(LOST_LETTERS));
         }
@@ -202,25 +203,26 @@ impl Tabular {
         Ok(Opened { file: self, header, marks, left_out, unread })
     }
 
-    /// Generates a mapping from the titles of the table and their corrections, in these sheets if any are named.
+    /// Infers a mapping from the table's column headers and the user's corrections. If `sheets` is not empty, only those sheets
+    /// are used.
     ///
     /// # Errors
-    /// If it has no usual titles.
+    /// If the table has no well-known column headers.
     pub fn guess(&self, sheets: &[String], corrections: &Corrections) -> Result<titles::Guess, Failure> {
-        let beginnings = self.wanted(self.beginnings(None)?, sheets)?;
+        let first_rows = self.wanted(self.first_rows(None)?, sheets)?;
         let mut encoding = None;
-        let mut headers = header::find(&beginnings, titles::known);
+        let mut headers = header::find(&first_rows, titles::known);
         if headers.first().is_none_or(|header| header.known < 2) {
-            let rows = beginnings.iter().flat_map(|beginning| &beginning.rows);
+            let rows = first_rows.iter().flat_map(|beginning| &beginning.rows);
             encoding = rows.filter_map(|(_, row)| titles::encoding(row)).next();
             if let Some(legacy) = encoding {
                 let unicode = |name: &String| legacy.convert(name).unwrap_or_else(|| name.clone());
-                headers = header::find(&beginnings, |row| {
+                headers = header::find(&first_rows, |row| {
                     titles::known(&row.iter().map(unicode).collect::<Vec<_>>())
                 });
             }
         }
-        let header = joined(headers).ok_or_else(|| self.without_header(&beginnings, &titles::known))?;
+        let header = joined(headers).ok_or_else(|| self.without_header(&first_rows, &titles::known))?;
         let survey = self.survey(&header)?;
         let naming: Vec<usize> =
             (0..header.titles.len()).filter(|at| titles::is_naming(&header.titles[*at])).collect();
@@ -231,7 +233,7 @@ impl Tabular {
                 marks.extend(marked.get(&line).copied().filter(|mark| !marks.contains(mark)));
             }
         }
-        let rows = beginnings
+        let rows = first_rows
             .into_iter()
             .find(|beginning| beginning.by == header.by)
             .map(|beginning| beginning.rows);
@@ -241,7 +243,7 @@ impl Tabular {
             .filter(|(line, row)| *line > header.line && *row != header.titles)
             .map(|(_, row)| row);
         let file = self.name.replace(char::is_control, " ");
-        let shown = titles::Shown {
+        let shown = titles::TableSample {
             corrections,
             header: &header,
             rows: &rows.collect::<Vec<_>>(),
@@ -251,34 +253,34 @@ impl Tabular {
         Ok(titles::guess(&file, &shown, encoding))
     }
 
-    fn beginnings(&self, stated: Option<u8>) -> Result<Vec<Beginning>, Failure> {
+    fn first_rows(&self, stated: Option<u8>) -> Result<Vec<FirstRows>, Failure> {
         let Some(encoding) = self.encoding else {
-            return sheet::beginnings(&self.path).map_err(|what| self.refuse(&what));
+            return sheet::first_rows(&self.path).map_err(|what| self.refuse(&what));
         };
         let stated = stated.unwrap_or(DELIMITERS[0]);
         let others = DELIMITERS.into_iter().filter(|other| *other != stated);
-        table::beginnings(&self.path, encoding, &std::iter::once(stated).chain(others).collect::<Vec<_>>())
+        table::first_rows(&self.path, encoding, &std::iter::once(stated).chain(others).collect::<Vec<_>>())
     }
 
-    /// The beginnings of these sheets, or all if none is named.
-    fn wanted(&self, mut beginnings: Vec<Beginning>, sheets: &[String]) -> Result<Vec<Beginning>, Failure> {
+    /// Keeps the first rows of the given sheets only, or of all sheets if none is given.
+    fn wanted(&self, mut first_rows: Vec<FirstRows>, sheets: &[String]) -> Result<Vec<FirstRows>, Failure> {
         if sheets.is_empty() || self.encoding.is_some() {
-            return Ok(beginnings);
+            return Ok(first_rows);
         }
         let names: Vec<String> =
-            beginnings.iter().filter_map(|beginning| beginning.by.sheet()).cloned().collect();
+            first_rows.iter().filter_map(|beginning| beginning.by.sheet()).cloned().collect();
         if let Some(missing) = sheets.iter().find(|sheet| !names.contains(sheet)) {
             return Err(self.refuse(&format!("there is no sheet {missing:?}; it has {}", quoted(&names))));
         }
-        beginnings.retain(|beginning| beginning.by.sheet().is_some_and(|name| sheets.contains(name)));
-        Ok(beginnings)
+        first_rows.retain(|beginning| beginning.by.sheet().is_some_and(|name| sheets.contains(name)));
+        Ok(first_rows)
     }
 
     fn survey(&self, header: &Header) -> Result<Survey, Failure> {
         Survey::of(&mut Table::open(&self.path, self.encoding, header)?, header.titles.len())
     }
 
-    /// The marked rows of all sheets. People are struck out by one of these columns.
+    /// The hidden and struck-out rows of all sheets. A row counts as struck out if its cell in one of `columns` is.
     fn marks(&self, header: &Header, columns: &[usize]) -> Result<Marks, Failure> {
         let mut marks = Marks::new();
         for (place, name) in (0..).zip(header.sheets()) {
@@ -288,8 +290,8 @@ impl Tabular {
         Ok(marks)
     }
 
-    /// The header, if there is one. If several delimiters are possible, the first is used; several sheets must be named, because
-    /// one of them may be an older copy.
+    /// Selects the header, if there is one. If several delimiters match, the first is used. If several sheets match, the mapping
+    /// must list them, because one of them may be an older copy.
     fn one(&self, headers: Vec<Header>, wanted: &[String]) -> Result<Option<Header>, Failure> {
         let found: Vec<String> = headers.iter().flat_map(Header::sheets).collect();
         if wanted.is_empty() && found.len() > 1 {
@@ -312,13 +314,14 @@ impl Tabular {
         }
     }
 
-    /// Why no row is a header. The message does not quote the rows, because they may be personal data.
-    fn without_header(&self, beginnings: &[Beginning], known: &dyn Fn(&[String]) -> usize) -> Failure {
-        let rows = || beginnings.iter().flat_map(|beginning| &beginning.rows).map(|(_, row)| row);
+    /// The error for a table in which no row is a header. The message does not quote the rows, because they may contain personal
+    /// data.
+    fn without_header(&self, first_rows: &[FirstRows], known: &dyn Fn(&[String]) -> usize) -> Failure {
+        let rows = || first_rows.iter().flat_map(|beginning| &beginning.rows).map(|(_, row)| row);
         if rows().next().is_none() {
             return self.refuse("the file is empty; a line of it must name the columns");
         }
-        if let Some(wrong) = beginnings.iter().find_map(|beginning| beginning.wrong.as_ref()) {
+        if let Some(wrong) = first_rows.iter().find_map(|beginning| beginning.wrong.as_ref()) {
             return self.refuse(wrong);
         }
         if rows().flatten().any(|cell| legacy::has_lost_letters(cell)) {

@@ -1,4 +1,5 @@
-//! Converts one row of an input to a person; shared by all readers of files, on any thread.
+//! Converts one input row to a person, and describes rejected rows. Shared by all commands that read lists, and usable on any
+//! thread.
 
 use std::borrow::Cow;
 
@@ -15,11 +16,11 @@ use super::legacy::{Legacy, has_lost_letters};
 use super::reading::cell::Cell;
 use super::reading::lines::Numbered;
 use super::reading::table::place_of;
-use super::values::text::{self, is_no_number};
+use super::values::text::{self, is_placeholder};
 
-/// Rows are kept until the registry has answered, and five thousand may wait. Cells of longer rows, in bytes, are
-/// dropped.
-const KEPT_ROW: usize = 4 << 10;
+/// Maximum size of a row, in bytes, whose cells are kept for error reports. Rows are held until the registry has responded, and
+/// five thousand may be in flight.
+const MAX_KEPT_ROW_BYTES: usize = 4 << 10;
 
 /// A rejected row.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -66,7 +67,7 @@ pub struct Origin {
     pub line: u64,
     /// The list items that the row omitted.
     absent: Absent,
-    /// Its cells, from which a reject describes the format of a value; empty for a long row.
+    /// The row's cells, used to describe the format of a rejected value; empty for a long row.
     row: Vec<Cell>,
 }
 
@@ -78,7 +79,7 @@ impl Origin {
 
     /// Drops the cells of a long row.
     pub fn shorten(&mut self) {
-        if self.row.iter().map(|cell| cell.text().len()).sum::<usize>() > KEPT_ROW {
+        if self.row.iter().map(|cell| cell.text().len()).sum::<usize>() > MAX_KEPT_ROW_BYTES {
             self.row = Vec::new();
         }
     }
@@ -106,7 +107,7 @@ impl Row {
         Self { line, content: row.map(Content::Cells) }
     }
 
-    /// The texts of its cells; none for JSON.
+    /// The row's cells as strings; empty for JSON.
     pub fn texts(&self) -> Vec<String> {
         match &self.content {
             Ok(Content::Cells(cells)) => cells.iter().map(Cell::shown).collect(),
@@ -114,7 +115,7 @@ impl Row {
         }
     }
 
-    /// Its JSON object; null for another one.
+    /// The row's JSON object; null if the row is not JSON.
     pub fn object(&self) -> Value {
         match &self.content {
             Ok(Content::Object(object)) => serde_json::from_slice(object).unwrap_or_default(),
@@ -139,15 +140,15 @@ impl Row {
     }
 }
 
-/// The person of a row.
+/// A person parsed from a row.
 pub struct Read {
     /// The position of the row.
     pub origin: Origin,
     /// The person, unchecked.
     pub person: Person,
-    /// Whether text was normalised to NFC.
+    /// Whether text was normalized to NFC.
     pub normalised: bool,
-    /// What was not taken as the row says, by column.
+    /// The values that were not imported as written, each with its column.
     pub remarks: Vec<Rejection>,
 }
 
@@ -207,7 +208,7 @@ impl Reader {
         }
     }
 
-    /// A reject for a row whose person was rejected, with the names of the input.
+    /// Describes a row whose person was rejected, using the input's column names.
     pub fn reject(&self, origin: &Origin, rejection: Rejection) -> Reject {
         let field = rejection.field.strip_prefix("person.").unwrap_or(&rejection.field);
         let field = match &self.mapping {
@@ -217,7 +218,7 @@ impl Reader {
         self.described(Reject::new(origin.line, Rejection { field, ..rejection }), &origin.row)
     }
 
-    /// The same for a row that cannot be distinguished from the one at an earlier line.
+    /// Like [`Reader::reject`], for a row that cannot be distinguished from the row at an earlier line.
     pub fn reject_after(&self, origin: &Origin, rejection: Rejection, earlier: Option<u64>) -> Reject {
         let reject = self.reject(origin, rejection);
         let Some((sheet, line)) = earlier.map(|line| self.place(line)) else { return reject };
@@ -233,7 +234,7 @@ impl Reader {
     }
 }
 
-/// Replaces unusual spaces, as in tables. Rejects text in an old encoding and text with lost letters, which the rules
+/// Replaces unusual spaces, as in tables. Rejects text in a legacy encoding and text with lost letters, which the rules
 /// of a record do not detect.
 fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     let wrong = |text: &str| match Legacy::of(text) {
@@ -257,7 +258,7 @@ fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     Err(rejection(ErrorReason::NameCharset, field, why))
 }
 
-/// The path of a text within a value.
+/// The path at which a string occurs in a JSON value.
 fn path_of(value: &Value, text: &str) -> Option<String> {
     match value {
         Value::String(found) => (found == text).then(String::new),
@@ -278,7 +279,8 @@ fn within(outer: &str, rest: &str) -> String {
     format!("{outer}{dot}{rest}")
 }
 
-/// Checks a person at this day: what no record should have, although each value is valid, and files from other systems do.
+/// Checks for errors that are common in files from other systems although each value is valid by itself: placeholder numbers, and
+/// documents that were issued before birth or after `today`.
 ///
 /// # Errors
 /// The field at fault.
@@ -287,11 +289,11 @@ fn plausible(person: &Person, today: &PartialDate) -> Result<(), Rejection> {
         let detail = "stands for a number that the person does not have: leave it out";
         Err(rejection(ErrorReason::FieldInvalid, field, detail))
     };
-    if !person.residence_file_no.is_empty() && is_no_number(&person.residence_file_no) {
+    if !person.residence_file_no.is_empty() && is_placeholder(&person.residence_file_no) {
         return placeholder("residence_file_no".to_owned());
     }
     for (place, paper) in person.credentials.iter().enumerate() {
-        if !paper.number.is_empty() && is_no_number(&paper.number) {
+        if !paper.number.is_empty() && is_placeholder(&paper.number) {
             return placeholder(format!("credentials[{place}].number"));
         }
         let is_later = paper.issued_on.is_some_and(|issued| date::surely_before(today, &issued));
@@ -320,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_and_papers_of_another_time_are_refused() {
+    fn placeholders_and_impossible_issue_dates_are_rejected() {
         for (file, number, issued, field) in [
             ("", "C1", [1990, 5, 17], None),
             ("HS010", "C1", [1990, 0, 0], None),

@@ -1,7 +1,8 @@
-//! Sends the people of a file, and evaluates the answers.
+//! Sends the people of a file through the client's import session, and handles the responses.
 //!
-//! The request table answers a chunk from an earlier run with the old result "created". By the registry's revision at
-//! the start, people created before this run are counted as existing.
+//! If an earlier run already applied a chunk, the registry replays the original response from its request table, which says
+//! "created". The import therefore notes the registry's revision when it starts, and counts people who were created at or before
+//! that revision as existing.
 
 use std::collections::VecDeque;
 
@@ -20,7 +21,7 @@ pub struct Import<'a> {
     client: &'a Client,
     source: &'a mut Source,
     tally: &'a mut Tally,
-    /// The people of chunks without an answer yet.
+    /// The people of the chunks in flight.
     pending: VecDeque<(Vec<Origin>, Vec<Person>)>,
     /// The registry's revision before the first chunk was sent.
     begun_at: u64,
@@ -30,7 +31,7 @@ impl<'a> Import<'a> {
     /// Prepares an import of this file.
     ///
     /// # Errors
-    /// When no node answers.
+    /// When no node responds.
     pub async fn new(
         client: &'a Client,
         source: &'a mut Source,
@@ -41,10 +42,10 @@ impl<'a> Import<'a> {
         Ok(Self { client, source, tally, pending: VecDeque::new(), begun_at })
     }
 
-    /// Sends chunks until the end of the file or until `stop`, and waits for all answers.
+    /// Sends chunks until the end of the file or until `stop`, and waits for all responses.
     ///
     /// # Errors
-    /// See [`Failure`]. Earlier answers are counted.
+    /// See [`Failure`]. Responses received before the failure are counted.
     pub async fn run(mut self, mut session: ImportSession, stop: &CancellationToken) -> Result<(), Failure> {
         while let Some(chunk) = self.tally.next_chunk(self.source, stop)? {
             if !chunk.persons.is_empty() {
@@ -60,7 +61,7 @@ impl<'a> Import<'a> {
         Ok(())
     }
 
-    /// Processes the answer to the oldest chunk without one.
+    /// Handles the response to the oldest chunk in flight.
     async fn answered(&mut self, answer: &ImportResponse) -> Result<(), Failure> {
         let (origins, people) = self.pending.pop_front().unwrap_or_default();
         let revision = answer.meta.as_ref().map_or(0, |meta| meta.revision);
@@ -95,7 +96,7 @@ impl<'a> Import<'a> {
     }
 }
 
-/// The current revision of the registry; 0 if the agency may not read it, so that nothing is known of earlier runs.
+/// The registry's current revision. It is 0 if the agency may not read it, in which case earlier runs cannot be recognized.
 async fn revision(client: &Client) -> Result<u64, ClientError> {
     use tonic::Code;
     let request = ExplainRequest { context: Some(client.context()), ..ExplainRequest::default() };

@@ -29,9 +29,9 @@ pub(super) const MAX_CHUNK_BYTES: usize = 960 << 10;
 /// A chunk ends after this many rejected rows, because they are kept in memory until then.
 const MAX_REJECTS: usize = 1000;
 
-/// The version of the reading code. Another version may divide a file into other chunks, and so needs another import
-/// name.
-const READING: &[u8] = b"3";
+/// The version of the parsing code, which is hashed into an import's name: another version may split a file into different
+/// chunks.
+const PARSER_VERSION: &[u8] = b"3";
 
 /// The remark on a sheet that is not read.
 const UNREAD: &str =
@@ -66,7 +66,7 @@ pub struct Chunk {
     pub origins: Vec<Origin>,
     /// Rejected rows between them.
     pub rejects: Vec<Reject>,
-    /// The number of people whose text was normalised to NFC.
+    /// The number of people whose text was normalized to NFC.
     pub normalised: u64,
 }
 
@@ -122,7 +122,7 @@ impl Source {
         Ok(())
     }
 
-    /// The titles of the columns; none for JSON.
+    /// The column headers; none for JSON.
     pub fn titles(&self) -> &[String] {
         self.opened.as_ref().map(Opened::titles).unwrap_or_default()
     }
@@ -140,7 +140,7 @@ impl Source {
         }
     }
 
-    /// The numbers of rows passed over and left out so far: see [`Table`].
+    /// The numbers of rows skipped so far because they hold no person, and because the mapping excludes them; see [`Table`].
     pub fn skipped(&self) -> (u64, u64) {
         match &self.rows {
             Rows::Objects(_) => (0, 0),
@@ -148,8 +148,8 @@ impl Source {
         }
     }
 
-    /// Reads the whole table, and tells what the import will take otherwise than the file says: communes that are not known,
-    /// hidden rows.
+    /// Reads the whole table, and calls `tell` with a remark for everything that will not be imported as written or deserves a
+    /// look, such as unknown communes and hidden rows.
     ///
     /// # Errors
     /// When the input cannot be read, or the visitor fails.
@@ -165,7 +165,7 @@ impl Source {
         let mut rows = opened.rows()?;
         while let Some(row) = rows.next()? {
             if let Some(mark) = opened.marks().get(&row.0) {
-                let why = rejection(ErrorReason::FieldInvalid, "", mark.told());
+                let why = rejection(ErrorReason::FieldInvalid, "", mark.remark());
                 tell(&self.reader.reject(&Origin::of_line(row.0), why))?;
             }
             let Ok(Read { origin, remarks, .. }) = self.reader.person(Row::of_cells(row)) else { continue };
@@ -185,7 +185,7 @@ impl Source {
         }
         let mut hash = Sha256::new();
         hash.update((self.chunk as u64).to_be_bytes());
-        hash.update(READING);
+        hash.update(PARSER_VERSION);
         if let Some(mapping) = self.reader.mapping() {
             hash.update((mapping.text.len() as u64).to_be_bytes());
             hash.update(&mapping.text);
@@ -241,12 +241,12 @@ impl Source {
         Ok((!empty).then_some(chunk))
     }
 
-    /// A reject for a row whose person was rejected, with the names of the input.
+    /// Describes a row whose person was rejected, using the input's column names.
     pub fn reject(&self, origin: &Origin, rejection: Rejection) -> Reject {
         self.reader.reject(origin, rejection)
     }
 
-    /// The position of the row at a line, with its cells. Passes over all rows before it.
+    /// Skips ahead to the row at `line`, and returns its position with its cells.
     ///
     /// # Errors
     /// When the input cannot be read.

@@ -23,11 +23,11 @@ use super::source::{Chunk, Source};
 pub struct Tally {
     started: Instant,
     bar: ProgressBar,
-    rejects: List,
-    /// What is not taken as the file says.
-    remarks: List,
+    rejects: Report,
+    /// The remarks: values that are not imported as written.
+    remarks: Report,
     sent: bool,
-    /// True when the cluster or the data folder is changed, not only compared.
+    /// Whether the run changes the cluster or the data directory, rather than only comparing.
     writes: bool,
     /// Whether the user stopped the import.
     pub stopped: bool,
@@ -35,41 +35,41 @@ pub struct Tally {
     pub counts: Counts,
 }
 
-/// Numbers of people, except where something else is named.
+/// The counts of a run. They count people unless noted otherwise.
 #[derive(Default, Serialize)]
 pub struct Counts {
-    /// Those who passed the check of `--check`.
+    /// People who passed `--check`.
     pub checked: u64,
-    /// Those added by this run.
+    /// People added by this run.
     pub created: u64,
-    /// Those who were registered already.
+    /// People who were already registered.
     pub existing: u64,
-    /// Those whose records were changed, or would be.
+    /// People whose records were changed, or would be.
     pub changed: u64,
     /// Skipped rows without a person: repeated headers, totals.
     pub passed_over: u64,
     /// Rows that the mapping leaves out because they are hidden or struck through.
     pub left_out: u64,
-    /// Those whose text was normalised to NFC.
+    /// People whose text was normalized to NFC.
     pub normalised: u64,
-    /// The registry's revision in the last answer.
+    /// The registry's revision in the last response.
     pub revision: u64,
 }
 
-/// A list of rows with something to tell, as NDJSON beside the input, and its summary.
-struct List {
+/// A report of rejects or remarks: an NDJSON file next to the input, and a summary of the causes.
+struct Report {
     path: PathBuf,
     file: Option<BufWriter<File>>,
     causes: Causes,
     rows: u64,
-    /// True when people are sent. A check goes on without the list if it cannot be written, for example beside a file on a share that is
-    /// read only.
+    /// Whether a write error is fatal, which it is when people are sent. `--check` continues without the file, for example if the
+    /// input is on a read-only share.
     is_needed: bool,
-    /// Why there is no list.
+    /// Why the file could not be written.
     unwritten: Option<String>,
 }
 
-impl List {
+impl Report {
     fn new(path: PathBuf) -> Self {
         Self { path, file: None, causes: Causes::default(), rows: 0, is_needed: false, unwritten: None }
     }
@@ -81,7 +81,7 @@ impl List {
             return Ok(());
         }
         let written = self.write(reject);
-        self.note(written)
+        self.check_write(written)
     }
 
     fn write(&mut self, reject: &Reject) -> io::Result<()> {
@@ -93,7 +93,7 @@ impl List {
         file.write_all(b"\n")
     }
 
-    fn note(&mut self, written: io::Result<()>) -> Result<(), Failure> {
+    fn check_write(&mut self, written: io::Result<()>) -> Result<(), Failure> {
         let Err(error) = written else { return Ok(()) };
         let why = format!("cannot write {}: {error}. Name another file with --rejects", self.path.display());
         if self.is_needed {
@@ -103,7 +103,7 @@ impl List {
         Ok(())
     }
 
-    /// Completes the list. If it has no row, that of an earlier run is emptied.
+    /// Flushes the file. If this run had no rows to report, truncates the file of an earlier run.
     fn finish(&mut self) -> Result<(), Failure> {
         let finished = match &mut self.file {
             Some(file) => file.flush(),
@@ -111,10 +111,10 @@ impl List {
             None if self.path.exists() => File::create(&self.path).map(drop),
             None => Ok(()),
         };
-        self.note(finished)
+        self.check_write(finished)
     }
 
-    /// Its path, if it has any row.
+    /// The path of the file, if any rows were written.
     fn written(&self) -> Option<String> {
         (self.rows != 0 && self.unwritten.is_none()).then(|| self.path.display().to_string())
     }
@@ -127,8 +127,8 @@ impl Tally {
         Self {
             started: Instant::now(),
             bar: progress_bar(length),
-            rejects: List::new(rejects.unwrap_or_else(|| beside(input, ".rejects.ndjson"))),
-            remarks: List::new(remarks),
+            rejects: Report::new(rejects.unwrap_or_else(|| beside(input, ".rejects.ndjson"))),
+            remarks: Report::new(remarks),
             sent: false,
             writes: false,
             stopped: false,
@@ -156,7 +156,7 @@ impl Tally {
         Ok(Some(chunk))
     }
 
-    /// Notes that people are sent to a cluster, and whether that changes it.
+    /// Records that people are sent to a cluster, and whether that changes the cluster.
     pub fn sends(&mut self, writes: bool) {
         (self.sent, self.writes) = (true, writes);
         (self.rejects.is_needed, self.remarks.is_needed) = (true, true);
@@ -169,7 +169,7 @@ impl Tally {
         self.counts.revision = self.counts.revision.max(revision);
     }
 
-    /// Lists what is not taken as the file says.
+    /// Records a remark: a value that is not imported as written.
     ///
     /// # Errors
     /// When the list cannot be written.
@@ -177,7 +177,7 @@ impl Tally {
         self.remarks.add(remark)
     }
 
-    /// What is not taken as the file says, one cause per line; empty if there is nothing.
+    /// A summary of the remarks, one cause per line; empty if there are none.
     pub fn remarks(&self) -> String {
         let (rows, causes) = (grouped(self.remarks.rows), self.remarks.causes.text());
         match (self.remarks.written(), &self.remarks.unwritten) {
@@ -196,7 +196,7 @@ impl Tally {
         self.bar.set_message(fill("{} people, {}/s", &[&grouped(people), &rate]));
     }
 
-    /// Shows the work after the last row beside the bar.
+    /// Shows, next to the progress bar, what is being done after the last row.
     pub fn does(&self, what: &'static str) {
         self.bar.set_message(tr(what));
     }
@@ -215,7 +215,7 @@ impl Tally {
         self.remarks.finish()
     }
 
-    /// The import was interrupted: describes which people are safe, and how to continue.
+    /// Adds to the failure that interrupted the import how many people are safe and how to resume.
     pub fn interrupted(&mut self, failure: Failure) -> Failure {
         self.bar.finish_and_clear();
         let done = grouped(self.done());
@@ -321,7 +321,7 @@ impl Tally {
     }
 }
 
-/// The file with this ending beside the input; for standard input, in the present folder.
+/// The path next to the input with this suffix appended; for standard input, a path in the current directory.
 pub fn beside(input: &Path, ending: &str) -> PathBuf {
     let input = if input == Path::new("-") { Path::new("import") } else { input };
     let mut name = input.as_os_str().to_owned();
@@ -338,12 +338,12 @@ pub fn progress_bar(length: Option<u64>) -> ProgressBar {
     ProgressBar::new(length).with_style(bar_style(&format!("{{bar:40}} {{percent:>3}}% {rest}")))
 }
 
-/// The most causes that are counted separately; a file usually has a few.
-const CAUSES: usize = 1_000;
-/// The most causes that are shown.
-const SHOWN: usize = 8;
+/// Maximum number of causes that are counted separately; a file usually has only a few.
+const MAX_CAUSES: usize = 1_000;
+/// Maximum number of causes that are shown.
+const MAX_SHOWN_CAUSES: usize = 8;
 
-/// The number of rejects by column and reason, and the first one of each.
+/// The number of rejects by column and message, with the first example of each.
 #[derive(Default)]
 struct Causes(BTreeMap<(String, String), (u64, Reject)>);
 
@@ -351,7 +351,7 @@ impl Causes {
     /// Counts a reject.
     pub fn add(&mut self, reject: &Reject) {
         let cause = (reject.field.clone(), reject.detail.clone());
-        if self.0.len() < CAUSES || self.0.contains_key(&cause) {
+        if self.0.len() < MAX_CAUSES || self.0.contains_key(&cause) {
             self.0.entry(cause).or_insert_with(|| (0, reject.clone())).0 += 1;
         }
     }
@@ -373,7 +373,8 @@ impl Causes {
     pub fn text(&self) -> String {
         let causes = self.sorted();
         let mut text = String::new();
-        for (rows, Reject { line, field, detail, sheet, written, .. }) in causes.iter().take(SHOWN) {
+        for (rows, Reject { line, field, detail, sheet, written, .. }) in causes.iter().take(MAX_SHOWN_CAUSES)
+        {
             let column = if field.is_empty() { String::new() } else { format!("{field:?}: ") };
             let written = if written.is_empty() { String::new() } else { format!(", written as {written}") };
             let rows = grouped(*rows);
@@ -385,8 +386,8 @@ impl Causes {
             let sheet = if sheet.is_empty() { String::new() } else { format!(" of sheet {sheet:?}") };
             text += &format!("{rows:>9} x {column}{detail} (first on line {line}{sheet}{written})\n");
         }
-        if causes.len() > SHOWN {
-            text += &format!("{:>9}   other causes: see the list\n", causes.len() - SHOWN);
+        if causes.len() > MAX_SHOWN_CAUSES {
+            text += &format!("{:>9}   other causes: see the list\n", causes.len() - MAX_SHOWN_CAUSES);
         }
         text
     }
@@ -397,9 +398,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_to_be_checked_only_because_an_earlier_list_stays() {
+    fn stale_remarks_file_is_not_reported() {
         let folder = tempfile::tempdir().unwrap();
-        // A folder stands for a list that cannot be emptied.
+        // A directory simulates a report file that cannot be truncated.
         std::fs::create_dir(folder.path().join("people.csv.remarks.ndjson")).unwrap();
         let mut tally = Tally::new(&folder.path().join("people.csv"), None, None);
         tally.finish(&[]).unwrap();

@@ -1,5 +1,6 @@
-//! Detects repeated people without a personal id in a file. They are identified by name, birth date, gender and
-//! parents, so if these are equal, the second one may be the same person or another.
+//! Detects duplicates among the people in a file who have no personal id. Such people are identified by name, birth date, gender
+//! and parents. If two rows agree on all of these, there is no way to tell whether they are the same person, so the second is
+//! rejected.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -9,8 +10,8 @@ use dancu_domain::text;
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
 
-/// The most people without a personal id in one file, which take about 30 MB.
-const MOST: usize = 1_000_000;
+/// Maximum number of people without a personal id in one file. This many take about 30 MB.
+const MAX_PEOPLE: usize = 1_000_000;
 
 /// The people without a personal id so far.
 #[derive(Default)]
@@ -23,13 +24,14 @@ impl Unnumbered {
     /// Adds a person without a personal id.
     ///
     /// # Errors
-    /// If an earlier line has an equal person, with its number; or if there are too many.
+    /// If an earlier line has an identical person, in which case the error includes that line's number; or if there are too many.
     pub fn add(&mut self, person: &Person, line: u64) -> Result<(), (Rejection, Option<u64>)> {
         if !person.personal_id.is_empty() {
             return Ok(());
         }
-        if self.lines.len() == MOST {
-            let detail = format!("an import takes {MOST} people without a personal id: divide the file");
+        if self.lines.len() == MAX_PEOPLE {
+            let detail =
+                format!("an import takes {MAX_PEOPLE} people without a personal id: divide the file");
             return Err((rejection(ErrorReason::TooLarge, "person.personal_id", detail), None));
         }
         let name = person.full_name().to_lowercase();

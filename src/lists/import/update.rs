@@ -1,4 +1,4 @@
-//! Updates registered people from a file: first shows the changes, then writes them.
+//! Updates existing records from a file. Without `--apply` this is a dry run that only lists the changes.
 //!
 //! ```text
 //! chunk -> read existing records -> changes by the policy -> FILE.changes.ndjson
@@ -7,8 +7,9 @@
 //!                              one batch: new people, and changes based on the revision that was read
 //! ```
 //!
-//! A change is based on the revision that was read. If the record has changed since, the row is rejected, and another
-//! run compares it again. So each batch has a new request id, and an interrupted import is run again from the start.
+//! Each change is conditional on the record revision that was read. If the record has changed since, the row is rejected, and the
+//! next run compares it again. Each batch therefore has a new request id, and an interrupted update is simply rerun from the
+//! start.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -32,7 +33,7 @@ use super::tally::{Tally, beside};
 
 /// How to treat existing people.
 #[derive(Clone, Copy)]
-pub struct How {
+pub struct UpdateMode {
     /// Which value wins.
     pub policy: Policy,
     /// Whether changes are written, not only shown.
@@ -44,7 +45,7 @@ pub struct Update<'a> {
     client: &'a Client,
     source: &'a mut Source,
     tally: &'a mut Tally,
-    how: How,
+    how: UpdateMode,
     list: PathBuf,
     changes: Option<BufWriter<File>>,
     /// The number of records that change, by field.
@@ -61,13 +62,13 @@ struct Work {
 }
 
 impl<'a> Update<'a> {
-    /// An update from this file. The list of changes is saved beside it.
+    /// An update from this file. The list of changes is saved next to it.
     pub fn new(
         client: &'a Client,
         source: &'a mut Source,
         tally: &'a mut Tally,
         file: &Path,
-        how: How,
+        how: UpdateMode,
     ) -> Self {
         tally.sends(how.apply);
         let list = beside(file, ".changes.ndjson");

@@ -1,4 +1,4 @@
-//! Finds the columns of a mapping in a table.
+//! Binds a mapping to a table: locates each mapped column by its header, and checks the mapping against the column statistics.
 
 use dancu_domain::text;
 use dancu_ui::Failure;
@@ -10,19 +10,19 @@ use super::super::values::dates::Order;
 use super::{Mapping, title, written_in};
 use crate::import::values::numbers::Codes;
 
-/// The advice for dates in which a spreadsheet exchanged day and month.
+/// The error message for dates whose day and month a spreadsheet has swapped.
 const EXCHANGED: &str = "a spreadsheet with the settings of another country exchanged day and month in these dates: those that it stores as dates \
      all have a day up to 12, and those that it left as text a later one. Give the column the format of text at its source and save \
      again; or add exchanged_days = true to the mapping, and they are exchanged back. If they are right, add exchanged_days = false";
 
-/// Whether a title says that the column also contains the middle name.
+/// Whether a column header says that the column also contains the middle name.
 pub fn has_middle_name(name: &str) -> bool {
     let name: String = text::plain(name).collect();
     ["dem", "lot"].iter().any(|middle| name.contains(middle))
 }
 
 impl Mapping {
-    /// How many titles in a row match the mapping's columns.
+    /// The number of cells in a row that match the headers of the mapping's columns.
     pub fn known(&self, row: &[String]) -> usize {
         let filled: Vec<String> = row.iter().filter(|name| !name.trim().is_empty()).cloned().collect();
         let titles = self.titles(&filled);
@@ -31,7 +31,7 @@ impl Mapping {
         names.iter().filter(|name| !name.is_empty() && !places(&titles, name).is_empty()).count()
     }
 
-    /// The normalised titles of a row, converted to Unicode if the mapping names an encoding.
+    /// The normalized column headers of a row, converted to Unicode if the mapping specifies an encoding.
     fn titles(&self, row: &[String]) -> Vec<String> {
         let named = |name: &String| {
             let plain = title(name);
@@ -48,7 +48,7 @@ impl Mapping {
         row.iter().map(named).collect()
     }
 
-    /// Finds the columns in the header of a table, and applies the results of the survey.
+    /// Locates the columns in a table's header, and applies the survey's column statistics.
     ///
     /// # Errors
     /// If header and mapping do not have the same columns.
@@ -120,7 +120,7 @@ impl Mapping {
         }
     }
 
-    /// Applies the survey of all rows to the columns.
+    /// Applies the survey's statistics to the columns.
     fn learn(&mut self, survey: &Survey) -> Result<(), String> {
         for column in &mut self.columns {
             let Some(shown) = survey.columns.get(column.position) else { continue };
@@ -156,7 +156,7 @@ impl Mapping {
     }
 }
 
-/// The positions of a title. If several columns have the same title, `[2]` after it names the second one.
+/// The positions of the columns with this header. If several columns share a header, the suffix `[2]` selects the second.
 fn places(titles: &[String], name: &str) -> Vec<usize> {
     let all = |name: &str| -> Vec<usize> {
         let same = |test: &dyn Fn(&String) -> bool| {
@@ -176,7 +176,7 @@ fn places(titles: &[String], name: &str) -> Vec<usize> {
     numbered().into_iter().collect()
 }
 
-/// Whether two titles are equal, ignoring case.
+/// Whether two column headers are equal, ignoring case.
 fn is(one: &str, other: &str) -> bool {
     one == other || one.to_lowercase() == other.to_lowercase()
 }

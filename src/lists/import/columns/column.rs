@@ -1,4 +1,4 @@
-//! One column: converts its cells to values, and puts them into a person.
+//! One mapped column: converts its cells to values, and stores them in a person's JSON form.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};
@@ -14,7 +14,7 @@ use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN, Options, Reader
 
 /// A column of a table, from the mapping.
 pub struct Column {
-    /// Its title.
+    /// The column header.
     pub name: String,
     /// Its position in a row.
     pub position: usize,
@@ -26,14 +26,14 @@ pub struct Column {
     pub marks: bool,
     /// Evidence for the encoding of its text, from all rows.
     pub letters: Evidence,
-    /// Whether a spreadsheet exchanged day and month in the dates that it stores as such.
+    /// Whether a spreadsheet swapped day and month in the cells that it stores as dates.
     pub exchanged: bool,
-    /// The value of the field where the column has any.
+    /// If set, the value that the field gets in every row in which this column is not empty.
     filled: Option<String>,
 }
 
 impl Column {
-    /// Makes a column from its entry in the mapping. The error explains an invalid entry.
+    /// Creates a column from its entry in the mapping. The error explains an invalid entry.
     pub fn new(
         name: String,
         entry: Detailed,
@@ -41,7 +41,7 @@ impl Column {
         lost_zeros: bool,
     ) -> Result<Self, String> {
         let Detailed { mut field, dates: own, words, separator, filled } = entry;
-        // If the title says that a column of family names also contains the middle name, that overrides the mapping.
+        // If the column header says that a column of family names also contains the middle name, that overrides the mapping.
         if field == "birth_name.family" && bind::has_middle_name(&name) {
             field = FAMILY_AND_MIDDLE.to_owned();
         }
@@ -61,7 +61,7 @@ impl Column {
         Ok(Self { name, position: 0, places, reader, marks, letters, exchanged: false, filled })
     }
 
-    /// The field that both columns contain although only one may: its name, and this column's.
+    /// If both columns set the same field although only one may, returns this column's name and the field.
     pub fn contradicts(&self, other: &Self) -> Option<(String, String)> {
         let both = other.places.iter().find(|place| self.places.iter().any(|own| own.meets(place)))?;
         let marks = self.marks && other.marks && self.places[0].text() == both.text();
@@ -77,7 +77,7 @@ impl Column {
         }
         let is_stored = || match cell {
             Cell::Day(_) => true,
-            Cell::Text(text) => dates::day_behind_year(bare(text)).is_some(),
+            Cell::Text(text) => dates::day_of_iso_date(bare(text)).is_some(),
             Cell::Refused(..) => false,
         };
         let value = self.read(cell, asked)?;
@@ -99,7 +99,7 @@ impl Column {
         }
     }
 
-    /// The text in Unicode, if it must be converted. Text in an encoding that the mapping does not name is rejected.
+    /// Converts a string to Unicode if necessary. Text in a legacy encoding that the mapping does not specify is rejected.
     fn letters(&self, text: &str, asked: Option<Legacy>) -> Result<Option<String>, Rejection> {
         let refuse = |detail: String| Err(rejection(ErrorReason::NameCharset, "", detail));
         if legacy::has_lost_letters(text) || (self.letters.lost() && text.contains('?')) {
@@ -114,7 +114,7 @@ impl Column {
         }
     }
 
-    /// Puts a value into the person.
+    /// Stores a value in the person's JSON form.
     pub fn put(&self, value: Value, tree: &mut Value) -> Result<(), Rejection> {
         if let [place] = &self.places[..] {
             let slot = place.slot(tree);
@@ -136,7 +136,7 @@ impl Column {
     }
 }
 
-/// A date with day and month exchanged, where that is a date.
+/// Swaps a date's day and month, if the day can be a month.
 fn exchanged(value: Value) -> Value {
     let date = value.as_str().and_then(|text| text.parse::<PartialDate>().ok());
     match date {

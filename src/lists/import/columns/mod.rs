@@ -1,17 +1,17 @@
-//! The mapping from the columns of a table to the fields of a person, with their formats.
+//! Mappings, which assign the columns of a table to the fields of a person and specify their formats.
 //!
 //! ```text
 //! mapping.toml -> Mapping::load -> bind(header) -> person(row)       column -> field
 //!                                                  column(field)     a rejected field -> its column
 //! ```
 //!
-//! `mapping.toml` in the parent folder is documentation and example; `dancu import --help` prints it. A mapping that
-//! names an unknown column or field, or omits a column of the file, is rejected before anything is sent.
+//! `mapping.toml` in the parent directory is both documentation and example; `dancu import --help` prints it. A mapping that
+//! lists an unknown column or field, or omits a column of the file, is rejected before anything is sent.
 //!
-//! * `bind.rs`: finds the columns by their titles.
-//! * `column.rs`: converts the cells of a column, and puts the values into a person.
-//! * `parts.rs`: derives values from several fields together.
-//! * `titles.rs`, `usual.rs`: generate a mapping from the usual titles.
+//! * `bind.rs` locates the columns by their headers (`titles` in the code).
+//! * `column.rs` converts the cells of a column, and stores the values in a person.
+//! * `parts.rs` derives values that depend on several fields.
+//! * `titles.rs` and `usual.rs` infer a mapping from well-known column headers.
 
 mod bind;
 mod column;
@@ -40,15 +40,15 @@ use super::values::words::examples;
 
 /// A mapping; usable once it is bound to the header of a table.
 pub struct Mapping {
-    /// Its file name, for messages.
+    /// The mapping's file name, for messages.
     file: String,
-    /// Its text, from which the name of an import is computed.
+    /// The mapping's source text, which is hashed into the name of an import.
     pub text: String,
-    /// The delimiter, if it names one.
+    /// The delimiter, if the mapping specifies one.
     pub delimiter: Option<u8>,
-    /// The sheets of a workbook, if it names any.
+    /// The sheets of a workbook, if the mapping specifies any.
     pub sheets: Vec<String>,
-    /// The marks of rows that are left out.
+    /// Rows with these marks (hidden, struck out) are skipped.
     pub left_out: Vec<Mark>,
     exchanged_days: Option<bool>,
     legacy: Option<Legacy>,
@@ -58,7 +58,7 @@ pub struct Mapping {
     constants: Vec<(FieldPath, Value)>,
 }
 
-/// List items without a value in a row, which were removed, so that later items moved up.
+/// The list items, as (field, index), that had no value in a row and were removed, shifting later items up.
 pub type Absent = Vec<(String, usize)>;
 
 impl Mapping {
@@ -87,7 +87,7 @@ impl Mapping {
         let mut columns: Vec<Column> = Vec::new();
         for (name, entry) in parsed.columns {
             let entries = entry.fields();
-            // Such a column stands for one of several values, so that another column may have the same fields.
+            // Such a column stands for one of several alternatives, so another column may set the same fields.
             let is_one_of = entries.iter().any(|entry| entry.filled.is_some());
             for entry in entries {
                 let column = Column::new(title(&name), entry, parsed.dates.as_ref(), parsed.lost_zeros);
@@ -121,15 +121,15 @@ impl Mapping {
         })
     }
 
-    /// Whether it leaves the columns to their titles.
+    /// Whether the mapping lists no columns, so that they must be inferred from their headers.
     pub fn has_no_columns(&self) -> bool {
         self.columns.is_empty()
     }
 
-    /// Takes what it does not say from another mapping, which was generated for the table.
+    /// Fills in everything that this mapping omits from a mapping that was generated for the table.
     ///
     /// # Errors
-    /// If the two do not fit together.
+    /// If the merged mapping is invalid.
     pub fn complete(&mut self, generated: &str) -> Result<(), Failure> {
         let table = |text: &str| toml::from_str::<toml::Table>(text.trim_start_matches('\u{FEFF}'));
         let both = table(generated).and_then(|mut all| {
@@ -146,7 +146,8 @@ impl Mapping {
         Ok(())
     }
 
-    /// Whether its columns have values that may be taken otherwise than a row says: addresses, and roles in a household.
+    /// Whether any column can produce a remark, which reports a value that is not imported as written. Addresses and household
+    /// roles can.
     pub fn may_remark(&self) -> bool {
         let places = || self.columns.iter().flat_map(|column| &column.places).map(FieldPath::text);
         places().any(|place| {
@@ -165,10 +166,10 @@ impl Mapping {
         self.columns.iter().filter(names).map(|column| column.position).collect()
     }
 
-    /// The person of a row. What is not taken as the row says is added to the remarks, with the column.
+    /// Converts a row to a person. Values that are not imported as written are reported in `remarks`, with their column.
     ///
     /// # Errors
-    /// Their field is the invalid column.
+    /// A rejection whose `field` is the name of the invalid column.
     pub fn person(&self, row: &[Cell], remarks: &mut Vec<Rejection>) -> Result<(Person, Absent), Rejection> {
         let mut tree = Value::Object(serde_json::Map::new());
         for column in &self.columns {
@@ -219,7 +220,7 @@ impl Mapping {
         found.map_or(field, |(column, _)| column.name.clone())
     }
 
-    /// The format of a cell, without its content.
+    /// The format of a cell with its content masked.
     pub fn form(&self, column: &str, row: &[Cell]) -> Option<String> {
         let column = self.columns.iter().find(|known| known.name == column)?;
         let written = form(row.get(column.position)?.text());
@@ -227,10 +228,10 @@ impl Mapping {
     }
 }
 
-/// The advice for lost letters.
+/// The error message for letters that were replaced by question marks.
 pub const LOST_LETTERS: &str = "letters were lost when the file was saved, and question marks stand for them: save it again at its source, as CSV UTF-8";
 
-/// The advice for text in an old encoding.
+/// The error message for text in a legacy encoding.
 pub fn written_in(legacy: Legacy) -> String {
     let word = legacy.word();
     let name = word.to_uppercase();
@@ -239,7 +240,8 @@ pub fn written_in(legacy: Legacy) -> String {
     )
 }
 
-/// If several columns mark one field, only words of the mapping apply: 1 under "Nữ" does not mean male.
+/// If several columns mark the same field, only the mapping's own words apply: a 1 in the column "Nữ" (female) does not mean
+/// male.
 fn only_own_words(columns: &mut [Column]) {
     for at in 0..columns.len() {
         let place = columns[at].places[0].text().to_owned();
@@ -256,7 +258,7 @@ fn delimiter(stated: char) -> Result<u8, String> {
     fit.and_then(|c| u8::try_from(c).ok()).ok_or_else(|| problem.to_owned())
 }
 
-/// The old encoding with this name; `None` for UTF-8 and encodings that are detected automatically.
+/// The legacy encoding with this name; `None` for UTF-8 and encodings that are detected automatically.
 fn encoding(name: &str) -> Result<Option<Legacy>, String> {
     let lower = name.to_lowercase();
     if ["utf-8", "utf8", "utf-16", "windows-1258"].contains(&lower.as_str()) {
@@ -324,12 +326,12 @@ fn before_closing(field: &str, absent: &Absent) -> String {
     format!("{list}[{position}]{rest}")
 }
 
-/// Normalises a title for comparison: one Unicode form, and single spaces instead of other white space and line breaks.
+/// Normalizes a column header for comparison: NFC, with each run of white space and line breaks replaced by one space.
 pub fn title(text: &str) -> String {
     text.nfc().collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// The file.
+/// The contents of a mapping file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
@@ -348,7 +350,7 @@ pub struct File {
     /// Whether people whose name or number is struck through are imported.
     #[serde(default = "yes")]
     pub struck_out_rows: bool,
-    /// Whether a spreadsheet exchanged day and month in the dates that it stores as such.
+    /// Whether a spreadsheet swapped day and month in the cells that it stores as dates.
     pub exchanged_days: Option<bool>,
     /// Whether to restore leading zeros that a spreadsheet removed.
     #[serde(default)]
@@ -358,7 +360,7 @@ pub struct File {
     /// Columns to ignore.
     #[serde(default)]
     pub ignored: Vec<String>,
-    /// Columns and their fields; without any, those that the titles name are used.
+    /// Columns and their fields. If empty, they are inferred from the column headers.
     #[serde(default)]
     pub columns: BTreeMap<String, Entry>,
     /// Fields with the same value in every row.
@@ -391,12 +393,12 @@ pub struct Detailed {
     pub field: String,
     /// Patterns of dates.
     pub dates: Option<Vec<String>>,
-    /// Texts and their meanings.
+    /// Strings that cells may contain, and the values that they stand for.
     #[serde(default)]
     pub words: BTreeMap<String, String>,
     /// The separator of list items.
     pub separator: Option<String>,
-    /// The value of the field in every row with something in this column.
+    /// The value that the field gets in every row in which this column is not empty.
     pub filled: Option<String>,
 }
 

@@ -1,5 +1,5 @@
-//! Derives values from several fields together: the unit of an address from its text, and the number of a card from the
-//! personal id.
+//! Derives values that depend on several fields: the administrative unit of an address from its text, and the number of an
+//! identity card from the personal id.
 
 use dancu_domain::units::{self, ADDRESS_FIELDS, Named, Written};
 use dancu_proto::error::rejection;
@@ -15,12 +15,12 @@ const CARDS: [&str; 2] = ["citizen_id_card", "identity_card"];
 /// The remark on an address whose commune is unknown.
 const COARSE: &str =
     "names no known commune: only the province, or the district of before July 2025, is taken as its unit";
-/// The remark on an address with the code of another unit.
+/// The remark on an address whose text contradicts its unit code.
 const ANOTHER: &str = "names another unit than the code beside it, which is taken";
 /// The remark on a role without a household.
 const NO_HOUSEHOLD: &str = "a role without the number of the household: it is not taken";
 
-/// Completes a person in JSON before it is parsed. What is not taken as the row says is added to the remarks.
+/// Completes a person's JSON form before it is parsed. Values that are not imported as written are reported in `remarks`.
 ///
 /// # Errors
 /// The invalid field.
@@ -65,7 +65,7 @@ fn text<'a>(part: &'a Value, field: &str) -> &'a str {
     part.get(field).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Sets the unit that the text of an address names, and takes the names of units off the text.
+/// Sets an address's unit from its text, and removes the names of units from the text.
 fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Result<(), Rejection> {
     if !matches!(text(address, "country"), "" | "VN") {
         return Ok(());
@@ -79,7 +79,7 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
     let found = match code {
         "" if detail.is_empty() => return Ok(()),
         "" => {
-            // An edition that the mapping states for all rows may not be that of this one.
+            // The edition that the mapping specifies for all rows may be wrong for this row.
             let stated = read(detail, edition).filter(|found| found.unit.code.len() == 5);
             let found = stated.or_else(|| read(detail, UnitEdition::Unspecified)).ok_or_else(|| {
                 let detail = format!(
@@ -146,7 +146,7 @@ mod tests {
             ),
             (json!({"unit_code": "Bắc Ninh", "unit_edition": "v63"}), "27", "v63", ""),
             (json!({"unit_code": "Số 1, Phường Bạch Mai, Hà Nội"}), "00292", "v34", "Số 1"),
-            // The mapping names an edition for all rows.
+            // The mapping specifies an edition for all rows.
             (json!({"detail": "P. Phúc Xá, Q. Ba Đình, Hà Nội", "unit_edition": "v34"}), "00001", "v63", ""),
         ] {
             let (tree, remarks) = remarked(json!({"permanent_residence": address})).unwrap();
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_taken_otherwise_is_remarked() {
+    fn values_not_imported_as_written_get_a_remark() {
         for (tree, field) in [
             (
                 json!({"permanent_residence": {"detail": "Tổ 2, Phường Suối Đá, Tỉnh Đồng Nai"}}),
@@ -177,7 +177,7 @@ mod tests {
         ] {
             assert_eq!(remarked(tree.clone()).unwrap().1, [field], "{tree}");
         }
-        // A hospital is no commune, and a role with its household is taken.
+        // A hospital is not reported as an unknown commune, and a role that has a household is imported.
         let hospital = json!({"birth_place": {"detail": "Bệnh viện Bạch Mai, Hà Nội"}, "household_role": "head", "residence_file_no": "1"});
         let (tree, remarks) = remarked(hospital).unwrap();
         assert!(remarks.is_empty() && text(&tree, "household_role") == "head", "{remarks:?}");

@@ -1,4 +1,5 @@
-//! Generates a mapping from the usual titles of Vietnamese lists, for the user to review.
+//! Infers a mapping from the column headers that are common in Vietnamese lists, and generates a mapping file for the user to
+//! review.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,18 +16,18 @@ use super::super::reading::survey::{Column, Survey};
 use super::super::values::dates::Order;
 use super::super::values::{text as cells, words};
 use super::title;
-use super::usual::{BESIDE, MARKS, TITLES};
+use super::usual::{IMPLIED_CONSTANTS, MARKS, TITLES};
 
-/// A recognised column.
+/// A column and the meaning that was inferred for it.
 #[derive(serde::Serialize)]
 pub struct Understood {
-    /// Its title.
+    /// The column header.
     pub column: String,
     /// The field; empty if the column is not imported.
     pub field: String,
     /// The format of its first cells.
     pub written: String,
-    /// Why a column with a usual title is not imported.
+    /// Why the column is not imported although its header is recognized.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub why: &'static str,
 }
@@ -38,23 +39,23 @@ pub struct Guess {
     pub columns: Vec<Understood>,
 }
 
-/// Fields that the user gives to columns, by their titles; an empty one leaves the column out.
+/// The user's overrides: a field for each column header. An empty field excludes the column.
 pub type Corrections = BTreeMap<String, String>;
 
-/// The fields that a title can name.
+/// The fields that can be inferred from a column header.
 pub fn fields_of_titles() -> impl Iterator<Item = &'static str> {
     TITLES.iter().map(|(field, _)| *field)
 }
 
-/// What a table shows of its columns.
-pub struct Shown<'a> {
+/// The information about a table from which a mapping is inferred.
+pub struct TableSample<'a> {
     pub corrections: &'a Corrections,
     pub header: &'a Header,
-    /// Its first rows.
+    /// The table's first rows.
     pub rows: &'a [Vec<String>],
-    /// All rows.
+    /// Column statistics over all rows.
     pub survey: &'a Survey,
-    /// The marks of some rows.
+    /// The kinds of marks (hidden, struck out) that occur in the table.
     pub marks: Vec<Mark>,
 }
 
@@ -64,17 +65,17 @@ const NO_HOUSEHOLD: &str = "no column has the number of the household";
 /// Why an address is not imported.
 const NO_PROVINCE: &str = "some rows name no province: a constant of the mapping can say it for all";
 
-/// Whether a title is that of a name or a personal id.
+/// Whether a column header denotes a name or a personal id.
 pub fn is_naming(name: &str) -> bool {
     field_of(name).is_some_and(|field| field == "personal_id" || field.starts_with("birth_name"))
 }
 
-/// The number of usual titles in a row.
+/// The number of well-known column headers in a row.
 pub fn known(row: &[String]) -> usize {
     row.iter().filter(|name| field_of(name).is_some()).count()
 }
 
-/// The old encoding that turns the titles of a row into usual ones, if they are not usual as they are.
+/// The legacy encoding, if any, whose conversion turns cells of this row into well-known column headers.
 pub fn encoding(row: &[String]) -> Option<Legacy> {
     let converted = |legacy: Legacy| row.iter().filter_map(|name| legacy.convert(name)).collect::<Vec<_>>();
     Legacy::ALL.into_iter().find(|legacy| known(&converted(*legacy)) > 0)
@@ -90,9 +91,9 @@ fn field_of(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Generates a mapping from what a table shows. `file` is the table's name in the mapping.
-pub fn guess(file: &str, shown: &Shown<'_>, encoding: Option<Legacy>) -> Guess {
-    let Shown { header, rows, survey, .. } = shown;
+/// Infers a mapping for a table. `file` is the table's name in the mapping's comment.
+pub fn guess(file: &str, shown: &TableSample<'_>, encoding: Option<Legacy>) -> Guess {
+    let TableSample { header, rows, survey, .. } = shown;
     let titles: Vec<String> = header.titles.iter().map(|name| title(name)).collect();
     let (fields, reasons) = fields(&titles, shown, encoding);
     let written = |at: usize| rows.iter().filter_map(|row| row.get(at)).find(|cell| !cell.trim().is_empty());
@@ -112,18 +113,19 @@ pub fn guess(file: &str, shown: &Shown<'_>, encoding: Option<Legacy>) -> Guess {
     Guess { columns: columns.collect(), text: mapping(file, &titles, &fields, shown, encoding) }
 }
 
-/// The field of each column, and why a usual one is left out; both empty for others.
+/// For each column, its field and, if its header is recognized but it is excluded, the reason. Each is empty where it does not
+/// apply.
 fn fields(
     titles: &[String],
-    shown: &Shown<'_>,
+    shown: &TableSample<'_>,
     encoding: Option<Legacy>,
 ) -> (Vec<&'static str>, Vec<&'static str>) {
-    let Shown { rows, survey, corrections, .. } = shown;
+    let TableSample { rows, survey, corrections, .. } = shown;
     let unicode =
         |name: &String| encoding.and_then(|legacy| legacy.convert(name)).unwrap_or_else(|| name.clone());
     let field = |name: &String| match corrections.get(name) {
         Some(field) => fields_of_titles().find(|known| known == field),
-        // A field that was given to another column is that one's.
+        // If the user assigned this field to another column, that column gets it.
         None => field_of(&unicode(name)).filter(|field| !corrections.values().any(|given| given == field)),
     };
     let mut fields: Vec<&str> = titles.iter().map(|name| field(name).unwrap_or_default()).collect();
@@ -137,7 +139,7 @@ fn fields(
                 .filter(|cell| !cell.is_empty())
         };
         let known = |cell: &str| words::ethnicity(cell).is_ok() && cell.contains(char::is_alphabetic);
-        // The export of wards has no title above the ethnicities.
+        // The files that wards export have no header above the ethnicity column.
         if titles[at].is_empty() && cells().next().is_some() && cells().all(known) {
             *field = "ethnicity";
         }
@@ -176,7 +178,8 @@ fn fields(
     (fields, reasons)
 }
 
-/// Whether a column under "Nam" or "Nữ" has the year or date of birth, as lists of associations do, and no mark.
+/// Whether a column headed "Nam" (male) or "Nữ" (female) holds the year or date of birth instead of a tick, as in the lists of
+/// associations.
 fn gives_years(fields: &[&str], survey: &Survey, at: usize) -> bool {
     let has_dates = survey.columns.get(at).is_some_and(|column| column.dates() * 2 > column.filled);
     has_dates && !fields.contains(&"birth_date")
@@ -186,12 +189,12 @@ fn quoted(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
 }
 
-/// The text of a mapping.
+/// Renders the mapping file.
 fn mapping(
     file: &str,
     titles: &[String],
     fields: &[&str],
-    shown: &Shown<'_>,
+    shown: &TableSample<'_>,
     encoding: Option<Legacy>,
 ) -> String {
     let survey = shown.survey;
@@ -231,7 +234,7 @@ fn mapping(
         }
     }
     add(format_args!("\n# {}\n[constants]", tr("The same in every row that has something for it.")));
-    for (part, constant, value) in BESIDE {
+    for (part, constant, value) in IMPLIED_CONSTANTS {
         if fields.iter().any(|field| field.starts_with(part)) {
             add(format_args!("{} = {}", quoted(constant), quoted(value)));
         }
@@ -239,8 +242,8 @@ fn mapping(
     text
 }
 
-/// The settings of a mapping above its columns.
-fn settings(fields: &[&str], shown: &Shown<'_>, encoding: Option<Legacy>) -> String {
+/// Renders the settings that precede the columns in the mapping file.
+fn settings(fields: &[&str], shown: &TableSample<'_>, encoding: Option<Legacy>) -> String {
     let survey = shown.survey;
     let of = |field: &str| fields.iter().position(|known| *known == field).map(|at| &survey.columns[at]);
     let mut lines: Vec<String> = Vec::new();
@@ -275,7 +278,7 @@ fn settings(fields: &[&str], shown: &Shown<'_>, encoding: Option<Legacy>) -> Str
     lines.join("\n")
 }
 
-/// The name of a column in a mapping. If several have the same title, later ones get a number.
+/// The name of a column in a mapping. If several have the same column header, later ones get a number.
 fn named(titles: &[String], at: usize) -> String {
     let before = titles[..at].iter().filter(|name| **name == titles[at]).count();
     if before == 0 || titles[at].is_empty() {

@@ -1,8 +1,8 @@
-//! The usual titles of Vietnamese lists, and their fields.
+//! Well-known column headers of Vietnamese lists, and the fields that they map to.
 
 use super::super::values::FAMILY_AND_MIDDLE;
 
-/// Fields and their titles, without case, diacritics, spaces and signs. Commas divide the titles.
+/// Each field with its comma-separated column headers, which are written without case, diacritics, spaces and punctuation.
 pub const TITLES: [(&str, &str); 35] = [
     (
         "personal_id",
@@ -53,8 +53,8 @@ pub const TITLES: [(&str, &str); 35] = [
     ("extensions[0].value.text", "nghenghiep"),
 ];
 
-/// Constants that accompany a field.
-pub const BESIDE: [(&str, &str, &str); 11] = [
+/// Constants that a generated mapping adds for a field: (field prefix, constant, value).
+pub const IMPLIED_CONSTANTS: [(&str, &str, &str); 11] = [
     ("permanent_residence.unit_code", "permanent_residence.unit_edition", "v34"),
     ("relations[0]", "relations[0].kind", "father"),
     ("relations[1]", "relations[1].kind", "mother"),
@@ -68,5 +68,5 @@ pub const BESIDE: [(&str, &str, &str); 11] = [
     ("extensions[0]", "extensions[0].name", "occupation"),
 ];
 
-/// Marks in a column for one gender.
+/// Tick marks in a column that stands for one gender.
 pub const MARKS: [&str; 6] = ["x", "1", "v", "+", "✓", "*"];

@@ -1,8 +1,8 @@
-//! Text in encodings older than Unicode: detection and conversion.
+//! Detects and converts Vietnamese text in legacy encodings that predate Unicode.
 //!
-//! A VNI or TCVN3 font displays Vietnamese letters for the codes of other letters. If such text is copied into a
-//! Unicode file, it has those other letters: `Nguyeãn Vaên Löïc` is Nguyễn Văn Lực. A check of characters cannot detect
-//! this, because each of them occurs in some name. But the words are not Vietnamese syllables, and become syllables
+//! A VNI or TCVN3 font displays Vietnamese letters in place of other Latin letters. When such text is copied into a Unicode file,
+//! it shows those other letters: `Nguyeãn Vaên Löïc` is Nguyễn Văn Lực. Checking the characters cannot detect this, because each
+//! of them occurs in some real name. Detection therefore works on words: they are not Vietnamese syllables, but become syllables
 //! when they are converted.
 //!
 //! | encoding | one letter is | Nguyễn Đức |
@@ -21,7 +21,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use dancu_ui::language::syllable::is_syllable;
 
-/// Old encodings, and one kind of garbled text.
+/// Legacy encodings, and one kind of mojibake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Legacy {
     /// The VNI fonts.
@@ -38,7 +38,7 @@ impl Legacy {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::Vni, Self::Tcvn3, Self::Viscii, Self::Twice];
 
-    /// Its name in a mapping.
+    /// The encoding's name in a mapping.
     pub fn word(self) -> &'static str {
         ["vni", "tcvn3", "viscii", "utf-8-as-windows-1252"][self as usize]
     }
@@ -61,9 +61,9 @@ impl Legacy {
         (converted != text).then_some(converted)
     }
 
-    /// The encoding of a text, if a word is not a syllable but becomes one by conversion.
+    /// Detects the encoding of a string from words that are not syllables but become syllables when converted.
     pub fn of(text: &str) -> Option<Self> {
-        if text.is_ascii() || text.contains(is_later) {
+        if text.is_ascii() || text.contains(is_unicode_only) {
             return None;
         }
         let strange: Vec<&str> = words(text).filter(|word| !word.is_ascii() && !is_syllable(word)).collect();
@@ -88,8 +88,8 @@ impl Legacy {
     }
 }
 
-/// Whether a character is a Vietnamese letter or mark that never occurs in text of an old encoding.
-fn is_later(c: char) -> bool {
+/// Whether a character is a Vietnamese letter or mark that never occurs in text of a legacy encoding.
+fn is_unicode_only(c: char) -> bool {
     matches!(c, '\u{1EA0}'..='\u{1EF9}' | '\u{0300}'..='\u{0323}' | 'ă' | 'Ă' | 'đ' | 'Đ' | 'ơ' | 'Ơ' | 'ư' | 'Ư' | 'ĩ' | 'Ĩ' | 'ũ' | 'Ũ')
 }
 
@@ -106,8 +106,8 @@ fn by_code(text: &str, letter: fn(u8) -> Option<char>) -> Option<String> {
     text.chars().map(|c| if c.is_ascii_graphic() || c == ' ' { Some(c) } else { letter(code(c)?) }).collect()
 }
 
-/// The capital fonts of TCVN3 display small letters as capitals. So if all other letters are capitals, these become
-/// capitals too.
+/// TCVN3 has separate fonts that display lower-case codes as capitals. So if all ASCII letters are upper case, the converted
+/// letters are made upper case too.
 fn capitals(text: &str, converted: String) -> String {
     let mut letters = text.chars().filter(char::is_ascii_alphabetic).peekable();
     let capital = letters.peek().is_some() && letters.all(|c| c.is_ascii_uppercase());
@@ -119,16 +119,16 @@ fn capitals(text: &str, converted: String) -> String {
 }
 
 /// The words of a text with more than one character, because a dash is not a word. Only ASCII characters separate
-/// words: others may be letters of an old encoding.
+/// words: others may be letters of a legacy encoding.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic())
         .filter(|word| word.chars().nth(1).is_some())
 }
 
-/// Evidence from all texts of a column.
+/// Evidence of the encoding, collected from all cells of a column.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Evidence {
-    /// Words with a letter that occurs in no old encoding.
+    /// Words with a letter that occurs in no legacy encoding.
     unicode: u64,
     /// Words that become syllables, for each of [`Legacy::ALL`].
     legacy: [u64; 4],
@@ -143,7 +143,7 @@ impl Evidence {
             return;
         }
         for word in words(text).filter(|word| !word.is_ascii()) {
-            if word.contains(is_later) {
+            if word.contains(is_unicode_only) {
                 self.unicode += 1;
             } else if !is_syllable(word) {
                 Legacy::becoming(word).for_each(|legacy| self.legacy[legacy as usize] += 1);
@@ -151,8 +151,8 @@ impl Evidence {
         }
     }
 
-    /// The encoding of most texts. It then also applies to words that happen to be syllables without conversion ("Hoà"
-    /// for Hồ).
+    /// The prevailing legacy encoding of the column, if any. It also applies to words that happen to be syllables without
+    /// conversion ("Hoà" for Hồ).
     pub fn most(&self) -> Option<Legacy> {
         let (at, most) = self.legacy.iter().enumerate().max_by_key(|(at, count)| (**count, 4 - at))?;
         (*most * 2 > self.unicode && *most > 0).then(|| Legacy::ALL[at])
@@ -163,7 +163,7 @@ impl Evidence {
         self.unicode > 0 && self.most().is_none()
     }
 
-    /// Whether letters were lost when the texts were saved.
+    /// Whether letters were lost when the file was saved.
     pub fn lost(&self) -> bool {
         self.lost > 0
     }

@@ -1,12 +1,12 @@
-//! The code tables of the old encodings.
+//! The code tables of the legacy encodings.
 
 use dancu_ui::language::syllable::{ACUTE, DOT, GRAVE, HOOK, TILDE};
-/// The letters of TCVN3 from code A1 on; a dot for an unused code. Capitals with a tone have no code: a font of
-/// capitals displays them.
+/// The letters of TCVN3, starting at code 0xA1; a dot marks an unused code. Capitals with a tone mark have no code, because a
+/// separate upper-case font displays them.
 const TCVN3: &str = "ĂÂÊÔƠƯĐăâêôơưđ······àảãáạ·ằẳẵắ·······ặầẩẫấậè·ẻẽ\
     éẹềểễếệìỉ···ĩíịò·ỏõóọồổỗốộờởỡớợù·ủũúụừửữứựỳỷỹýỵ";
 
-/// The letters of VISCII from code 80 on.
+/// The letters of VISCII, starting at code 0x80.
 const VISCII: &str = "ẠẮẰẶẤẦẨẬẼẸẾỀỂỄỆỐỒỔỖỘỢỚỜỞỊỎỌỈỦŨỤỲÕắằặấầẩậẽẹếềểễệốồổỗỠƠộờởịỰỨỪỬơớƯ\
     ÀÁÂÃẢĂẳẵÈÉÊẺÌÍĨỳĐứÒÓÔạỷừửÙÚỹỵÝỡưàáâãảăữẫèéêẻìíĩỉđựòóôõỏọụùúũủýợỮ";
 

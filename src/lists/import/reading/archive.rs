@@ -1,7 +1,7 @@
-//! Limits the size of a workbook before it is read.
+//! Checks the size of a workbook before it is parsed, to guard against zip bombs.
 //!
-//! A workbook is a zip archive of XML. A few kilobytes can unpack to gigabytes, and an XML reader keeps a whole text
-//! and the names of all open elements in memory. So every part is first unpacked and measured piece by piece.
+//! A workbook is a zip archive of XML parts. A few kilobytes can unpack to gigabytes, and an XML parser keeps each whole text
+//! node and the names of all open elements in memory. Every part is therefore first unpacked as a stream and measured.
 
 use std::fs::File;
 use std::io::Read;
@@ -9,22 +9,22 @@ use std::path::Path;
 
 use zip::ZipArchive;
 
-/// The largest workbook, packed.
-pub const PACKED: u64 = 128 << 20;
-/// All parts together, unpacked: enough for about 300,000 people with a dozen columns.
-const UNPACKED: u64 = 256 << 20;
-/// The table of texts, which is kept in memory as a whole.
-const TEXTS: u64 = 64 << 20;
-/// Any other part that is kept in memory as a whole.
-const OTHER: u64 = 8 << 20;
-/// The number of parts; a real workbook has a few dozen.
-const PARTS: usize = 4_000;
-/// The longest text or element. A cell has at most 32,767 characters.
-const RUN: usize = 1 << 20;
-/// The nesting of elements.
-const DEPTH: usize = 100;
-/// Merged cells of a sheet, which are kept in memory: enough for a household per person, with ten columns.
-const MERGED: usize = 1_000_000;
+/// Maximum size of a workbook file, in bytes.
+pub const MAX_PACKED_BYTES: u64 = 128 << 20;
+/// Maximum unpacked size of all parts together: enough for about 300,000 people with a dozen columns.
+const MAX_UNPACKED_BYTES: u64 = 256 << 20;
+/// Maximum size of the shared strings table, which is kept in memory as a whole.
+const MAX_SHARED_STRINGS_BYTES: u64 = 64 << 20;
+/// Maximum size of any other part that is kept in memory as a whole.
+const MAX_OTHER_PART_BYTES: u64 = 8 << 20;
+/// Maximum number of parts; a real workbook has a few dozen.
+const MAX_PARTS: usize = 4_000;
+/// Maximum length of a text node or tag. A cell has at most 32,767 characters.
+const MAX_TOKEN_BYTES: usize = 1 << 20;
+/// Maximum nesting depth of elements.
+const MAX_DEPTH: usize = 100;
+/// Maximum number of merged ranges in a sheet, which are kept in memory: enough for one household per person, with ten columns.
+const MAX_MERGED_RANGES: usize = 1_000_000;
 
 const TOO_LARGE: &str = "this workbook is larger than an import reads: save it as CSV UTF-8, or divide it";
 const DAMAGED: &str = "this workbook is damaged: open it in a spreadsheet, and save it again";
@@ -32,11 +32,11 @@ const DAMAGED: &str = "this workbook is damaged: open it in a spreadsheet, and s
 /// Checks an archive. The error explains why it cannot be read.
 pub fn check(path: &Path) -> Result<(), &'static str> {
     let file = File::open(path).map_err(|_| DAMAGED)?;
-    if file.metadata().map_or(0, |about| about.len()) > PACKED {
+    if file.metadata().map_or(0, |about| about.len()) > MAX_PACKED_BYTES {
         return Err(TOO_LARGE);
     }
     let parts = parts_stated(&file).ok_or(DAMAGED)?;
-    if parts > PARTS {
+    if parts > MAX_PARTS {
         return Err(TOO_LARGE);
     }
     let mut archive = ZipArchive::new(file).map_err(|_| DAMAGED)?;
@@ -56,7 +56,7 @@ pub fn check(path: &Path) -> Result<(), &'static str> {
         }
         () => return Err("this is a zip archive and no workbook: unpack it first"),
     }
-    let mut left = UNPACKED;
+    let mut left = MAX_UNPACKED_BYTES;
     for place in 0..archive.len() {
         let part = archive.by_index(place).map_err(|_| DAMAGED)?;
         let name = part.name().map_err(|_| DAMAGED)?.to_lowercase();
@@ -65,10 +65,10 @@ pub fn check(path: &Path) -> Result<(), &'static str> {
         }
         let most = match () {
             () if name.contains("worksheets/") => left,
-            () if name.ends_with("sharedstrings.xml") => TEXTS.min(left),
-            () => OTHER.min(left),
+            () if name.ends_with("sharedstrings.xml") => MAX_SHARED_STRINGS_BYTES.min(left),
+            () => MAX_OTHER_PART_BYTES.min(left),
         };
-        // Fails early by the stated size, which is measured later in any case.
+        // Fail early on the declared size. The actual size is measured in any case.
         if part.size() > most {
             return Err(TOO_LARGE);
         }
@@ -77,7 +77,7 @@ pub fn check(path: &Path) -> Result<(), &'static str> {
     Ok(())
 }
 
-/// The number of parts that the end of the archive states, read before they are listed.
+/// The number of parts that the archive's end record declares. It is read before the parts are listed.
 fn parts_stated(mut file: &File) -> Option<usize> {
     use std::io::{Seek, SeekFrom};
     const END: usize = 22;
@@ -91,7 +91,7 @@ fn parts_stated(mut file: &File) -> Option<usize> {
     Some(u16::from_le_bytes([count[0], count[1]]).into())
 }
 
-/// Unpacks a part, and returns its size if its texts and elements are small enough to be kept in memory.
+/// Unpacks a part and returns its size, provided that its text nodes and tags are small enough to keep in memory.
 fn measure(mut part: impl Read, most: u64) -> Result<u64, &'static str> {
     let (mut size, mut run, mut depth, mut merged, mut last) = (0, 0, 0_usize, 0, 0);
     let mut buffer = vec![0; 1 << 16];
@@ -120,7 +120,7 @@ fn measure(mut part: impl Read, most: u64) -> Result<u64, &'static str> {
                 run = 0;
             }
             last = byte;
-            if run > RUN || depth > DEPTH || merged > MERGED {
+            if run > MAX_TOKEN_BYTES || depth > MAX_DEPTH || merged > MAX_MERGED_RANGES {
                 return Err(TOO_LARGE);
             }
         }

@@ -5,7 +5,7 @@
 //! | UTF-8, with or without a byte order mark | itself; an invalid cell rejects its row |
 //! | UTF-16, with or without a byte order mark | UTF-8 |
 //! | Vietnamese text in Windows-1258 | UTF-8, with marks still to be composed |
-//! | Vietnamese text in VNI, TCVN3 or VISCII | the letters that Windows displays, which `legacy` converts if the mapping says so |
+//! | Vietnamese text in VNI, TCVN3 or VISCII | what Windows displays, which `legacy` converts if the mapping says so |
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
@@ -27,7 +27,7 @@ pub enum Kind {
     Text(Encoding),
     /// A zip archive, usually a workbook.
     Archive,
-    /// Another kind, with the remedy.
+    /// An unsupported kind, with a message that gives the remedy.
     Other(&'static str),
 }
 
@@ -40,7 +40,7 @@ pub struct Encoding {
 }
 
 /// Common kinds of files that cannot be imported, by their first bytes.
-const OTHERS: [(&[u8], &str); 8] = [
+const UNSUPPORTED: [(&[u8], &str); 8] = [
     (
         b"\xD0\xCF\x11\xE0",
         "this is a workbook or document of Office 97 to 2003: open it, and save it as .xlsx or as CSV UTF-8",
@@ -54,20 +54,21 @@ const OTHERS: [(&[u8], &str); 8] = [
     (b"\xFF\xFE\0\0", "this is UTF-32: save it as UTF-8"),
 ];
 
-/// The name in a workbook that opens with a password, in UTF-16: since 2007 such a workbook is a file of Office 97 with the encrypted
-/// archive in it.
+/// The stream name, stored in UTF-16, that marks a password-protected workbook. Since Office 2007, such a workbook is an Office
+/// 97 compound file that contains the encrypted archive.
 const ENCRYPTED: &str = "EncryptedPackage";
 
-/// The advice for a workbook that opens with a password.
+/// The error message for a password-protected workbook.
 pub const PASSWORD: &str = "this workbook opens with a password: save it without one";
 
-/// Whether a file of Office 97 holds an encrypted workbook. Its list of contents may stand anywhere.
+/// Whether an Office 97 compound file holds an encrypted workbook. Its directory may be anywhere in the file.
 ///
 /// # Errors
 /// When it cannot be read.
 pub fn is_encrypted(path: &Path, sample: &[u8]) -> io::Result<bool> {
     const LISTED: usize = 8 << 10;
-    let Some((head, _)) = sample.split_first_chunk::<52>().filter(|(head, _)| head.starts_with(OTHERS[0].0))
+    let Some((head, _)) =
+        sample.split_first_chunk::<52>().filter(|(head, _)| head.starts_with(UNSUPPORTED[0].0))
     else {
         return Ok(false);
     };
@@ -102,7 +103,7 @@ pub fn kind(sample: &[u8]) -> Kind {
     if sample.starts_with(b"PK\x03\x04") || sample.starts_with(b"PK\x05\x06") {
         return Kind::Archive;
     }
-    if let Some((_, what)) = OTHERS.iter().find(|(begin, _)| sample.starts_with(begin)) {
+    if let Some((_, what)) = UNSUPPORTED.iter().find(|(begin, _)| sample.starts_with(begin)) {
         return Kind::Other(what);
     }
     let charset = charset(sample);
@@ -156,7 +157,7 @@ fn charset(sample: &[u8]) -> &'static encoding_rs::Encoding {
     if invalid <= valid.max(1) { UTF_8 } else { code_page(sample) }
 }
 
-/// The code page in which nearly all words are Vietnamese. Without one, UTF-8, so that each such cell is rejected.
+/// The code page in which nearly all words are Vietnamese. Falls back to UTF-8, so that each undecodable cell is rejected.
 fn code_page(sample: &[u8]) -> &'static encoding_rs::Encoding {
     let read = |encoding: &'static encoding_rs::Encoding| {
         encoding.decode_without_bom_handling(&sample[..sample.len().min(1 << 18)]).0

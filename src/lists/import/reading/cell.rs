@@ -28,7 +28,7 @@ impl Cell {
         }
     }
 
-    /// Its content as people see it.
+    /// The cell's content as a spreadsheet would display it.
     pub fn shown(&self) -> String {
         match self {
             Self::Text(text) => text.clone(),
@@ -41,7 +41,7 @@ impl Cell {
         matches!(self, Self::Text(text) if text.trim().is_empty())
     }
 
-    /// Its text with digits and signs of the usual width.
+    /// Converts full-width digits and punctuation to their ASCII forms.
     pub(super) fn narrowed(self) -> Self {
         match self {
             Self::Text(text) => match narrow(&text) {
@@ -53,5 +53,5 @@ impl Cell {
     }
 }
 
-/// A row by its first line.
+/// A row with the number of its first line.
 pub type Row = Numbered<Vec<Cell>>;

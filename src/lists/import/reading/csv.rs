@@ -1,8 +1,8 @@
-//! The records of a CSV file: cells between delimiters, one record a line, quotes around cells that hold delimiters,
-//! quotes (doubled) or line breaks (RFC 4180).
+//! Reads the records of a CSV file (RFC 4180): one record per line, with quotes around cells that contain delimiters, line breaks
+//! or (doubled) quotes.
 //!
-//! An unclosed quote would include the rest of the file in one cell. So a record with an unclosed quote is rejected
-//! with its first line only, and the following lines are read again as separate records.
+//! An unclosed quote would swallow the rest of the file into one cell. For such a record only the first line is rejected, and the
+//! following lines are read again as separate records.
 
 use csv::ByteRecord;
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
@@ -20,12 +20,12 @@ const DAMAGED: &str = "NUL bytes and no text: the file was damaged when it was s
 #[derive(Clone)]
 pub struct Csv {
     delimiter: u8,
-    /// Made once: its tables take longer than a hundred records.
+    /// Built once, because building its tables takes longer than parsing a hundred records.
     reader: Box<Reader>,
 }
 
 impl Csv {
-    /// For a file with this delimiter of cells.
+    /// Creates a reader for a file with this delimiter.
     pub fn new(delimiter: u8) -> Self {
         Self { delimiter, reader: Box::new(ReaderBuilder::new().delimiter(delimiter).build()) }
     }
@@ -76,17 +76,17 @@ impl Csv {
         Ok(record)
     }
 
-    /// The first record of a text, and the rest of it. The record is empty if there is none.
+    /// Parses the first record of `text`, and returns it with the remaining bytes. The record is empty if there is none.
     fn record<'t>(&mut self, text: &'t [u8]) -> (ByteRecord, &'t [u8]) {
         let delimiters = memchr::memchr_iter(self.delimiter, text).count();
-        // Enough for every record in the text, and one more, because the reader takes no full buffer.
+        // Large enough for any record in `text`, plus one, because the reader rejects a full buffer.
         let (mut cells, mut ends) = (vec![0; text.len() + 1], vec![0; delimiters + 2]);
         let (mut read, mut written, mut ended) = (0, 0, 0);
         loop {
             let (cells, ends) = (&mut cells[written..], &mut ends[ended..]);
             let (result, of_text, of_cells, of_ends) = self.reader.read_record(&text[read..], cells, ends);
             (read, written, ended) = (read + of_text, written + of_cells, ended + of_ends);
-            // At the end of the text the reader is asked once more, with nothing.
+            // At the end of the input, the reader must be called once more with an empty slice.
             if result != ReadRecordResult::InputEmpty {
                 break;
             }
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn sign_of_dos_for_the_end_of_a_file_is_no_row() {
+    fn dos_end_of_file_marker_is_ignored() {
         for text in
             ["1,2\n3,4\r\n\u{1A}", "1,2\n3,4\u{1A}", "1,2\n\u{1A}3,4\n", "1,2\n\u{1A}\n3,4\r\n\u{1A}\r\n"]
         {

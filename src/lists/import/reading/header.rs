@@ -1,24 +1,25 @@
-//! Finds the header of a table: the row of titles, and the delimiter of cells.
+//! Finds the header row of a table, and with it the delimiter of cells.
 //!
-//! Other headings may stand above the titles. The titles may take two rows, with the upper one spanning several
-//! columns. The first rows are split by each possible delimiter, and the row with the most known titles is the header.
+//! A document title and other headings may come before the column headers. The column headers may also take two rows, with cells
+//! of the upper row spanning several columns. The first rows of the file are split by each possible delimiter, and the row with
+//! the most recognized column headers is taken as the header.
 
-/// The most rows that are searched.
+/// Maximum number of rows that are searched.
 pub const ROWS: usize = 100;
-/// The most cells that are searched.
+/// Maximum number of cells that are searched.
 pub const CELLS: usize = 200_000;
-/// The most columns of a workbook.
+/// Maximum number of columns in a workbook.
 pub const COLUMNS: usize = 16_384;
 
 /// How a file is divided into cells.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum By {
+pub enum Layout {
     Delimiter(u8),
-    /// It is the sheet with this name of a workbook.
+    /// The table is the workbook sheet with this name.
     Sheet(String),
 }
 
-impl By {
+impl Layout {
     /// The name of the sheet, if it is one.
     pub fn sheet(&self) -> Option<&String> {
         match self {
@@ -28,10 +29,10 @@ impl By {
     }
 }
 
-/// The first rows of a file with their line numbers, for one way to divide them.
-pub struct Beginning {
-    /// How they are divided.
-    pub by: By,
+/// The first rows of a file with their line numbers, for one candidate delimiter or sheet.
+pub struct FirstRows {
+    /// The delimiter or sheet.
+    pub by: Layout,
     pub rows: Vec<(u64, Vec<String>)>,
     /// The error of the first malformed row.
     pub wrong: Option<String>,
@@ -41,26 +42,26 @@ pub struct Beginning {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Header {
     /// How the table is divided into cells.
-    pub by: By,
-    /// Its last line, from 1: the rows of the table follow.
+    pub by: Layout,
+    /// The last line of the header, counted from 1. The data rows follow it.
     pub line: u64,
-    /// The titles of the columns.
+    /// The column headers.
     pub titles: Vec<String>,
-    /// The rows above it. Printed lists repeat them on each page.
+    /// The rows above the header. Printed lists repeat them on each page.
     pub above: Vec<Vec<String>>,
-    /// The number of its known titles.
+    /// The number of recognized column headers.
     pub known: usize,
     /// The headers of further sheets of the same table.
     pub more: Vec<Self>,
 }
 
 impl Header {
-    /// The names of its sheets; empty for a text.
+    /// The names of the table's sheets; empty for a text file.
     pub fn sheets(&self) -> Vec<String> {
         std::iter::once(self).chain(&self.more).filter_map(|header| header.by.sheet().cloned()).collect()
     }
 
-    /// Whether another sheet has the same titles.
+    /// Whether another sheet has the same column headers.
     pub fn has_titles_of(&self, other: &Self) -> bool {
         let longest = self.titles.len().max(other.titles.len());
         let title = |header: &Self, at: usize| {
@@ -71,10 +72,10 @@ impl Header {
     }
 }
 
-/// The headers with the most known titles; empty if no row has a known title.
-pub fn find(beginnings: &[Beginning], known: impl Fn(&[String]) -> usize) -> Vec<Header> {
+/// The candidate header rows with the most recognized column headers; empty if no row has any.
+pub fn find(first_rows: &[FirstRows], known: impl Fn(&[String]) -> usize) -> Vec<Header> {
     let mut best: Vec<Header> = Vec::new();
-    for Beginning { by, rows, .. } in beginnings {
+    for FirstRows { by, rows, .. } in first_rows {
         let header = |rows_above: usize, line: u64, titles: Vec<String>, known| {
             let above = rows[..rows_above].iter().map(|(_, row)| row.clone()).collect();
             Header { by: by.clone(), line, titles, above, known, more: Vec::new() }
@@ -110,7 +111,7 @@ fn together(upper: &[String], lower: &[String]) -> Vec<String> {
     (0..longest).map(|at| title(lower, at).or_else(|| title(upper, at)).unwrap_or_default()).collect()
 }
 
-/// Whether a row numbers the columns, as below the titles of forms: (1), (2), (3).
+/// Whether a row numbers the columns, as below the column headers of forms: (1), (2), (3).
 pub fn is_numbering(cells: &[&str]) -> bool {
     let number = |cell: &&str| cell.trim_matches(|c: char| "()[] ".contains(c)).parse::<usize>().ok();
     let numbers: Vec<_> = cells.iter().filter(|cell| !cell.is_empty()).map(number).collect();
@@ -118,7 +119,7 @@ pub fn is_numbering(cells: &[&str]) -> bool {
     numbers.len() >= 3 && numbers[0].is_some_and(|first| first <= 1) && numbers.windows(2).all(rising)
 }
 
-/// Whether a row has only lines in place of values, as forms have below their titles.
+/// Whether a row has only dashes, dots or similar rules instead of values, as forms have below their column headers.
 pub fn is_ruled(cells: &[&str]) -> bool {
     cells.iter().all(|cell| cell.chars().all(|c| "-–—_=.…* ".contains(c)))
 }
@@ -141,18 +142,18 @@ pub fn is_total(cells: &[&str]) -> bool {
 mod tests {
     use super::*;
 
-    fn beginning(by: u8, text: &str) -> Beginning {
+    fn beginning(by: u8, text: &str) -> FirstRows {
         let row = |line: &str| line.split(char::from(by)).map(str::to_owned).collect();
         let rows = text.lines().enumerate().map(|(place, line)| (place as u64 + 1, row(line))).collect();
-        Beginning { by: By::Delimiter(by), rows, wrong: None }
+        FirstRows { by: Layout::Delimiter(by), rows, wrong: None }
     }
 
-    fn found(text: &str) -> Vec<(u64, By, String)> {
-        let beginnings = [beginning(b',', text), beginning(b';', text)];
+    fn found(text: &str) -> Vec<(u64, Layout, String)> {
+        let first_rows = [beginning(b',', text), beginning(b';', text)];
         let known = |row: &[String]| {
             row.iter().filter(|title| ["id", "nam", "nữ", "tên"].contains(&title.as_str())).count()
         };
-        find(&beginnings, known)
+        find(&first_rows, known)
             .into_iter()
             .map(|header| (header.line, header.by, header.titles.join("|")))
             .collect()
@@ -160,7 +161,7 @@ mod tests {
 
     #[test]
     fn header_is_found_below_headings_and_with_its_delimiter() {
-        let by = |by| By::Delimiter(by);
+        let by = |by| Layout::Delimiter(by);
         assert_eq!(found("id,tên\n1,2\n"), [(1, by(b','), "id|tên".to_owned())]);
         assert_eq!(found("DANH SÁCH;;\n;;\nid;tên;x\n1;2;3"), [(3, by(b';'), "id|tên|x".to_owned())]);
         assert_eq!(found("id,giới tính,,tên\n,nam,nữ,\n1,x,,y"), [(2, by(b','), "id|nam|nữ|tên".to_owned())]);

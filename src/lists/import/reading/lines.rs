@@ -1,4 +1,5 @@
-//! The lines of an input: numbered, limited in length, and readable again if a record that began in them is malformed.
+//! Reads an input as numbered lines of bounded length. Lines can be put back and read again if a record that started in them
+//! turns out to be malformed.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -16,7 +17,7 @@ use super::bytes::{self, Encoding};
 /// The longest line and the longest row, in bytes. A person has a few kilobytes at most.
 pub const MAX_LINE: usize = 256 << 10;
 
-/// The sign that DOS wrote at the end of a file. `copy a+b` still does, and puts it between files too.
+/// The DOS end-of-file marker (Ctrl-Z). `copy a+b` still writes it, also between the concatenated files.
 const END_OF_FILE: u8 = 0x1A;
 
 /// The byte order mark that some programs write before UTF-8.
@@ -33,7 +34,7 @@ pub struct Line {
     pub text: Vec<u8>,
 }
 
-/// The first line of a row, and its content or the reason for its rejection.
+/// A row's first line number, with its content or the reason why it was rejected.
 pub type Numbered<T> = (u64, Result<T, Rejection>);
 
 /// An open input.
@@ -77,7 +78,7 @@ impl Lines {
         Ok(Self::new(path.to_path_buf(), Box::new(BufReader::new(pipe)), b'\n', Arc::default()))
     }
 
-    /// The lines of a text.
+    /// The lines of an in-memory buffer.
     #[cfg(any(test, feature = "fuzzing"))]
     pub fn of(text: Vec<u8>) -> Self {
         Self::new(PathBuf::new(), Box::new(io::Cursor::new(text)), b'\n', Arc::default())

@@ -1,6 +1,7 @@
-//! Rows of a sheet that people do not see, or have crossed out: filtered, collapsed, struck through.
+//! Finds the *marked* rows of a sheet: those that are hidden (filtered or collapsed) or struck through.
 //!
-//! The reader of workbooks gives cells alone. So the tags of the sheet are read here, after `archive.rs` has limited their size.
+//! The workbook library returns only cells, so this module reads the sheet's XML tags itself, after `archive.rs` has checked
+//! their size.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;
@@ -9,18 +10,18 @@ use std::path::Path;
 
 use zip::ZipArchive;
 
-/// What a sheet shows of a row.
+/// How a row is marked in its sheet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mark {
-    /// Nothing: a filter or a collapsed group hides it, or somebody did.
+    /// The row is hidden by a filter, by a collapsed group, or manually.
     Hidden,
     /// The name or the number of the person is struck through.
     StruckOut,
 }
 
 impl Mark {
-    /// What the user should know, for rows that are imported.
-    pub fn told(self) -> &'static str {
+    /// The remark for a marked row that is imported anyway.
+    pub fn remark(self) -> &'static str {
         match self {
             Self::Hidden => {
                 "hidden in the sheet, as by a filter, and imported all the same: hidden_rows = false in the mapping leaves them out"
@@ -46,7 +47,7 @@ pub fn read(path: &Path, sheet: usize, struck: &HashSet<usize>, columns: &[usize
     let Some(part) = part_of(&mut archive, sheet)? else { return Ok(marks) };
     let texts = struck_texts(&mut archive)?;
     let (mut line, mut column) = (0, 0);
-    // Whether the present cell names somebody, and whether its text is among those that cells share.
+    // Whether the current cell identifies the person, and whether it refers to a shared string.
     let (mut is_naming, mut is_shared) = (false, false);
     each_tag(archive.by_name(&part)?, |name, attributes, text| match name {
         "row" => {
@@ -80,7 +81,7 @@ pub fn read(path: &Path, sheet: usize, struck: &HashSet<usize>, columns: &[usize
     Ok(marks)
 }
 
-/// The numbers of the texts that cells share and of which a part is struck through.
+/// The indexes of the shared strings that are partly struck through.
 fn struck_texts(archive: &mut ZipArchive<File>) -> io::Result<HashSet<usize>> {
     let (mut struck, mut count) = (HashSet::new(), 0);
     if let Ok(part) = archive.by_name("xl/sharedStrings.xml") {
@@ -95,12 +96,12 @@ fn struck_texts(archive: &mut ZipArchive<File>) -> io::Result<HashSet<usize>> {
     Ok(struck)
 }
 
-/// Whether an element such as `<strike/>` switches on what it names.
+/// Whether a boolean element such as `<strike/>` is switched on.
 fn is_on(attributes: &str) -> bool {
     !matches!(attribute(attributes, "val"), Some("0" | "false"))
 }
 
-/// The part of the archive with a sheet: the workbook names a relation, and that names the part.
+/// The archive path of a sheet. The workbook gives a relationship id, and the relationship gives the path.
 fn part_of(archive: &mut ZipArchive<File>, sheet: usize) -> io::Result<Option<String>> {
     let (mut sheets, mut part) = (Vec::new(), None);
     each_tag(archive.by_name("xl/workbook.xml")?, |name, attributes, _| {
@@ -120,7 +121,7 @@ fn part_of(archive: &mut ZipArchive<File>, sheet: usize) -> io::Result<Option<St
     Ok(part.filter(|part| archive.index_for_name(part).is_some()))
 }
 
-/// Calls the visitor for each tag that begins an element, with its name, its attributes and the text behind it.
+/// Calls `visit` for each start tag, with its name, its attributes and the text that follows it.
 fn each_tag(part: impl Read, mut visit: impl FnMut(&str, &str, &str)) -> io::Result<()> {
     let (mut input, mut tag, mut text) = (BufReader::with_capacity(1 << 16, part), Vec::new(), Vec::new());
     input.skip_until(b'<')?;

@@ -1,13 +1,18 @@
 //! Reads files as rows of cells, or as JSON objects.
 //!
-//! ```text
-//! bytes     kind and encoding of a file; conversion to UTF-8
-//! lines     numbered, bounded lines            objects   lines -> JSON objects, in every layout
-//! csv       lines -> records                   archive   size limits of workbooks
-//! header    finds the start of the table       sheet     workbook -> rows
-//! table     records or rows below the header   survey    statistics of the columns over all rows
-//! cell      the content of a cell              marks     hidden rows of a sheet, and rows that are struck through
-//! ```
+//! | module | purpose |
+//! |---|---|
+//! | `bytes` | detects the kind and encoding of a file, and converts it to UTF-8 |
+//! | `lines` | numbered lines of bounded length |
+//! | `objects` | lines to JSON objects, in any layout |
+//! | `csv` | lines to CSV records |
+//! | `archive` | size limits for workbooks |
+//! | `sheet` | a workbook's sheet to rows |
+//! | `marks` | hidden and struck-through rows of a sheet |
+//! | `header` | finds the header row |
+//! | `table` | the rows below the header |
+//! | `cell` | the content of a cell |
+//! | `survey` | column statistics over all rows |
 
 pub mod archive;
 pub mod bytes;

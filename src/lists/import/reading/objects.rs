@@ -1,6 +1,6 @@
-//! The people of a JSON file in any layout: one object per line, objects over several lines, or a list.
+//! Splits a JSON file into objects, in any layout: one object per line, objects that span several lines, or a list.
 //!
-//! An unclosed object would include the rest of the file. So it is rejected with its first line only, and the following
+//! An unclosed object would swallow the rest of the file. For such an object only the first line is rejected, and the following
 //! lines are read again.
 
 use dancu_ui::Failure;
@@ -88,7 +88,7 @@ fn is_between(byte: u8) -> bool {
     byte.is_ascii_whitespace() || matches!(byte, b'[' | b',' | b']')
 }
 
-/// The nesting state of a text within an object.
+/// The state of a scan for the end of an object.
 #[derive(Default)]
 struct Nesting {
     depth: usize,
@@ -106,7 +106,7 @@ impl Nesting {
             place += 1;
             if self.in_text {
                 if !std::mem::take(&mut self.escaped) {
-                    // Texts are short: a search by blocks of bytes takes longer.
+                    // Strings are short, so a byte loop is faster than a vectorized search.
                     let mark = bytes[place - 1..].iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
                     place += mark;
                     self.escaped = bytes[place - 1] == b'\\';

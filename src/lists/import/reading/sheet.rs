@@ -1,6 +1,6 @@
-//! The rows of a sheet in a workbook.
+//! Reads the rows of a sheet in a workbook.
 //!
-//! The reader borrows the open workbook, so both live in a separate thread, which sends rows through a short queue.
+//! The cell reader borrows the open workbook, so both live on a separate thread, which sends the rows through a short queue.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -16,7 +16,7 @@ use super::super::values::dates;
 use super::bytes::PASSWORD;
 use super::cell::{Cell, Row};
 use super::csv::broken;
-use super::header::{self, Beginning, By};
+use super::header::{self, FirstRows, Layout};
 use super::marks::{self, Marks};
 
 type Book = Xlsx<BufReader<File>>;
@@ -53,14 +53,14 @@ const NO_SHEET: &str =
 ///
 /// # Errors
 /// Why the workbook cannot be read, with the remedy.
-pub fn beginnings(path: &Path) -> Result<Vec<Beginning>, String> {
+pub fn first_rows(path: &Path) -> Result<Vec<FirstRows>, String> {
     let mut book = open(path)?;
     let shown = |sheet: &&calamine::Sheet| {
         sheet.typ == SheetType::WorkSheet && sheet.visible == SheetVisible::Visible
     };
     let names: Vec<String> =
         book.sheets_metadata().iter().filter(shown).map(|sheet| sheet.name.clone()).collect();
-    let mut beginnings = Vec::new();
+    let mut first_rows = Vec::new();
     for name in names {
         let (mut rows, mut cells) = (Vec::new(), 0);
         let read = each_row(&mut book, &name, header::COLUMNS, |(line, row)| {
@@ -71,12 +71,12 @@ pub fn beginnings(path: &Path) -> Result<Vec<Beginning>, String> {
             rows.len() < header::ROWS && cells < header::CELLS
         });
         read.map_err(|_| NO_SHEET.to_owned())?;
-        beginnings.push(Beginning { by: By::Sheet(name), rows, wrong: None });
+        first_rows.push(FirstRows { by: Layout::Sheet(name), rows, wrong: None });
     }
-    if beginnings.is_empty() { Err(NO_SHEET.to_owned()) } else { Ok(beginnings) }
+    if first_rows.is_empty() { Err(NO_SHEET.to_owned()) } else { Ok(first_rows) }
 }
 
-/// The marked rows of a sheet. People are struck out whose cell in one of these columns is.
+/// The hidden and struck-out rows of a sheet. A row counts as struck out if its cell in one of `columns` is.
 ///
 /// # Errors
 /// Why the workbook cannot be read, with the remedy.
@@ -226,8 +226,8 @@ fn value(value: &DataRef<'_>, formula: bool) -> Cell {
             }
             let (year, month, day, hour, minute, second, milli) = instant.to_ymd_hms_milli();
             let seconds = (i32::from(hour) * 60 + i32::from(minute)) * 60 + i32::from(second);
-            if dates::is_elsewhere(seconds + i32::from(milli >= 500)) {
-                return Cell::Refused(ErrorReason::DateInvalid, dates::ELSEWHERE);
+            if dates::is_foreign_midnight(seconds + i32::from(milli >= 500)) {
+                return Cell::Refused(ErrorReason::DateInvalid, dates::FOREIGN_MIDNIGHT);
             }
             Cell::Day(Date { year: year.into(), month: month.into(), day: day.into() })
         }

@@ -1,5 +1,5 @@
 //! Statistics of each column over all rows. A single cell cannot show that leading zeros are missing, that the text is
-//! in an old encoding, or that dates have the month first.
+//! in a legacy encoding, or that dates have the month first.
 
 use dancu_proto::registry::PartialDate as Date;
 use dancu_ui::Failure;
@@ -28,9 +28,9 @@ pub struct Column {
     pub digits: [u64; 16],
     /// How many of these begin with 0.
     pub with_zero: u64,
-    /// The number of dates in which day and month may stand in either order.
+    /// The number of dates in which day and month could be in either order.
     pub open: u64,
-    /// The number of dates that a program stored as such, with a day up to 12, and with a later one.
+    /// The number of machine-formatted dates whose day is at most 12, and of those whose day is greater.
     pub stored: [u64; 2],
 }
 
@@ -76,13 +76,13 @@ impl Column {
         if cell.bytes().all(|byte| byte.is_ascii_digit()) {
             self.digits[cell.len().min(15)] += 1;
             self.with_zero += u64::from(cell.starts_with('0'));
-        } else if let Some(day) = dates::day_behind_year(cell) {
+        } else if let Some(day) = dates::day_of_iso_date(cell) {
             self.stored[usize::from(day > 12)] += 1;
         } else {
             match dates::order(cell) {
                 Some(Order::DayFirst) => self.orders[0] += 1,
                 Some(Order::MonthFirst) => self.orders[1] += 1,
-                None => self.open += u64::from(dates::is_open(cell)),
+                None => self.open += u64::from(dates::has_ambiguous_order(cell)),
             }
         }
     }
@@ -96,14 +96,14 @@ impl Column {
         }
     }
 
-    /// Whether a spreadsheet probably exchanged day and month. With the settings of another country it takes 05/03/1990 for a day in
-    /// May, and leaves 17/05/1990 as text: so all stored dates have a day up to 12, and all others a later one.
+    /// Whether a spreadsheet probably swapped day and month. With a month-first locale, it stores 05/03/1990 as a date in May and
+    /// leaves 17/05/1990 as text. All stored dates then have a day of at most 12, and all others a greater one.
     pub fn has_exchanged_days(&self) -> bool {
         let left_as_text: u64 = self.orders.iter().sum();
         self.may_be_exchanged() && left_as_text > 0 && self.open * 4 <= left_as_text
     }
 
-    /// Whether no stored date speaks against an exchange of day and month.
+    /// Whether the stored dates are consistent with day and month having been swapped.
     pub fn may_be_exchanged(&self) -> bool {
         self.stored[0] > 0 && self.stored[1] == 0
     }
@@ -138,7 +138,7 @@ mod tests {
             (&["17/05/1990", "1990-03-05", "1990-01-02 00:00:00"], &[], true),
             (&["05/17/1990"], &[5], true),
             (&["17/05/1990"], &[5, 17], false),
-            // Text that could have been exchanged, but was not.
+            // A string that a spreadsheet would have swapped, but did not.
             (&["17/05/1990", "03/05/1990"], &[5], false),
             (&["1990", "05/1990"], &[5, 6], false),
             (&["17/05/1990", "03/05/1990"], &[], false),

@@ -1,4 +1,4 @@
-//! The rows of a table below its header, for all kinds of files.
+//! Reads the rows below a table's header, from CSV or from a workbook, skipping rows that hold no person.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -10,21 +10,21 @@ use dancu_ui::Failure;
 use super::bytes::Encoding;
 use super::cell::{Cell, Row};
 use super::csv::{Csv, broken};
-use super::header::{self, Beginning, By, Header};
+use super::header::{self, FirstRows, Header, Layout};
 use super::lines::Lines;
 use super::sheet::Sheet;
 
-/// Bits of a line's number in a sheet. The bits above are the position of the sheet in its table.
-const LINE: u32 = 32;
+/// The low bits of a table-wide line number, which hold the line within its sheet. The higher bits hold the sheet's index.
+const LINE_BITS: u32 = 32;
 
-/// The number of a line in its table, from the position of its sheet and its number there.
+/// Combines a sheet's index and a line in that sheet into a table-wide line number.
 pub fn line_of(sheet: u64, line: u64) -> u64 {
-    (sheet << LINE) | line
+    (sheet << LINE_BITS) | line
 }
 
-/// The position of the sheet, from 0, and the line in it.
+/// Splits a table-wide line number into the sheet's index, from 0, and the line in that sheet.
 pub fn place_of(line: u64) -> (usize, u64) {
-    (usize::try_from(line >> LINE).unwrap_or(usize::MAX), line & ((1 << LINE) - 1))
+    (usize::try_from(line >> LINE_BITS).unwrap_or(usize::MAX), line & ((1 << LINE_BITS) - 1))
 }
 
 /// An open table.
@@ -35,7 +35,7 @@ pub struct Table {
     following: Vec<Header>,
     /// The workbook.
     path: PathBuf,
-    /// The position of the sheet.
+    /// The index of the current sheet.
     sheet: u64,
     /// The lines to leave out.
     without: Arc<HashSet<u64>>,
@@ -43,7 +43,7 @@ pub struct Table {
     pub left_out: u64,
     /// Whether no row below the header was read yet.
     first: bool,
-    /// The number of cells in the first row with a person. Some programs omit empty cells after the last title in every
+    /// The number of cells in the first row with a person. Some programs omit empty cells after the last column header in every
     /// row. Any other row with a different number has a missing or extra delimiter, so its cells do not match the
     /// columns.
     usual: Option<usize>,
@@ -57,8 +57,8 @@ enum Rows {
 }
 
 impl Rows {
-    /// Passes over the lines up to this one.
-    fn pass(&mut self, last: u64) -> Result<(), Failure> {
+    /// Skips all lines up to and including `last`.
+    fn skip_through(&mut self, last: u64) -> Result<(), Failure> {
         while let Some((line, _)) = self.next()? {
             if line >= last {
                 break;
@@ -90,11 +90,11 @@ fn sheet(path: &Path, header: &Header) -> Result<Rows, Failure> {
     Ok(Rows::Sheet(Sheet::open(path, &name, header.titles.len())?))
 }
 
-/// The first rows of a text, for each possible delimiter, or only for the one that the file names (`sep=;`).
+/// The first rows of a text file, split by each candidate delimiter, or only by the one that the file declares (`sep=;`).
 ///
 /// # Errors
 /// When it cannot be read.
-pub fn beginnings(path: &Path, encoding: Encoding, delimiters: &[u8]) -> Result<Vec<Beginning>, Failure> {
+pub fn first_rows(path: &Path, encoding: Encoding, delimiters: &[u8]) -> Result<Vec<FirstRows>, Failure> {
     let first = Lines::open(path, encoding)?.next()?.map(|line| line.text).unwrap_or_default();
     let stated = first.trim_ascii().trim_ascii_start().strip_prefix(b"sep=").filter(|rest| rest.len() == 1);
     let of = |delimiter: u8| {
@@ -113,7 +113,7 @@ pub fn beginnings(path: &Path, encoding: Encoding, delimiters: &[u8]) -> Result<
             cells += row.len();
             rows.push((line, row));
         }
-        Ok(Beginning { by: By::Delimiter(delimiter), rows, wrong })
+        Ok(FirstRows { by: Layout::Delimiter(delimiter), rows, wrong })
     };
     stated.unwrap_or(delimiters).iter().copied().map(of).collect()
 }
@@ -125,15 +125,15 @@ impl Table {
     /// When it cannot be read.
     pub fn open(path: &Path, encoding: Option<Encoding>, header: &Header) -> Result<Self, Failure> {
         match (&header.by, encoding) {
-            (By::Delimiter(delimiter), Some(encoding)) => {
+            (Layout::Delimiter(delimiter), Some(encoding)) => {
                 Self::of(Lines::open(path, encoding)?, Csv::new(*delimiter), header)
             }
-            (By::Sheet(_), _) => {
+            (Layout::Sheet(_), _) => {
                 let table = Self::below(sheet(path, header)?, header)?;
                 let following = header.more.iter().rev().cloned().collect();
                 Ok(Self { following, path: path.to_owned(), ..table })
             }
-            (By::Delimiter(_), None) => unreachable!("text has an encoding"),
+            (Layout::Delimiter(_), None) => unreachable!("text has an encoding"),
         }
     }
 
@@ -143,7 +143,7 @@ impl Table {
         Self { without, ..self }
     }
 
-    /// The table of a text below this header.
+    /// Opens the table below this header in a text file.
     ///
     /// # Errors
     /// When it cannot be read.
@@ -152,7 +152,7 @@ impl Table {
     }
 
     fn below(mut rows: Rows, header: &Header) -> Result<Self, Failure> {
-        rows.pass(header.line)?;
+        rows.skip_through(header.line)?;
         Ok(Self {
             rows,
             header: header.clone(),
@@ -167,11 +167,11 @@ impl Table {
         })
     }
 
-    /// Goes on with the next sheet; false if there is none.
-    fn turn(&mut self) -> Result<bool, Failure> {
+    /// Advances to the next sheet. Returns false if there is none.
+    fn next_sheet(&mut self) -> Result<bool, Failure> {
         let Some(header) = self.following.pop() else { return Ok(false) };
         self.rows = sheet(&self.path, &header)?;
-        self.rows.pass(header.line)?;
+        self.rows.skip_through(header.line)?;
         (self.header, self.first) = (header, true);
         self.sheet += 1;
         Ok(true)
@@ -192,7 +192,7 @@ impl Table {
     pub fn next(&mut self) -> Result<Option<Row>, Failure> {
         loop {
             let Some((line, row)) = self.rows.next()? else {
-                if self.turn()? {
+                if self.next_sheet()? {
                     continue;
                 }
                 return Ok(None);
@@ -207,7 +207,7 @@ impl Table {
                 self.first = first;
                 continue;
             }
-            if self.holds_nobody(&cells, first) {
+            if self.has_no_person(&cells, first) {
                 self.passed_over += 1;
                 continue;
             }
@@ -237,7 +237,7 @@ impl Table {
         }
     }
 
-    fn holds_nobody(&self, cells: &[Cell], first: bool) -> bool {
+    fn has_no_person(&self, cells: &[Cell], first: bool) -> bool {
         let texts: Vec<&str> = cells.iter().map(|cell| cell.text().trim()).collect();
         let repeats = |row: &Vec<String>| same(row, &texts);
         repeats(&self.header.titles)

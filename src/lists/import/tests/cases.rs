@@ -1,4 +1,4 @@
-//! Realistic files and the expected result of each row: people as JSON, rejects by column and part of the message.
+//! Tests with realistic files. Each row's expected result is a person as JSON, or the rejected column and part of the message.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! Files as registration desks have them: each fault that once stored a wrong value in silence, with its neighbours.
+//! Tests with files like those of registration desks. Each covers a defect in a file that could silently store a wrong value,
+//! along with similar cases.
 
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use dancu_testkit::workbooks::{book, sheet};
 
 const TITLE: [&str; 4] = ["Số định danh", "Họ và tên", "Ngày sinh", "Giới tính"];
 
-/// The mapping that `dancu import --check` writes for a file, and why columns with a usual title are left out.
+/// The mapping that `dancu import --check` generates for a file, and the reasons why recognized columns are excluded.
 fn guessed(name: &str, bytes: &[u8]) -> (String, Vec<&'static str>) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join(name);
@@ -21,12 +22,12 @@ fn guessed(name: &str, bytes: &[u8]) -> (String, Vec<&'static str>) {
     (guess.text, guess.columns.iter().map(|column| column.why).filter(|why| !why.is_empty()).collect())
 }
 
-/// The people of a file by the mapping that is written for it.
+/// Checks the people of a file, read with the generated mapping.
 fn check_guessed(name: &str, bytes: &[u8], expected: &[Value]) {
     check(name, bytes, &guessed(name, bytes).0, expected);
 }
 
-/// What an import says before it sends anything: column and line.
+/// The column and line of each remark that an import reports before it sends anything.
 fn remarks(name: &str, bytes: &[u8], mapping: &str) -> Vec<(String, u64)> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join(name);
@@ -70,7 +71,7 @@ fn days_exchanged_by_a_spreadsheet_are_never_stored() {
             check(name, bytes, &right, &[born("1990-05-03"), born("1990-05-17")]);
         }
     }
-    // The same for the day of a card.
+    // The same for a card's date of issue.
     let mapping = format!(
         "{USUAL}\"Ngày cấp\" = \"credentials[0].issued_on\"\n[constants]\n\"credentials[0].type\" = \"citizen_id_card\"\n"
     );
@@ -85,7 +86,7 @@ fn days_exchanged_by_a_spreadsheet_are_never_stored() {
 }
 
 #[test]
-fn placeholders_are_no_numbers() {
+fn placeholders_are_not_imported_as_numbers() {
     let mapping = format!(
         "{USUAL}\"Số HSCT\" = \"residence_file_no\"\n\"Quan hệ\" = \"household_role\"\n\"Hộ chiếu\" = \"credentials[0].number\"\n\
          [constants]\n\"credentials[0].type\" = \"passport\"\n"
@@ -139,7 +140,7 @@ fn midnight_in_another_time_zone_is_never_the_day_before() {
 }
 
 #[test]
-fn papers_are_issued_between_birth_and_today() {
+fn documents_are_issued_between_birth_and_today() {
     let days = ["10/05/1983", "16/05/1990", "10/05/2131", "17/05/1990", "1990"];
     let row = |(at, day): (usize, &&str)| format!("00119024036{at},Lê Thị Một,17/05/1990,Nữ,{day}\n");
     let file = format!("{TITLES},Ngày cấp\n{}", days.iter().enumerate().map(row).collect::<String>());
@@ -183,9 +184,9 @@ fn sheets_with_the_same_columns_are_one_table() {
     let (mapping, _) = guessed("people.xlsx", &workbook);
     assert!(mapping.contains("sheets = [\"6A\", \"6B\", \"6C\"]"), "{mapping}");
     check("people.xlsx", &workbook, &mapping, &[id("001214230111"), id("001214230112"), id("001214230113")]);
-    // A sheet with other columns is named; its line is none.
+    // A sheet with different columns gets a remark, with line 0.
     assert_eq!(remarks("people.xlsx", &workbook, &mapping), [(String::new(), 0)]);
-    // A mapping may leave the columns to their titles.
+    // A mapping may omit the columns, which are then inferred from their headers.
     check("people.xlsx", &workbook, "sheet = \"6B\"\n", &[id("001214230112")]);
     let unnamed = read("people.xlsx", &workbook, USUAL);
     assert!(unnamed.is_err_and(|why| why.contains("add sheets = [\"6A\", \"6B\", \"6C\"]")));
@@ -197,7 +198,7 @@ fn sheets_with_the_same_columns_are_one_table() {
 }
 
 #[test]
-fn rows_that_a_sheet_hides_or_strikes_out_are_told() {
+fn hidden_and_struck_out_rows_are_reported() {
     let row = |id: &'static str, name: &'static str| [id, name, "01/02/1990", "Nữ"];
     let people = [
         row("001190230021", "Lê Thị Một"),
@@ -234,8 +235,8 @@ fn rows_that_a_sheet_hides_or_strikes_out_are_told() {
 }
 
 #[test]
-fn workbook_with_a_password_is_not_sent_in_a_circle() {
-    // The head of a file of Office 97, with its list of contents in the third sector.
+fn encrypted_workbook_is_not_reported_as_office_97() {
+    // The start of an Office 97 compound file, with its directory in the third sector.
     let office = |name: &str| {
         let mut file = vec![0; 2048];
         file[..8].copy_from_slice(b"\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1");
@@ -272,7 +273,7 @@ fn digits_of_double_width_are_digits() {
 }
 
 #[test]
-fn year_under_the_gender_gives_both() {
+fn year_in_a_gender_column_sets_birth_date_and_gender() {
     let titles = ["STT", "Họ và tên", "Năm sinh", "", "Số CCCD"];
     let rows = |one: &'static str, two: &'static str| {
         sheet(&[
@@ -295,7 +296,7 @@ fn year_under_the_gender_gives_both() {
         );
         check_guessed("people.csv", text.as_bytes(), &[person("1960", "male"), person("1965", "female")]);
     }
-    // Marks are still marks, and both columns cannot be filled.
+    // Tick marks still work, and a row that fills both columns is rejected.
     let text = "Số CCCD,Họ và tên,Ngày sinh,Nam,Nữ\n001060230151,Lê Văn Một,1960,x,\n001165230152,Vũ Thị Hai,1965,,x\n";
     check_guessed("people.csv", text.as_bytes(), &[person("1960", "male"), person("1965", "female")]);
     let both = "Số CCCD,Họ và tên,Nam,Nữ\n001060230151,Lê Văn Một,1960,1965\n001060230152,Lê Văn Hai,1960,\n";
@@ -307,7 +308,7 @@ fn year_under_the_gender_gives_both() {
 }
 
 #[test]
-fn communes_are_kept_and_unknown_ones_are_told() {
+fn communes_are_kept_and_unknown_ones_are_reported() {
     let homes = [
         "Số 151, tổ 30, Phường Bạch Mai, Hà Nội",
         "Số 1, Phường Long Thành, Đồng Nai",

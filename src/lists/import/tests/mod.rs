@@ -1,7 +1,7 @@
-//! Tables and their mappings: results of rows, and invalid mappings. And, in files of their own:
+//! Tests of tables and their mappings: the results of rows, and invalid mappings. Further tests are in submodules:
 //!
-//! * `cases.rs`, `desk.rs`, `workbooks.rs`: files as people have them, with the expected result of each row.
-//! * `source.rs`: the people of JSON files, in chunks.
+//! * `cases.rs`, `desk.rs` and `workbooks.rs`: realistic files, with the expected result of each row.
+//! * `source.rs`: splitting JSON files into chunks.
 
 mod cases;
 mod desk;
@@ -22,7 +22,7 @@ use super::source::{Chunk, Source};
 const HEADER: &str = "STT,Số định danh,Họ,Chữ đệm,Tên,Ngày sinh,Giới tính,Dân tộc,Số CMND,Nơi đăng ký khai sinh,\
     Mã xã thường trú,Địa chỉ thường trú,Họ tên cha,Họ tên mẹ,Số thẻ CCCD,Ngày cấp thẻ\n";
 
-/// A folder with these people and this mapping.
+/// Writes these people and this mapping to a temporary directory, and opens them.
 fn open(people: &str, mapping: &str) -> (tempfile::TempDir, Result<Source, String>) {
     let folder = tempfile::tempdir().unwrap();
     let [file, map] = ["people.csv", "mapping.toml"].map(|name| folder.path().join(name));
@@ -77,7 +77,7 @@ fn sample_mapping_reads_every_column() {
 #[test]
 fn examples_in_both_languages_say_the_same() {
     let [one, other] = EXAMPLES;
-    // What each line says, without the titles of columns.
+    // The content of each line, without the column headers.
     let said = |text: &str| {
         let lines = text.lines().filter(|line| !line.starts_with('#') && !line.starts_with("ignored"));
         lines

@@ -1,4 +1,4 @@
-//! The people of JSON files, in chunks.
+//! Tests that JSON files are read and split into chunks correctly.
 
 use prost::Message;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Workbooks as spreadsheets save them, and the expected result of each row.
+//! Tests with workbooks as spreadsheets save them, and the expected result of each row.
 
 use dancu_testkit::workbooks::workbook;
 use serde_json::json;

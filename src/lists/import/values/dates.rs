@@ -1,4 +1,4 @@
-//! Parses dates: by the patterns of the mapping, and in formats that are unambiguous.
+//! Parses dates, using the mapping's patterns and any format that is unambiguous.
 
 use dancu_domain::date;
 use dancu_proto::registry::PartialDate as Date;
@@ -10,7 +10,7 @@ const ISO: [&str; 3] = ["yyyy-mm-dd", "yyyy-mm", "yyyy"];
 const MONTHS: &str = "january,february,march,april,may,june,july,august,september,october,november,december";
 
 /// Possible separators in a date. They do not indicate the order of its parts.
-const BETWEEN: [char; 3] = ['/', '-', '.'];
+const SEPARATORS: [char; 3] = ['/', '-', '.'];
 
 /// Validates the patterns of a mapping; the default patterns if it has none.
 pub fn patterns(stated: Option<Vec<String>>) -> Result<Vec<String>, String> {
@@ -42,10 +42,10 @@ pub fn read(patterns: &[String], text: &str) -> Result<Date, String> {
         Some(date) => date,
         None => match with_time(text) {
             Some((day, time)) => {
-                let written = by_pattern(day).ok_or_else(|| why_not(patterns, day))?;
-                on_the_day(written, time)?
+                let written = by_pattern(day).ok_or_else(|| parse_error(patterns, day))?;
+                date_of_timestamp(written, time)?
             }
-            None => return Err(why_not(patterns, text)),
+            None => return Err(parse_error(patterns, text)),
         },
     };
     date::check(&date).map_err(str::to_owned)?;
@@ -54,7 +54,7 @@ pub fn read(patterns: &[String], text: &str) -> Result<Date, String> {
 
 /// The first two numbers of a date with its year at the end.
 fn before_year(text: &str) -> Option<(u32, u32)> {
-    let mut parts = text.splitn(3, BETWEEN).map(str::trim);
+    let mut parts = text.splitn(3, SEPARATORS).map(str::trim);
     let (first, second, year) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, parts.next()?);
     let year = year.split([' ', 'T']).next().unwrap_or_default();
     year.parse::<u32>().is_ok_and(|year| year >= 1000).then_some((first, second))
@@ -69,14 +69,14 @@ pub fn order(text: &str) -> Option<Order> {
     }
 }
 
-/// Whether day and month of a date may stand in either order.
-pub fn is_open(text: &str) -> bool {
+/// Whether a date's day and month could be in either order.
+pub fn has_ambiguous_order(text: &str) -> bool {
     matches!(before_year(text), Some((1..=12, 1..=12)))
 }
 
-/// The day of a date that a program wrote, with the year first: 1990-05-17 00:00:00.
-pub fn day_behind_year(text: &str) -> Option<u32> {
-    let mut parts = text.splitn(3, BETWEEN);
+/// The day of a machine-formatted date that starts with the year, such as 1990-05-17 00:00:00.
+pub fn day_of_iso_date(text: &str) -> Option<u32> {
+    let mut parts = text.splitn(3, SEPARATORS);
     let (year, month, day) = (parts.next()?, parts.next()?, parts.next()?);
     let is_number = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
     let digits = day.bytes().take_while(u8::is_ascii_digit).count();
@@ -84,7 +84,7 @@ pub fn day_behind_year(text: &str) -> Option<u32> {
     if fits { day[..digits].parse().ok() } else { None }
 }
 
-/// The first part of a date.
+/// Whether a date starts with the day or with the month.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Order {
     /// 17/05/1990
@@ -101,11 +101,11 @@ impl Order {
     }
 }
 
-fn why_not(patterns: &[String], text: &str) -> String {
+fn parse_error(patterns: &[String], text: &str) -> String {
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     let number = digits == text.len();
     let short_year =
-        text.rsplit(BETWEEN).next().is_some_and(|year| year.len() == 2) && text.contains(BETWEEN);
+        text.rsplit(SEPARATORS).next().is_some_and(|year| year.len() == 2) && text.contains(SEPARATORS);
     let patterns = patterns.join(" or ");
     if number && digits == 5 {
         return format!(
@@ -121,7 +121,7 @@ fn why_not(patterns: &[String], text: &str) -> String {
 /// Removes spaces around the separators of a date.
 fn joined(text: &str) -> String {
     let mut joined = text.to_owned();
-    for between in BETWEEN {
+    for between in SEPARATORS {
         joined =
             joined.split(between).map(str::trim).collect::<Vec<_>>().join(between.encode_utf8(&mut [0; 4]));
     }
@@ -161,7 +161,7 @@ fn in_words(text: &str) -> Option<Date> {
     (date.year >= 1000).then_some(date)
 }
 
-/// Splits day and time, because some programs store a date as an instant.
+/// Splits a timestamp into date and time, because some programs store dates as timestamps.
 fn with_time(text: &str) -> Option<(&str, &str)> {
     let (day, time) = text.split_once([' ', 'T'])?;
     let begins = time.trim_start().as_bytes();
@@ -169,40 +169,40 @@ fn with_time(text: &str) -> Option<(&str, &str)> {
     clock.then(|| (day.trim(), time.trim()))
 }
 
-/// Seconds of an hour and of a day.
+/// Seconds per hour and per day.
 const HOUR: i32 = 3_600;
 const DAY: i32 = 24 * HOUR;
 
-/// How many hours the clocks of Viet Nam are ahead of UTC: 7, and up to 9 before 1975.
-const AHEAD: std::ops::RangeInclusive<i32> = 7..=9;
+/// Viet Nam's offset from UTC in hours: 7, and up to 9 before 1975.
+const UTC_OFFSET_HOURS: std::ops::RangeInclusive<i32> = 7..=9;
 
-/// The advice for a date that a program wrote by the clock of another country.
-pub const ELSEWHERE: &str =
+/// The error message for a date that a program wrote in another time zone.
+pub const FOREIGN_MIDNIGHT: &str =
     "this time of day is midnight of the next day in another time zone: save the column as dates";
 
-/// Whether a time, in seconds of the day, is midnight in Viet Nam by the clock of UTC or of Europe or America, so that the next day
-/// is meant.
-pub fn is_elsewhere(seconds: i32) -> bool {
+/// Whether a time of day, in seconds, could be midnight in Viet Nam expressed in UTC or in a European or American time zone, in
+/// which case the next day is meant.
+pub fn is_foreign_midnight(seconds: i32) -> bool {
     seconds > 12 * HOUR && seconds % HOUR == 0
 }
 
-/// The date meant by an instant. Programs write midnight in Viet Nam by the clock of their server: 17:00Z, 18:00+01:00 and
-/// 13:00-04:00 are one instant, of the previous day.
-fn on_the_day(day: Date, time: &str) -> Result<Date, String> {
+/// The date that a timestamp stands for. Programs write midnight in Viet Nam in their server's time zone: 17:00Z, 18:00+01:00 and
+/// 13:00-04:00 are all the same instant, and carry the previous day's date.
+fn date_of_timestamp(day: Date, time: &str) -> Result<Date, String> {
     let unclear = || "a time of day that cannot be read: save the column as dates".to_owned();
     let (seconds, zone) = time_of(time).ok_or_else(unclear)?;
     let ahead = match zone {
-        // Midnight by any clock: a day was meant.
+        // Midnight in any time zone: the value was meant as a plain date.
         _ if seconds == 0 || day.day == 0 => return Ok(day),
-        Zone::Unstated if is_elsewhere(seconds) => return Err(ELSEWHERE.to_owned()),
+        Zone::Unstated if is_foreign_midnight(seconds) => return Err(FOREIGN_MIDNIGHT.to_owned()),
         Zone::Unstated => return Ok(day),
-        Zone::Ahead(ahead) if ahead == AHEAD.start() * HOUR => return Ok(day),
+        Zone::Ahead(ahead) if ahead == UTC_OFFSET_HOURS.start() * HOUR => return Ok(day),
         Zone::Ahead(ahead) => ahead,
         Zone::Unknown => return Err("a time in a time zone with a name: save the column as dates".to_owned()),
     };
-    // By the clock of UTC; the day before begins below zero.
+    // Seconds since midnight UTC; negative values fall on the previous day.
     let utc = seconds - ahead;
-    let is_midnight = AHEAD.contains(&((DAY - utc.rem_euclid(DAY)) / HOUR)) && utc % HOUR == 0;
+    let is_midnight = UTC_OFFSET_HOURS.contains(&((DAY - utc.rem_euclid(DAY)) / HOUR)) && utc % HOUR == 0;
     match utc.div_euclid(DAY) {
         0 if is_midnight => Ok(next(day)),
         -1 if is_midnight => Ok(day),
@@ -210,7 +210,7 @@ fn on_the_day(day: Date, time: &str) -> Result<Date, String> {
     }
 }
 
-/// The time zone behind a time of day.
+/// The time zone that follows a time of day.
 enum Zone {
     Unstated,
     /// Seconds ahead of UTC.
@@ -219,7 +219,7 @@ enum Zone {
     Unknown,
 }
 
-/// The seconds of a day, and the time zone: 00:00, 5:00:00 PM, 17:00:00.000Z, 18:00:00+01:00.
+/// Parses a time into seconds since midnight and a time zone: 00:00, 5:00:00 PM, 17:00:00.000Z, 18:00:00+01:00.
 fn time_of(text: &str) -> Option<(i32, Zone)> {
     let text = text.to_uppercase();
     let end = text.find(|c: char| !(c.is_ascii_digit() || ":.,".contains(c))).unwrap_or(text.len());
@@ -239,7 +239,7 @@ fn time_of(text: &str) -> Option<(i32, Zone)> {
     fits.then_some((hours * HOUR + minutes * 60 + seconds, zone))
 }
 
-/// Z, UTC, +07:00, -0400, GMT+7 (Indochina Time)
+/// Parses a time zone: Z, UTC, +07:00, -0400, GMT+7 (Indochina Time).
 fn zone(text: &str) -> Zone {
     let text = text.split('(').next().unwrap_or_default().trim();
     let offset = ["UTC", "GMT", "Z"].iter().find_map(|name| text.strip_prefix(name));
@@ -285,7 +285,8 @@ fn fit(mut pattern: &str, mut text: &str) -> Option<Date> {
                 (pattern, text) = (&pattern[part.len()..], &text[digits..]);
             }
             None => {
-                let divides = |c: char| c == literal || (BETWEEN.contains(&literal) && BETWEEN.contains(&c));
+                let divides =
+                    |c: char| c == literal || (SEPARATORS.contains(&literal) && SEPARATORS.contains(&c));
                 (pattern, text) = (&pattern[literal.len_utf8()..], text.strip_prefix(divides)?);
             }
         }
@@ -345,14 +346,14 @@ mod tests {
             ("1970-12-31T16:00:00Z", Some("1971-01-01")),
             ("1990-05-17T09:30:00Z", None),
             ("1990-05-16 17:00:00", None),
-            // The same midnight by clocks in Europe, America, India and Japan.
+            // The same midnight in the time zones of Europe, America, India and Japan.
             ("1990-05-16T18:00:00+01:00", Some("1990-05-17")),
             ("1990-05-16 19:00:00 +0200", Some("1990-05-17")),
             ("1990-05-16T13:00:00-04:00", Some("1990-05-17")),
             ("1990-05-16T22:30:00+05:30", Some("1990-05-17")),
             ("1990-05-17T02:00:00.000+09:00", Some("1990-05-17")),
             ("1990-04-30T09:00:00-08", Some("1990-05-01")),
-            // Midnight by another clock, which the program took for a day; a time in Viet Nam.
+            // Midnight in another time zone, which the program meant as a plain date; and a time in Viet Nam.
             ("1990-05-17T00:00:00+02:00", Some("1990-05-17")),
             ("1990-05-17T08:30:00+07:00", Some("1990-05-17")),
             ("17/05/1990 00:00:00 GMT+0700 (Indochina Time)", Some("1990-05-17")),
@@ -373,10 +374,10 @@ mod tests {
         assert_eq!([order("05/06/1990"), order("1990-05-17"), order("17/05/90"), order("x")], [None; 4]);
         assert_eq!(Order::of("mm/dd/yyyy"), Some(Order::MonthFirst));
         assert_eq!(
-            ["05/06/1990", "17/05/1990", "05/1990", "1990-05-06"].map(is_open),
+            ["05/06/1990", "17/05/1990", "05/1990", "1990-05-06"].map(has_ambiguous_order),
             [true, false, false, false]
         );
-        let days = ["1990-05-17", "1990-05-03 00:00:00", "17/05/1990", "1990-05", "x"].map(day_behind_year);
+        let days = ["1990-05-17", "1990-05-03 00:00:00", "17/05/1990", "1990-05", "x"].map(day_of_iso_date);
         assert_eq!(days, [Some(17), Some(3), None, None, None]);
     }
 

@@ -1,14 +1,14 @@
-//! Converts cells to values of the JSON form.
+//! Converts the cells of a table to values in a person's JSON form.
 //!
 //! ```text
-//! cell -> bare -> a word of the mapping, or a usual one   -> value
-//!              -> "not known"                             -> none
-//!              -> by the type of the field               -> value, or the reason for its rejection
+//! cell -> cleaned -> a word from the mapping, or a built-in one -> its value
+//!                 -> a placeholder for "unknown"                -> no value
+//!                 -> parsed by the type of the field            -> a value, or a rejection
 //! ```
 //!
-//! * `text.rs`: cleans text, and recognises cells without a value.
-//! * `dates.rs`, `numbers.rs`, `words.rs`: one type of field each.
-//! * `typed.rs`: the same for values on the command line.
+//! * `text.rs` cleans text, and recognizes cells without a value.
+//! * `dates.rs`, `numbers.rs` and `words.rs` each handle one type of field.
+//! * `typed.rs` applies the same rules to values that are typed on the command line.
 
 pub mod dates;
 pub mod numbers;
@@ -36,17 +36,17 @@ pub const MIDDLE_AND_GIVEN: &str = "birth_name.middle_and_given";
 
 /// Converts the cells of a column.
 pub struct Reader {
-    what: What,
-    /// Texts of the mapping and their meanings, normalised by [`plain`].
+    column_type: ColumnType,
+    /// The mapping's words and their values. The keys are normalized by [`plain`].
     words: BTreeMap<String, String>,
-    /// The usual texts of this field and their meanings.
+    /// The built-in words for this field, and their values.
     usual: Vec<(&'static str, &'static str)>,
     /// Whether to restore leading zeros that a spreadsheet removed.
     lost_zeros: bool,
 }
 
 /// The type of a column.
-enum What {
+enum ColumnType {
     One(Item),
     Number,
     Flag,
@@ -57,7 +57,7 @@ enum What {
     MiddleAndGiven,
 }
 
-/// The type of a single text.
+/// The type of a single string value.
 #[derive(Clone, Copy)]
 enum Item {
     Free,
@@ -94,7 +94,7 @@ impl Item {
         }
     }
 
-    /// Whether it is a number by which something is found, so that a placeholder would join those who have none.
+    /// Whether this is a number used for lookups, where a placeholder would link all the people who have no number.
     fn is_number(self) -> bool {
         matches!(self, Self::PersonalId | Self::OldId | Self::Phone | Self::Household | Self::Compact)
     }
@@ -105,7 +105,7 @@ impl Item {
 pub struct Options {
     /// Patterns of dates.
     pub dates: Option<Vec<String>>,
-    /// Texts and their meanings.
+    /// Strings that cells may contain, and the values that they stand for.
     pub words: BTreeMap<String, String>,
     /// The separator of list items.
     pub separator: Option<String>,
@@ -123,27 +123,27 @@ impl Reader {
             return Err("a separator is for fields that hold a list".to_owned());
         }
         let item = Item::at(path, kind);
-        let what = match kind {
-            _ if path == FAMILY_AND_MIDDLE => What::FamilyAndMiddle,
-            _ if path == MIDDLE_AND_GIVEN => What::MiddleAndGiven,
-            Kind::Text | Kind::Word => What::One(item),
-            Kind::Number => What::Number,
-            Kind::Flag => What::Flag,
-            Kind::Date => What::Date(dates::patterns(options.dates)?),
-            Kind::List => What::List(item, options.separator.filter(|separator| !separator.is_empty())),
-            Kind::Part if path == "birth_name" => What::WholeName,
+        let column_type = match kind {
+            _ if path == FAMILY_AND_MIDDLE => ColumnType::FamilyAndMiddle,
+            _ if path == MIDDLE_AND_GIVEN => ColumnType::MiddleAndGiven,
+            Kind::Text | Kind::Word => ColumnType::One(item),
+            Kind::Number => ColumnType::Number,
+            Kind::Flag => ColumnType::Flag,
+            Kind::Date => ColumnType::Date(dates::patterns(options.dates)?),
+            Kind::List => ColumnType::List(item, options.separator.filter(|separator| !separator.is_empty())),
+            Kind::Part if path == "birth_name" => ColumnType::WholeName,
             Kind::Part => return Err(format!("{path} has fields of its own: name one of them")),
         };
         let words = options.words.into_iter().map(|(text, word)| (plain(&text), word)).collect();
-        Ok(Self { what, words, usual: words::usual(path), lost_zeros: options.lost_zeros })
+        Ok(Self { column_type, words, usual: words::usual(path), lost_zeros: options.lost_zeros })
     }
 
-    /// Uses only the texts of the mapping.
+    /// Disables the built-in words, so that only the mapping's words apply.
     pub fn forget_usual_words(&mut self) {
         self.usual.clear();
     }
 
-    /// The meaning of a text.
+    /// The value that a word stands for.
     fn word(&self, text: &str) -> Option<&str> {
         if self.words.is_empty() && self.usual.is_empty() {
             return None;
@@ -156,15 +156,15 @@ impl Reader {
 
     /// Applies the survey of the column, if it contains codes of units.
     pub fn survey(&mut self, codes: Codes) {
-        if let What::One(Item::Unit(known)) = &mut self.what {
+        if let ColumnType::One(Item::Unit(known)) = &mut self.column_type {
             *known = codes;
         }
     }
 
     /// The date patterns, if the column contains dates.
     pub fn dates(&self) -> Option<&[String]> {
-        match &self.what {
-            What::Date(patterns) => Some(patterns),
+        match &self.column_type {
+            ColumnType::Date(patterns) => Some(patterns),
             _ => None,
         }
     }
@@ -176,51 +176,51 @@ impl Reader {
             return Ok(None);
         }
         let invalid = |detail: &str| rejection(ErrorReason::FieldInvalid, "", detail);
-        if let What::List(item, separator) = &self.what {
+        if let ColumnType::List(item, separator) = &self.column_type {
             return self.list(*item, separator.as_deref(), cell);
         }
-        if let Some(word) = self.word(cell).filter(|_| !matches!(self.what, What::Date(_))) {
+        if let Some(word) = self.word(cell).filter(|_| !matches!(self.column_type, ColumnType::Date(_))) {
             return self.own_word(word);
         }
         if text::is_unknown(cell) {
             return Ok(None);
         }
         text::check_value(cell).map_err(invalid)?;
-        let value = match &self.what {
-            What::One(item) => return Ok(self.item(*item, cell)?.map(Value::String)),
-            What::Number => match cell.parse::<i64>() {
+        let value = match &self.column_type {
+            ColumnType::One(item) => return Ok(self.item(*item, cell)?.map(Value::String)),
+            ColumnType::Number => match cell.parse::<i64>() {
                 Ok(number) => json!(number),
                 Err(_) => return Err(invalid("expected a whole number")),
             },
-            What::Flag => match cell.to_lowercase().as_str() {
+            ColumnType::Flag => match cell.to_lowercase().as_str() {
                 "true" => json!(true),
                 "false" => json!(false),
                 _ => return Err(invalid("expected true or false")),
             },
-            What::Date(patterns) => {
+            ColumnType::Date(patterns) => {
                 let date = dates::read(patterns, cell);
                 json!(date.map_err(|detail| rejection(ErrorReason::DateInvalid, "", detail))?.to_string())
             }
-            What::WholeName => whole_name(&text::name(cell)),
-            What::FamilyAndMiddle => {
+            ColumnType::WholeName => whole_name(&text::name(cell)),
+            ColumnType::FamilyAndMiddle => {
                 let name = text::name(cell);
                 let (family, middle) = name.split_once(' ').unwrap_or((&name, ""));
                 json!({"family": family, "middle": middle})
             }
-            What::MiddleAndGiven => {
+            ColumnType::MiddleAndGiven => {
                 let name = text::name(cell);
                 let (middle, given) = name.rsplit_once(' ').unwrap_or(("", &name));
                 json!({"middle": middle, "given": given})
             }
-            What::List(..) => unreachable!("it was read above"),
+            ColumnType::List(..) => unreachable!("it was read above"),
         };
         Ok(Some(value))
     }
 
     /// The value of a cell that a workbook stores as a date.
     pub fn day(&self, day: PartialDate) -> Result<Option<Value>, Rejection> {
-        match &self.what {
-            What::Date(_) => Ok(Some(json!(day.to_string()))),
+        match &self.column_type {
+            ColumnType::Date(_) => Ok(Some(json!(day.to_string()))),
             _ => {
                 let detail = "a spreadsheet took this for a date: give the column the format of text at its source, and save again";
                 Err(rejection(ErrorReason::FieldInvalid, "", detail))
@@ -228,13 +228,13 @@ impl Reader {
         }
     }
 
-    /// The value of a text that the mapping defines; an empty definition means no value.
+    /// The value of a word that the mapping defines. An empty definition means no value.
     fn own_word(&self, word: &str) -> Result<Option<Value>, Rejection> {
-        match &self.what {
+        match &self.column_type {
             _ if word.is_empty() => Ok(None),
-            What::Number => Ok(word.parse::<i64>().ok().map(|number| json!(number))),
-            What::Flag => Ok(Some(json!(word == "true"))),
-            What::WholeName => Ok(Some(whole_name(word))),
+            ColumnType::Number => Ok(word.parse::<i64>().ok().map(|number| json!(number))),
+            ColumnType::Flag => Ok(Some(json!(word == "true"))),
+            ColumnType::WholeName => Ok(Some(whole_name(word))),
             _ => Ok(Some(json!(word))),
         }
     }
@@ -257,9 +257,9 @@ impl Reader {
         Ok((!values.is_empty()).then_some(Value::Array(values)))
     }
 
-    /// The value of one text by its type; `None` if it is unknown.
+    /// Parses one string by its type; `None` if it means "unknown".
     fn item(&self, item: Item, text: &str) -> Result<Option<String>, Rejection> {
-        if item.is_number() && text::is_no_number(text) {
+        if item.is_number() && text::is_placeholder(text) {
             return Ok(None);
         }
         let read = match item {
@@ -289,7 +289,7 @@ impl Reader {
     }
 }
 
-/// Normalises text for comparison: one Unicode form, without case.
+/// Normalizes text for comparison: one Unicode form, without case.
 fn plain(text: &str) -> String {
     text.nfc().collect::<String>().to_lowercase()
 }

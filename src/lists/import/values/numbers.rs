@@ -18,18 +18,18 @@ use dancu_domain::{text, units};
 use dancu_proto::registry::UnitEdition;
 
 /// Separators of digit groups.
-const BETWEEN: [char; 5] = [' ', '.', ',', '-', '\u{00A0}'];
+const SEPARATORS: [char; 5] = [' ', '.', ',', '-', '\u{00A0}'];
 
 const LOST_DIGITS: &str = "a spreadsheet showed the number in short, and its last digits are lost: give the column the format of text at its source, \
      and save again";
 
 /// A kind of number with a fixed length.
 pub struct Digits {
-    /// Its name.
+    /// What error messages call the number.
     what: &'static str,
     /// The number of its digits.
     count: usize,
-    /// The most leading zeros that it may have.
+    /// Maximum number of leading zeros.
     zeros: usize,
 }
 
@@ -39,7 +39,7 @@ pub const PERSONAL_ID: Digits = Digits { what: "a personal id", count: PERSONAL_
 pub const OLD_ID: Digits = Digits { what: "a CMND number", count: OLD_ID_DIGITS, zeros: 1 };
 
 /// Credentials whose numbers have a fixed length.
-const PAPERS: [(&str, Digits); 6] = [
+const CREDENTIAL_NUMBERS: [(&str, Digits); 6] = [
     ("identity_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
     ("citizen_id_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
     ("cmnd12", Digits { what: "the card's number", count: 12, zeros: 2 }),
@@ -53,7 +53,7 @@ impl Digits {
     pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, String> {
         let digits = plain(text)?;
         if digits.len() > self.count {
-            return unshortened(text);
+            return expanded(text);
         }
         let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
         let missing = self.count.saturating_sub(digits.len());
@@ -88,22 +88,23 @@ impl Digits {
 /// The number of a credential of this type. A number that is not all digits stays unchanged.
 pub fn paper(kind: &str, text: &str, lost_zeros: bool) -> Result<String, String> {
     let text = compact(text)?;
-    match PAPERS.iter().find(|(known, _)| *known == kind) {
+    match CREDENTIAL_NUMBERS.iter().find(|(known, _)| *known == kind) {
         Some((_, digits)) => digits.read(&text, lost_zeros).map(Cow::into_owned),
         None => Ok(text),
     }
 }
 
-/// A number with letters: in capitals, without spaces.
+/// Normalizes an alphanumeric number: upper case, without spaces.
 pub fn compact(text: &str) -> Result<String, String> {
-    Ok(unshortened(text)?.split_whitespace().collect::<String>().to_uppercase())
+    Ok(expanded(text)?.split_whitespace().collect::<String>().to_uppercase())
 }
 
 /// A telephone number. Without its leading zero, a mobile number has 9 digits and a landline number 10.
 pub fn phone(text: &str, lost_zeros: bool) -> Result<Cow<'_, str>, String> {
-    let text = unshortened(text)?;
+    let text = expanded(text)?;
     let (plus, digits) = text.strip_prefix('+').map_or((false, &*text), |digits| (true, digits));
-    let digits: String = digits.chars().filter(|c| !BETWEEN.contains(c) && !matches!(c, '(' | ')')).collect();
+    let digits: String =
+        digits.chars().filter(|c| !SEPARATORS.contains(c) && !matches!(c, '(' | ')')).collect();
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(text);
     }
@@ -138,14 +139,15 @@ pub fn lost() -> &'static str {
 
 /// Removes separators and trailing signs from digits; other text stays unchanged.
 fn plain(text: &str) -> Result<Cow<'_, str>, String> {
-    let text = unshortened(text)?;
-    let groups =
-        text.split(BETWEEN).all(|group| !group.is_empty() && group.bytes().all(|byte| byte.is_ascii_digit()));
-    Ok(if groups && text.contains(BETWEEN) { Cow::Owned(text.replace(BETWEEN, "")) } else { text })
+    let text = expanded(text)?;
+    let groups = text
+        .split(SEPARATORS)
+        .all(|group| !group.is_empty() && group.bytes().all(|byte| byte.is_ascii_digit()));
+    Ok(if groups && text.contains(SEPARATORS) { Cow::Owned(text.replace(SEPARATORS, "")) } else { text })
 }
 
 /// Expands a number with a fraction or exponent; other text stays unchanged.
-fn unshortened(text: &str) -> Result<Cow<'_, str>, String> {
+fn expanded(text: &str) -> Result<Cow<'_, str>, String> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     if let Some((number, exponent)) = text.split_once(['E', 'e']) {
         let exponent = exponent.strip_prefix('+').unwrap_or(exponent);
@@ -165,10 +167,10 @@ fn unshortened(text: &str) -> Result<Cow<'_, str>, String> {
     Ok(whole.map_or(Cow::Borrowed(text), |(whole, _)| Cow::Borrowed(whole)))
 }
 
-/// Properties of a column of unit codes, from its title and all rows.
+/// Properties of a column of unit codes, from its column header and all rows.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Codes {
-    /// The length of the codes, if the title names the level: 2, 3 or 5 digits.
+    /// The length of the codes, if the column header specifies the level: 2, 3 or 5 digits.
     pub level: Option<usize>,
     /// Whether some codes are incomplete: no unit has that many digits.
     pub torn: bool,
@@ -177,7 +179,7 @@ pub struct Codes {
 }
 
 impl Codes {
-    /// The level that a title names.
+    /// The level that a column header specifies.
     pub fn level_of(title: &str) -> Option<usize> {
         let title = text::plain(title).collect::<String>();
         let names = |words: &[&str]| words.iter().any(|word| title.contains(word));

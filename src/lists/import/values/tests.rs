@@ -1,4 +1,4 @@
-//! The values of cells for each type of column.
+//! Tests the conversion of cells for each type of column.
 
 use super::*;
 

@@ -1,10 +1,10 @@
-//! Cleans the text of cells, and recognises cells without a value.
+//! Cleans the text of cells, and recognizes cells without a value.
 
 use std::borrow::Cow;
 
 use dancu_domain::text::{self, APOSTROPHES};
 
-/// Texts that mean that a value is unknown.
+/// Strings that mean that a value is unknown.
 const UNKNOWN: [&str; 14] = [
     "chưa có thông tin",
     "không có thông tin",
@@ -22,7 +22,7 @@ const UNKNOWN: [&str; 14] = [
     "—",
 ];
 
-/// Texts that a spreadsheet displays for a formula without a result, or for a number that does not fit the column.
+/// Strings that a spreadsheet displays for a formula without a result, or for a number that does not fit the column.
 const ERRORS: [&str; 8] = ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#####"];
 
 /// The content of a cell without surrounding spaces and without the markers by which programs keep it as text: a
@@ -41,11 +41,11 @@ pub fn is_unknown(cell: &str) -> bool {
     cell.chars().count() <= 20 && UNKNOWN.contains(&cell.to_lowercase().as_str())
 }
 
-/// Texts in the place of a number that somebody does not have, without diacritics, spaces and signs.
+/// Placeholders for a number that a person does not have, without diacritics, spaces and punctuation.
 const NO_NUMBERS: [&str; 10] = ["x", "k", "ko", "kh", "na", "none", "null", "khong", "mat", "dangcho"];
 
-/// Whether a text stands for a number that somebody does not have: 0, 000000, X, KHONG, "chưa cấp".
-pub fn is_no_number(text: &str) -> bool {
+/// Whether a string is a placeholder for a number that a person does not have: 0, 000000, X, KHONG, "chưa cấp".
+pub fn is_placeholder(text: &str) -> bool {
     if text.bytes().any(|byte| matches!(byte, b'1'..=b'9')) {
         return false;
     }
@@ -58,7 +58,7 @@ pub fn is_no_number(text: &str) -> bool {
         || ["khong", "chua"].iter().any(|word| plain.starts_with(word))
 }
 
-/// The text with letters, digits and signs of half the width, as Chinese and Japanese keyboards write them: １２／０３ is 12/03.
+/// Converts the full-width letters, digits and punctuation of Chinese and Japanese keyboards to ASCII: １２／０３ becomes 12/03.
 pub fn narrow(text: &str) -> Cow<'_, str> {
     let is_wide = |c: char| matches!(c, '\u{FF01}'..='\u{FF5E}' | '\u{3000}');
     if text.is_ascii() || !text.contains(is_wide) {
@@ -113,8 +113,8 @@ fn is_hidden(c: char) -> bool {
     c.is_control() || text::is_invisible(c)
 }
 
-/// The format of a text without its content: a 9 for each digit, one letter for a run of letters, everything else
-/// unchanged.
+/// Masks a string so that only its format remains: a 9 for each digit, and one letter for each run of letters. ASCII punctuation
+/// is kept.
 pub fn form(text: &str) -> String {
     const LONGEST: usize = 24;
     let mut form = String::new();
@@ -190,10 +190,10 @@ mod tests {
         for text in
             ["0", "00", "000000", "0-0", "KHONG", "Không", "Không có số", "X", "xxx", "chưa cấp", "?", "..."]
         {
-            assert!(is_no_number(text), "{text}");
+            assert!(is_placeholder(text), "{text}");
         }
         for text in ["1", "010", "H0", "HS-0", "B1234567", "đang làm"] {
-            assert!(!is_no_number(text), "{text}");
+            assert!(!is_placeholder(text), "{text}");
         }
     }
 

@@ -1,5 +1,5 @@
-//! Values that a clerk types on the command line, by the rules for cells of tables: `17/05/1990`, `nữ`, `chủ hộ`, a whole
-//! name; and addresses by the names of their units.
+//! Parses values that a clerk types on the command line or into a form, by the same rules as table cells: `17/05/1990`, `nữ`,
+//! `chủ hộ`, or a full name. Also resolves addresses from the names of their administrative units.
 
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::{Address, UnitEdition};
@@ -11,19 +11,19 @@ use serde_json::Value;
 use super::text::narrow;
 use super::{Options, Reader};
 
-/// How dates are written in Viet Nam, besides the usual form 1990-05-17.
+/// The date patterns that are common in Viet Nam. The ISO form 1990-05-17 is always accepted.
 const DATES: [&str; 4] = ["dd/mm/yyyy", "dd-mm-yyyy", "mm/yyyy", "yyyy"];
 
 const UNKNOWN: &str = "no commune has this name: write it with its province, as in phường Hoàn Kiếm, Hà Nội, or its code, as in 00070@v34; \
      `dancu unit NAME` finds both";
 
-/// Candidates in the message about an ambiguous name.
+/// Maximum number of candidates in the message about an ambiguous name.
 const SHOWN: usize = 5;
 
-/// The value of the field of a person at this path, in the JSON form.
+/// Parses the value of the person field at `path`, and returns it in JSON form.
 ///
 /// # Errors
-/// The expected form.
+/// A message that describes the expected format.
 pub fn typed(path: &str, text: &str) -> Result<Value, String> {
     let kind = kind_at(path).ok_or("a person has no such field")?;
     let dates = (kind == Kind::Date).then(|| DATES.map(str::to_owned).into());
@@ -31,8 +31,8 @@ pub fn typed(path: &str, text: &str) -> Result<Value, String> {
     read.map_err(|refused| refused.detail)?.ok_or_else(|| "expected a value".to_owned())
 }
 
-/// The address in a text: `Số 12, phường Hoàn Kiếm, Hà Nội`, or `00070@v34` with or without a detail before it. Units of today
-/// take precedence over those before July 2025. The text before the first unit is the detail.
+/// Parses an address: `Số 12, phường Hoàn Kiếm, Hà Nội`, or `00070@v34` with or without a detail before it. Current units take
+/// precedence over those from before July 2025. The text before the first unit is the detail.
 ///
 /// # Errors
 /// When no commune or more than one has this name.

@@ -1,4 +1,4 @@
-//! Usual words in lists, and the enum values that they mean. A mapping can add others.
+//! Built-in words that are common in lists, and the enum values that they stand for. A mapping can add more.
 
 use dancu_domain::matching::ethnicity_named;
 
@@ -35,7 +35,7 @@ const COUNTRIES: Words = &[("VN", "việt nam, viet nam, vietnam, vn")];
 
 const BLOOD: Words = &[("a", "a"), ("b", "b"), ("ab", "ab"), ("o", "o"), ("unknown", "không rõ")];
 
-/// The usual words for the field at a path, each with its value.
+/// The built-in words for the field at `path`, each with its value.
 pub fn usual(path: &str) -> Vec<(&'static str, &'static str)> {
     let values = match path.rsplit(['.', '[']).next().unwrap_or_default() {
         "gender" => GENDERS,
@@ -48,7 +48,7 @@ pub fn usual(path: &str) -> Vec<(&'static str, &'static str)> {
     values.iter().flat_map(|(value, words)| words.split(", ").map(move |word| (word, *value))).collect()
 }
 
-/// The usual words for the field at a path, for a message about another one; empty if there are none.
+/// Examples of valid words for the field at `path`, for error messages; empty if there are none.
 pub fn examples(path: &str) -> &'static str {
     match path.rsplit(['.', '[']).next().unwrap_or_default() {
         "gender" => "Nam, Nữ",

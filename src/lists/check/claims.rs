@@ -1,4 +1,4 @@
-//! Builds the question about a row: the person's key, and a claim for each cell.
+//! Builds the verification subject for a row: the person's key, and a claim for each cell.
 
 use dancu_domain::matching::full_name;
 use dancu_proto::registry::claim::Value;
@@ -7,10 +7,10 @@ use dancu_proto::registry::{
     Address, Attribute, Claim, CredentialKey, Person, PersonKey, PhysicalStatusKind, Subject,
 };
 
-/// Claims about one person: the limit of the API.
-const CLAIMS: usize = 32;
+/// The API's limit on the number of claims about one person.
+const MAX_CLAIMS: usize = 32;
 
-/// The fields of a person that are compared, by their attributes.
+/// The fields of a person that are compared, each with its attribute.
 pub const FIELDS: [(Attribute, &str); 19] = [
     (Attribute::FullName, "birth_name"),
     (Attribute::BirthDate, "birth_date"),
@@ -33,7 +33,7 @@ pub const FIELDS: [(Attribute, &str); 19] = [
     (Attribute::OtherName, "other_names"),
 ];
 
-/// The number that names a person in the list, and the attribute that it confirms.
+/// The number that identifies a person in the list, and the attribute that a successful lookup confirms.
 pub fn number(person: &Person) -> Option<(Key, Attribute)> {
     if !person.personal_id.is_empty() {
         return Some((Key::PersonalId(person.personal_id.clone()), Attribute::PersonalId));
@@ -46,15 +46,15 @@ pub fn number(person: &Person) -> Option<(Key, Attribute)> {
     Some((Key::Credential(key), Attribute::Unspecified))
 }
 
-/// The question about a person whom this key names. What the key confirms is not claimed again.
+/// Builds the subject for the person with this key. The attribute that the key confirms is not claimed again.
 pub fn subject(person: &Person, key: Key, confirmed: Attribute) -> Subject {
     let mut claims = claims(person);
     claims.retain(|claim| claim.attribute() != confirmed);
-    claims.truncate(CLAIMS);
+    claims.truncate(MAX_CLAIMS);
     Subject { key: Some(PersonKey { key: Some(key) }), claims }
 }
 
-/// A claim for each value of a row. A person is alive unless the list says otherwise.
+/// A claim for each value of a row. The person is claimed to be alive unless the list says otherwise.
 fn claims(person: &Person) -> Vec<Claim> {
     use Attribute as A;
     let text = |attribute, text: &str| (attribute, (!text.is_empty()).then(|| Value::Text(text.to_owned())));
@@ -89,7 +89,7 @@ fn claims(person: &Person) -> Vec<Claim> {
     claims.into_iter().filter_map(claim).collect()
 }
 
-/// The unit or country of an address. Streets are spelt in too many ways to be compared.
+/// The unit or country of an address. Streets are spelled in too many ways to be compared.
 fn place(address: &Address) -> Option<Value> {
     let is_known = !address.unit_code.is_empty() || !address.country.is_empty();
     is_known.then(|| Value::Address(Address { detail: String::new(), ..address.clone() }))

@@ -1,4 +1,4 @@
-//! Generates a mapping for a table without one, and saves it beside the table for review.
+//! Infers a mapping for a table that has none, and saves it next to the table for the user to review.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,11 +14,11 @@ use super::columns::titles::{Corrections, Understood};
 use super::open::Input;
 use super::tally::beside;
 
-/// Uses the mapping file beside the table. If there is none, generates it from the titles.
+/// Uses the mapping file next to the table or, if there is none, generates one from the column headers.
 ///
 /// # Errors
-/// If the file cannot be read or has no usual titles, or the mapping cannot be written.
-pub fn understand(job: &mut Job) -> Result<(Value, String), Failure> {
+/// If the file cannot be read or has no well-known column headers, or the mapping cannot be written.
+pub fn infer_mapping(job: &mut Job) -> Result<(Value, String), Failure> {
     if job.file == Path::new("-") {
         return Ok((Value::Null, String::new()));
     }
@@ -35,7 +35,7 @@ pub fn understand(job: &mut Job) -> Result<(Value, String), Failure> {
     }
     let guess = file.guess(&[], &Corrections::new())?;
     if let Err(error) = std::fs::write(&path, &guess.text) {
-        // The table lies on a share that is read only, for example.
+        // The table may be on a read-only share, for example.
         path = elsewhere(&path, &guess.text).map_err(|_| file_failure("write", &path, &error))?;
     }
     let (shown, next) = (path.display().to_string(), next(&path));
@@ -56,7 +56,7 @@ pub fn understand(job: &mut Job) -> Result<(Value, String), Failure> {
     Ok((json!({ "mapping": shown, "columns": guess.columns }), text))
 }
 
-/// Writes a file of this name into a new folder for temporary files.
+/// Writes a file with the same name into a new temporary directory.
 fn elsewhere(path: &Path, text: &str) -> io::Result<PathBuf> {
     let folder = tempfile::Builder::new().prefix("dancu-").tempdir()?.keep();
     let path = folder.join(path.file_name().unwrap_or_default());
@@ -70,7 +70,7 @@ mod tests {
 
     use super::*;
 
-    /// Links without a target stand for a share that is read only: the tests may run as a user who can write everywhere.
+    /// Dangling symlinks simulate a read-only share, because the tests may run as a user who can write everywhere.
     #[test]
     fn table_on_a_read_only_share_is_checked_all_the_same() {
         let folder = tempfile::tempdir().unwrap();
@@ -82,7 +82,7 @@ mod tests {
             symlink(folder.path().join("missing/file"), folder.path().join(name)).unwrap();
         }
         let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
-        let (_, shown) = understand(&mut job).unwrap();
+        let (_, shown) = infer_mapping(&mut job).unwrap();
         let mapping = job.mapping.clone().unwrap();
         assert!(
             !mapping.starts_with(folder.path()) && shown.contains(&mapping.display().to_string()),

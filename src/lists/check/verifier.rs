@@ -1,0 +1,178 @@
+//! Verifies the rows of a list against the registry. A person is looked up by token or identification number; if the row has no
+//! number that the registry knows, the person is searched for by name and birth date.
+
+use std::sync::Arc;
+
+use dancu_client::{Client, ClientError};
+use dancu_domain::matching::full_name;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    Attribute, ErrorReason, FindPersonsRequest, FoundPerson, Person, ReadOptions, Subject, SubjectResult,
+};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use tonic::Code;
+
+use super::super::import::{Reader, Row};
+use super::claims::{number, subject};
+use super::finding::{Finding, Outcome};
+use super::list;
+
+/// Concurrent searches by name.
+const CONCURRENT_SEARCHES: usize = 16;
+
+/// Verifies batches of rows against the registry.
+pub struct Verifier {
+    /// The client of the calling agency.
+    pub client: Client,
+    /// Converts rows to people.
+    pub reader: Arc<Reader>,
+    /// The read mode.
+    pub options: ReadOptions,
+}
+
+/// The state of a row while it is being verified.
+enum RowState {
+    /// The row is to be verified by this key. Finding the person confirms the attribute.
+    By(Key, Attribute),
+    /// The row is to be searched for by name. Holds the outcome and the note to report if the search finds no record.
+    Unknown(Outcome, String),
+    Done(Finding),
+}
+
+impl Verifier {
+    /// Returns the findings for at most 1,000 rows, in row order.
+    ///
+    /// # Errors
+    /// If no node responds, or the agency is not authorized to verify.
+    pub async fn findings(&self, rows: Vec<Row>) -> Result<Vec<Finding>, ClientError> {
+        let mut people: Vec<(u64, Person, RowState)> = rows.into_iter().map(|row| self.read(row)).collect();
+        self.verify(&mut people).await?;
+        let searches = people.into_iter().map(|(line, person, state)| async move {
+            let state = match state {
+                RowState::Unknown(outcome, note) => self.search(&person, outcome, note).await?,
+                other => other,
+            };
+            Ok::<_, ClientError>((line, person, state))
+        });
+        let mut people: Vec<_> = stream::iter(searches).buffered(CONCURRENT_SEARCHES).try_collect().await?;
+        self.verify(&mut people).await?;
+        let finding = |(line, _, state)| match state {
+            RowState::Done(finding) => finding,
+            RowState::Unknown(outcome, note) => Finding::without_verdicts(line, outcome, note),
+            RowState::By(..) => unreachable!("all keys are verified"),
+        };
+        Ok(people.into_iter().map(finding).collect())
+    }
+
+    /// Parses a row, and decides how to look up its person.
+    fn read(&self, row: Row) -> (u64, Person, RowState) {
+        let line = row.line();
+        match list::person(&self.reader, row) {
+            Ok((person, token)) => {
+                let token = token.map(|token| (Key::Token(token), Attribute::Unspecified));
+                let by =
+                    token.or_else(|| number(&person)).map(|(key, confirmed)| RowState::By(key, confirmed));
+                let unknown = || RowState::Unknown(Outcome::NotFound, String::new());
+                (line, person, by.unwrap_or_else(unknown))
+            }
+            Err(reject) => {
+                let field =
+                    if reject.field.is_empty() { String::new() } else { format!("{}: ", reject.field) };
+                let note = format!("{field}{}", reject.detail);
+                (
+                    line,
+                    Person::default(),
+                    RowState::Done(Finding::without_verdicts(line, Outcome::Unreadable, note)),
+                )
+            }
+        }
+    }
+
+    /// Verifies, in one batch, all rows that have a key.
+    async fn verify(&self, people: &mut [(u64, Person, RowState)]) -> Result<(), ClientError> {
+        let question = |(_, person, state): &(u64, Person, RowState)| match state {
+            RowState::By(key, confirmed) => Some(subject(person, key.clone(), *confirmed)),
+            _ => None,
+        };
+        let subjects: Vec<Subject> = people.iter().filter_map(question).collect();
+        if subjects.is_empty() {
+            return Ok(());
+        }
+        let mut results = self.client.batch_verify(subjects, self.options).await?.results.into_iter();
+        for (line, person, state) in people {
+            if let RowState::By(key, confirmed) = state {
+                let result = results.next().unwrap_or_default();
+                *state = next_state(*line, person, (key, *confirmed), &result);
+            }
+        }
+        Ok(())
+    }
+
+    /// Searches for a person by name and birth date. `outcome` is the result of the lookup by number, and stands if the search
+    /// finds nobody.
+    async fn search(&self, person: &Person, outcome: Outcome, note: String) -> Result<RowState, ClientError> {
+        let name = person.birth_name.as_ref().map(full_name).unwrap_or_default();
+        if name.is_empty() || person.birth_date.is_none() {
+            return Ok(RowState::Unknown(outcome, note));
+        }
+        let request = FindPersonsRequest {
+            name,
+            birth_date: person.birth_date,
+            options: Some(self.options),
+            ..FindPersonsRequest::default()
+        };
+        match self.client.find(request).await {
+            Ok(found) => Ok(match closest(found.persons, person)[..] {
+                [] => RowState::Unknown(outcome, note),
+                [uid] => RowState::By(Key::PersonUid(uid), Attribute::Unspecified),
+                _ => RowState::Unknown(Outcome::Ambiguous, note),
+            }),
+            Err(error) if error.code() == Code::PermissionDenied => Ok(match number(person) {
+                Some(_) => RowState::Unknown(outcome, note),
+                None => {
+                    let why = "without a personal id, and the agency has no licence to search by name";
+                    RowState::Unknown(Outcome::NotCompared, why.to_owned())
+                }
+            }),
+            // An invalid name affects only this row. An invalid context would affect all rows, so it fails the check.
+            Err(error) if error.code() == Code::InvalidArgument && !error.field().starts_with("context") => {
+                Ok(RowState::Unknown(
+                    outcome,
+                    if note.is_empty() { error.message().to_owned() } else { note },
+                ))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// The uids of the people whose names match best, excluding those of a different gender.
+fn closest(found: Vec<FoundPerson>, person: &Person) -> Vec<u64> {
+    let best = found.iter().map(|found| found.name_strength).filter(|strength| *strength > 0).min();
+    let fits = |held: &Person| person.gender == 0 || held.gender == 0 || held.gender == person.gender;
+    let people = found.into_iter().filter(|found| Some(found.name_strength) == best);
+    people.filter_map(|found| found.person).filter(fits).map(|held| held.uid).collect()
+}
+
+fn next_state(
+    line: u64,
+    person: &Person,
+    (key, confirmed): (&Key, Attribute),
+    result: &SubjectResult,
+) -> RowState {
+    let Some(why) = &result.missing else {
+        return RowState::Done(Finding::of(line, result, confirmed, person.physical_status.is_some()));
+    };
+    match why.reason() {
+        // Do not fall back to a search by name: finding a namesake would hide that the token is invalid.
+        ErrorReason::PersonNotFound | ErrorReason::TooLarge if matches!(key, Key::Token(_)) => {
+            RowState::Done(Finding::without_verdicts(line, Outcome::UnknownToken, why.detail.clone()))
+        }
+        ErrorReason::PersonNotFound => RowState::Unknown(Outcome::NotFound, String::new()),
+        ErrorReason::IdStructureInvalid | ErrorReason::FieldInvalid => {
+            RowState::Unknown(Outcome::NotFound, why.detail.clone())
+        }
+        ErrorReason::AmbiguousKey => RowState::Unknown(Outcome::Ambiguous, String::new()),
+        _ => RowState::Done(Finding::without_verdicts(line, Outcome::Refused, why.detail.clone())),
+    }
+}
