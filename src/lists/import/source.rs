@@ -132,7 +132,7 @@ impl Source {
         self.length
     }
 
-    /// Bytes read so far.
+    /// Bytes read so far; for a workbook, the last line read in the current sheet.
     pub fn position(&self) -> u64 {
         match &self.rows {
             Rows::Objects(lines) => lines.position(),

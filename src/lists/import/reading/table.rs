@@ -177,7 +177,7 @@ impl Table {
         Ok(true)
     }
 
-    /// Bytes of the file read so far.
+    /// The bytes of a text file that were read so far; for a workbook, the last line read in the current sheet.
     pub fn position(&self) -> u64 {
         match &self.rows {
             Rows::Text(lines, _) => lines.position(),
