@@ -1,4 +1,5 @@
-//! Compiles `proto/` with protox, which needs no installed protoc, and stores the descriptors for reflection.
+//! Compiles `proto/` with protox, so that protoc need not be installed, and stores the descriptors for reflection. It also
+//! generates the redacting `Debug` implementations, the JSON codecs and the OpenAPI description.
 //!
 //! This is the build script of `dancu-proto`, so it runs in `src/proto`.
 
@@ -19,22 +20,23 @@ mod proto {
     pub mod openapi;
 }
 
-/// Where the options of messages and fields are defined. They are for this file alone.
+/// The file that defines the custom options. Only this build script reads them.
 const OPTIONS: &str = "dancu/options.proto";
 
 /// The packages whose messages have a JSON form.
 const PUBLIC: &[&str] = &["dancu.registry.v1", "dancu.cluster.v1"];
 
-/// A oneof that is an object of its own in JSON. The cases of others are fields of their message.
-const OWN_OBJECT: &str = "dancu.registry.v1.Extension.value";
+/// A oneof that is a nested object in JSON. The cases of all other oneofs are fields of their message.
+const NESTED_ONEOF: &str = "dancu.registry.v1.Extension.value";
 
-/// Messages that `src/proto/json` reads and writes by hand, and one that it only reads.
+/// Messages with handwritten serialization and deserialization in `src/proto/json`. For the second constant, only deserialization
+/// is handwritten.
 const BY_HAND: &[&str] = &["dancu.registry.v1.PartialDate"];
 const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = Path::new("../../proto");
-    // Not the whole directory: an edit of its README would compile every crate again.
+    // Do not watch the whole directory, or editing its README would recompile every crate.
     println!("cargo:rerun-if-changed={}", root.join("dancu").display());
     let mut files = Vec::new();
     collect(root, &mut files)?;
@@ -51,23 +53,23 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("dancu.descriptors.bin"), descriptors.encode_to_vec())?;
 
     let mut config = tonic_prost_build::Config::new();
-    let hidden: Vec<_> = pool.all_messages().filter(is_hidden).collect();
-    // `proto::parts` finds the type of a message by its name.
+    let redacted: Vec<_> = pool.all_messages().filter(is_redacted).collect();
+    // `proto::parts` looks up message types by name.
     config
         .bytes(["."])
-        .skip_debug(hidden.iter().map(|it| format!(".{}", it.full_name())))
+        .skip_debug(redacted.iter().map(|it| format!(".{}", it.full_name())))
         .enable_type_names();
-    fs::write(out.join("dancu.debug.rs"), hidden.iter().map(debug).collect::<String>())?;
+    fs::write(out.join("dancu.debug.rs"), redacted.iter().map(debug_impls).collect::<String>())?;
     fs::write(out.join("dancu.json.rs"), json_form(&pool)?)?;
-    fs::write(out.join("dancu.registry.rs"), person(&pool) + &status_codes(&pool))?;
+    fs::write(out.join("dancu.registry.rs"), person_accessors(&pool) + &status_codes(&pool))?;
     fs::write(out.join("dancu.methods.rs"), methods(&pool)?)?;
     let openapi = openapi::description(&pool, |package| PUBLIC.contains(&package), |of| words(of).0);
     fs::write(out.join("dancu.openapi.json"), openapi.to_string())?;
     config.type_attribute(
-        OWN_OBJECT,
+        NESTED_ONEOF,
         "#[derive(::serde::Serialize, ::serde::Deserialize)] #[serde(rename_all = \"snake_case\")]",
     );
-    // Boxed, because a record takes a kilobyte, and a write is moved many times.
+    // These variants are boxed because a record takes a kilobyte and a write is moved many times.
     for kind in ["create", "update", "patch", "event"] {
         config.boxed(format!(".dancu.registry.v1.Write.write.{kind}"));
     }
@@ -81,15 +83,15 @@ fn is_set(options: &DynamicMessage, name: &str) -> bool {
     extension.is_some_and(|extension| options.get_extension(&extension).as_bool() == Some(true))
 }
 
-/// Whether `Debug` hides the fields of a message: it may have data about people, unless its .proto file says otherwise.
-fn is_hidden(message: &MessageDescriptor) -> bool {
+/// Whether `Debug` redacts a message. Every message is assumed to contain personal data unless its .proto file says otherwise.
+fn is_redacted(message: &MessageDescriptor) -> bool {
     message.package_name().starts_with("dancu.")
         && !is_set(&message.options(), "dancu.shown")
         && !is_set(&message.parent_file().options(), "dancu.all_shown")
 }
 
-/// Implementations of `Debug` for a hidden message and its oneofs: only the names, and the fields that may be shown.
-fn debug(of: &MessageDescriptor) -> String {
+/// Generates `Debug` for a redacted message and its oneofs. It prints only the type name and the fields marked `shown`.
+fn debug_impls(of: &MessageDescriptor) -> String {
     let implement = |path: String, body: String| {
         format!(
             "impl std::fmt::Debug for {path} {{
@@ -101,31 +103,31 @@ fn debug(of: &MessageDescriptor) -> String {
     };
     let shown: String = of
         .fields()
-        .filter(|field| is(field, "shown"))
+        .filter(|field| has_attribute(field, "shown"))
         .map(|it| format!(".field({:?}, &self.r#{})", it.name(), it.name()))
         .collect();
     let body = match shown.as_str() {
         "" => format!("f.write_str(\"{}(redacted)\")", of.name()),
         shown => format!("f.debug_struct({:?}){shown}.finish_non_exhaustive()", of.name()),
     };
-    // An optional field counts as a oneof of its own, for which there is no type.
+    // An optional field is a synthetic oneof, which has no Rust type.
     let oneofs = of.oneofs().filter(|it| !it.is_synthetic());
     let oneofs =
         oneofs.map(|it| implement(oneof_path(&it), format!("f.write_str(\"{}(redacted)\")", it.name())));
     oneofs.fold(implement(rust_path(of.full_name()), body), |code, oneof| code + &oneof)
 }
 
-/// Whether something special holds for a field, by its name in [`OPTIONS`].
-fn is(field: &FieldDescriptor, special: &str) -> bool {
+/// Whether a field has the given attribute from [`OPTIONS`], such as `shown`.
+fn has_attribute(field: &FieldDescriptor, attribute: &str) -> bool {
     let Some(extension) = field.parent_message().parent_pool().get_extension_by_name("dancu.field") else {
         return false;
     };
     let options = field.options();
     let all = options.get_extension(&extension);
-    all.as_message().and_then(|all| all.get_field_by_name(special)?.as_bool()) == Some(true)
+    all.as_message().and_then(|all| all.get_field_by_name(attribute)?.as_bool()) == Some(true)
 }
 
-/// Implementations of `Fields`, `Words`, `Serialize` and `Deserialize` for `src/proto/json.rs`.
+/// Generates the implementations of `Fields`, `Words`, `Serialize` and `Deserialize` for `src/proto/json.rs`.
 fn json_form(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     let mut code = String::new();
     for it in pool.all_enums().filter(|it| PUBLIC.contains(&it.package_name())) {
@@ -163,7 +165,7 @@ fn json_form(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     Ok(code)
 }
 
-/// A macro with the path and the messages of each public method.
+/// Generates a macro that lists the path, request type and response type of each public method.
 fn methods(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     let mut code =
         "/// Calls the given macro with `(path, request type, response type),` for each public method.
@@ -180,8 +182,8 @@ fn methods(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
     Ok(code + "} }; }\n")
 }
 
-/// Functions for single fields of a person, by their numbers.
-fn person(pool: &DescriptorPool) -> String {
+/// Generates the methods that copy and swap a single field of a `Person` by field number.
+fn person_accessors(pool: &DescriptorPool) -> String {
     let person = pool.get_message_by_name("dancu.registry.v1.Person");
     let arms = |arm: fn(&str) -> String| -> String {
         let fields = person.iter().flat_map(MessageDescriptor::fields);
@@ -204,7 +206,7 @@ fn person(pool: &DescriptorPool) -> String {
     )
 }
 
-/// The gRPC status of each reason, with which its comment begins.
+/// Generates `ErrorReason::status_code`. Each code is parsed from the reason's comment in common.proto, up to the first colon.
 fn status_codes(pool: &DescriptorPool) -> String {
     let comments = openapi::comments(pool);
     let reasons = pool.get_enum_by_name("dancu.registry.v1.ErrorReason").expect("common.proto has it");
@@ -229,16 +231,16 @@ fn rust_path(full_name: &str) -> String {
     full_name.trim_start_matches("dancu.").replace('.', "::")
 }
 
-/// The words of an enum in JSON with their numbers; unspecified has none.
+/// The JSON names of an enum's values, and their numbers. The unspecified value has no name.
 fn words(of: &EnumDescriptor) -> (Vec<String>, Vec<i32>) {
     let prefix = of.default_value().name().trim_end_matches("UNSPECIFIED").to_owned();
     let word = |name: &str| name.trim_start_matches(&prefix).to_owned();
-    // The reasons of errors are written as in google.rpc.ErrorInfo.
+    // Error reasons stay in upper case, as in google.rpc.ErrorInfo.
     let word = |name: &str| if of.name() == "ErrorReason" { word(name) } else { word(name).to_lowercase() };
     of.values().filter(|value| value.number() != 0).map(|value| (word(value.name()), value.number())).unzip()
 }
 
-/// The implementations for one message.
+/// Generates the JSON implementations for one message.
 fn message_json(of: &MessageDescriptor) -> Result<String, std::fmt::Error> {
     let fields: Vec<FieldCode> = of.fields().filter_map(|field| field_code(&field)).collect();
     assert!(fields.len() <= 64, "{} has too many fields for the bits in src/proto/json.rs", of.full_name());
@@ -289,7 +291,8 @@ fn message_json(of: &MessageDescriptor) -> Result<String, std::fmt::Error> {
     Ok(code)
 }
 
-/// Code for one field: its line in the table of the message, how it is written and read, and its texts.
+/// The generated code for one field: its entry in the message's field table, and the code that writes it, reads it and visits its
+/// strings.
 struct FieldCode {
     table: String,
     write: String,
@@ -297,11 +300,11 @@ struct FieldCode {
     texts: String,
 }
 
-/// `None` for the later cases of [`OWN_OBJECT`], which is one field.
+/// Returns `None` for all but the first case of [`NESTED_ONEOF`], because that oneof is a single JSON field.
 fn field_code(field: &FieldDescriptor) -> Option<FieldCode> {
-    let (name, table) = (field.name(), described(field));
+    let (name, table) = (field.name(), table_entry(field));
     let Some(choice) = field.containing_oneof() else {
-        let (write, read) = match converted(field) {
+        let (write, read) = match json_wrapper(field) {
             None => (format!("&self.r#{name}"), "take(from)?".to_owned()),
             Some(form) if field.is_list() => (
                 format!("&list::<_, {form}>(&self.r#{name})"),
@@ -318,8 +321,8 @@ fn field_code(field: &FieldDescriptor) -> Option<FieldCode> {
         return Some(FieldCode { table, write, read: format!("self.r#{name} = {read}"), texts });
     };
     let (chosen, is_first) = (choice.name(), choice.fields().next().as_ref() == Some(field));
-    if choice.full_name() == OWN_OBJECT {
-        let cases: String = choice.fields().map(|case| described(&case)).collect();
+    if choice.full_name() == NESTED_ONEOF {
+        let cases: String = choice.fields().map(|case| table_entry(&case)).collect();
         let message = format!("Some(&Message {{ name: {chosen:?}, fields: &[{cases}] }})");
         return is_first.then(|| FieldCode {
             table: format!(
@@ -332,7 +335,7 @@ fn field_code(field: &FieldDescriptor) -> Option<FieldCode> {
         });
     }
     let case = case_path(&choice, field);
-    let make = match converted(field) {
+    let make = match json_wrapper(field) {
         None => case,
         Some(form) => format!("|value: {form}| {case}(value.into())"),
     };
@@ -341,8 +344,8 @@ fn field_code(field: &FieldDescriptor) -> Option<FieldCode> {
     Some(FieldCode { table, write, read: format!("case(from, &mut self.r#{chosen}, {make})?"), texts })
 }
 
-/// The line of a field in the table of its message.
-fn described(field: &FieldDescriptor) -> String {
+/// Generates a field's entry in its message's field table.
+fn table_entry(field: &FieldDescriptor) -> String {
     let (kind, message) = match field.kind() {
         Kind::Enum(_) => ("Word", None),
         Kind::Bool => ("Flag", None),
@@ -354,7 +357,7 @@ fn described(field: &FieldDescriptor) -> String {
     };
     let message = message.map(|path| format!("Some(<{path} as Fields>::MESSAGE)"));
     let (name, number, is_list) = (field.name(), field.number(), field.is_list());
-    let (is_kept, is_sensitive) = (is(field, "kept"), is(field, "sensitive"));
+    let (is_kept, is_sensitive) = (has_attribute(field, "kept"), has_attribute(field, "sensitive"));
     let message = message.as_deref().unwrap_or("None");
     format!(
         "Field {{ name: {name:?}, number: {number}, kind: Kind::{kind}, is_list: {is_list}, message: {message},
@@ -362,8 +365,8 @@ fn described(field: &FieldDescriptor) -> String {
     )
 }
 
-/// The type between a field and its JSON, where serde does not already write the field as it should be.
-fn converted(field: &FieldDescriptor) -> Option<String> {
+/// The wrapper type that converts a field to and from JSON, or `None` if serde's default representation is correct.
+fn json_wrapper(field: &FieldDescriptor) -> Option<String> {
     match field.kind() {
         Kind::Enum(of) => Some(format!("Word::<{}>", rust_path(of.full_name()))),
         Kind::Bytes => Some("Hex".to_owned()),
@@ -373,10 +376,10 @@ fn converted(field: &FieldDescriptor) -> Option<String> {
     }
 }
 
-/// Code that writes the case of a oneof that is set.
+/// Generates code that writes whichever case of a oneof is set.
 fn write_cases(of: &OneofDescriptor) -> String {
     let case = |field: FieldDescriptor| {
-        let value = converted(&field)
+        let value = json_wrapper(&field)
             .map_or_else(|| "value".to_owned(), |form| format!("&{form}::from(value.clone())"));
         format!(
             "Some({}(value)) => to.serialize_field({:?}, {value})?,\n",
@@ -388,7 +391,7 @@ fn write_cases(of: &OneofDescriptor) -> String {
     format!("match &self.r#{} {{ {cases} None => {{}} }}\n", of.name())
 }
 
-/// Whether a field is text or a message that may have some.
+/// Whether a field is a string or a message that may contain strings.
 fn has_text(field: &FieldDescriptor) -> bool {
     match field.kind() {
         Kind::String => true,
@@ -397,7 +400,7 @@ fn has_text(field: &FieldDescriptor) -> bool {
     }
 }
 
-/// Code that visits the texts of the case that is set.
+/// Generates code that visits the strings in whichever case of a oneof is set.
 fn texts_of_cases(of: &OneofDescriptor) -> String {
     let cases = of.fields().filter(has_text).map(|field| case_path(of, &field));
     let cases: String = cases.map(|case| format!("Some({case}(value)) => value.texts(visit),\n")).collect();
@@ -422,14 +425,14 @@ fn oneof_path(of: &OneofDescriptor) -> String {
     format!("{}::{module}::{}", rust_path(message.package_name()), camel(of.name()))
 }
 
-/// `person_uid` as `PersonUid`.
+/// Converts `person_uid` to `PersonUid`.
 fn camel(name: &str) -> String {
     name.split('_').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
 }
 
-/// Adds the .proto files below a directory.
-fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in fs::read_dir(folder)? {
+/// Collects the .proto files in a directory, recursively.
+fn collect(dir: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
             collect(&path, files)?;

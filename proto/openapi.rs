@@ -1,5 +1,5 @@
-//! The OpenAPI description of the public methods, from the types and comments in `proto/`. Methods with streams are not in it:
-//! OpenAPI cannot describe their envelopes.
+//! Generates the OpenAPI description of the public methods from the types and comments in `proto/`. Streaming methods are
+//! omitted, because OpenAPI cannot describe their framing.
 
 use std::collections::HashMap;
 
@@ -9,10 +9,10 @@ use protox::prost_reflect::{
 };
 use serde_json::{Map, Value, json};
 
-/// A comment by its file, and the path of what it describes.
+/// Comments, keyed by file name and by the descriptor path of the element that they describe.
 type Comments = HashMap<(String, Vec<i32>), String>;
 
-/// The description. `is_public` is asked for packages, and `words` are those of an enum in JSON.
+/// Builds the description. `is_public` selects the packages to include, and `words` returns the JSON names of an enum's values.
 pub fn description(
     pool: &DescriptorPool,
     is_public: impl Fn(&str) -> bool,
@@ -55,7 +55,7 @@ pub fn description(
     })
 }
 
-/// All comments that stand before something.
+/// The leading comment of every element, with its lines joined.
 pub fn comments(pool: &DescriptorPool) -> Comments {
     let mut comments = HashMap::new();
     for file in pool.files() {
@@ -104,7 +104,7 @@ fn message(
             kind => value(&kind),
         };
         schema["description"] = json!(about(&field));
-        match field.containing_oneof().filter(|choice| choice.full_name() == crate::OWN_OBJECT) {
+        match field.containing_oneof().filter(|choice| choice.full_name() == crate::NESTED_ONEOF) {
             None => drop(properties.insert(field.name().to_owned(), schema)),
             Some(choice) => {
                 let part = || json!({ "type": "object", "properties": {} });
@@ -116,13 +116,13 @@ fn message(
     json!({ "type": "object", "properties": properties, "description": comment })
 }
 
-/// The JSON of a value, which `src/proto/json.rs` reads and writes.
+/// The schema of a value, in the JSON form that `src/proto/json.rs` reads and writes.
 fn value(kind: &Kind) -> Value {
     match kind {
         Kind::Bool => json!({ "type": "boolean" }),
         Kind::String => json!({ "type": "string" }),
         Kind::Bytes => json!({ "type": "string", "pattern": "^([0-9a-f]{2})*$" }),
-        // All its bits count, which a number in JSON may lose.
+        // A string, because a JSON number may not preserve all 64 bits.
         Kind::Fixed64 => json!({ "type": "string", "pattern": "^[0-9]+$" }),
         Kind::Double | Kind::Float => json!({ "type": "number" }),
         Kind::Enum(of) => reference(of.name()),
@@ -134,7 +134,7 @@ fn value(kind: &Kind) -> Value {
     }
 }
 
-/// An error of the Connect protocol.
+/// The schema of a Connect protocol error.
 fn error() -> Value {
     let text = json!({ "type": "string" });
     let reason = json!({

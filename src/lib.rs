@@ -1,11 +1,11 @@
 //! dancu: a replicated population registry.
 //!
-//! Central and provincial nodes keep citizen records in a Raft-replicated key-value store on RocksDB. Services read,
-//! write and verify by gRPC, or by JSON over HTTP; a verification is linearizable at every node.
+//! Central and provincial nodes store citizen records in a Raft-replicated key-value store on RocksDB. Clients read, write and
+//! verify records over gRPC, or with JSON over HTTP. Verification is linearizable at every node.
 //!
-//! This crate only re-exports the crates of the workspace under their released paths; `src/README.md` describes them. With
-//! `default-features = false` it offers [`client`], the messages in [`proto`] and what those need, without RocksDB. The default
-//! feature `server` adds the rest. The library never installs an allocator.
+//! This crate only re-exports the workspace's crates under their released paths; `src/README.md` describes them. With
+//! `default-features = false`, it provides [`client`], the messages in [`proto`] and their dependencies, without RocksDB. The
+//! default feature `server` adds the rest. The library never installs an allocator.
 
 #[cfg(feature = "server")]
 pub use dancu_cli as cli;

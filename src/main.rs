@@ -1,4 +1,4 @@
-//! The `dancu` binary: the allocator, and a call of the command line.
+//! The `dancu` binary. It installs the allocator and runs the command-line interface.
 
 use std::process::ExitCode;
 

@@ -1,11 +1,11 @@
-//! Rejections: constructor, and names of reasons and doubts.
+//! Constructs rejections, and names and describes error reasons and plausibility warnings ([`Doubt`]).
 //!
-//! A [`Rejection`] is a decision about a request, the same on every node. A fault of a machine is never a rejection.
+//! A [`Rejection`] is a deterministic decision about a request, the same on every node. A machine fault is never a rejection.
 
 use crate::registry::{Doubt, ErrorReason, Rejection};
 
-/// Makes a rejection. `field` is a dotted path, or empty if no single field is at fault. `detail` states the expected
-/// value and must not contain personal data.
+/// Creates a rejection. `field` is a dotted path, or empty if no single field is at fault. `detail` describes the expected value
+/// and must not contain personal data.
 pub fn rejection(reason: ErrorReason, field: impl Into<String>, detail: impl Into<String>) -> Rejection {
     Rejection { reason: reason.into(), field: field.into(), detail: detail.into(), ..Rejection::default() }
 }
@@ -20,7 +20,7 @@ pub fn reason_named(name: &str) -> Option<ErrorReason> {
     ErrorReason::from_str_name(&format!("ERROR_REASON_{name}"))
 }
 
-/// A doubt's name without its prefix: "RECORDED_ALREADY".
+/// A plausibility warning's name without its prefix, for example "RECORDED_ALREADY".
 pub fn doubt_name(doubt: Doubt) -> &'static str {
     let name = doubt.as_str_name();
     name.strip_prefix("DOUBT_").unwrap_or(name)
@@ -30,8 +30,8 @@ pub fn doubt_named(name: &str) -> Option<Doubt> {
     Doubt::from_str_name(&format!("DOUBT_{name}"))
 }
 
-/// The description of a doubt, without any content of the records. `RECORDED_ALREADY` comes last, because the person's
-/// uid follows it.
+/// Describes a plausibility warning without quoting any record. In a list of descriptions, `RECORDED_ALREADY` comes last, because
+/// the person's uid follows it.
 pub fn doubt_text(doubt: Doubt) -> &'static str {
     match doubt {
         Doubt::BirthDate => "the birth dates differ",

@@ -1,14 +1,15 @@
 //! The JSON form of the public messages, the same in files, on the command line and over HTTP.
 //!
-//! Fields have their names in the .proto files, and so have the cases of a oneof. Enums are lower-case words, a partial date is
-//! `"1990-05-17"`, `"1990-05"` or `"1990"`, and bytes are hexadecimal digits. Empty fields are omitted, and null means the same.
-//! An unknown field is an error, so that a misspelt one is never ignored silently. The registry validates the values.
+//! Fields and oneof cases have the same names as in the .proto files. Enum values are lowercase strings ("words"), a partial date
+//! is `"1990-05-17"`, `"1990-05"` or `"1990"`, and bytes are hexadecimal. Empty fields are omitted, and null is equivalent to an
+//! omitted field. An unknown field is an error, so that a misspelled one is never silently ignored. Validating the values is left
+//! to the registry.
 //!
-//! `build.rs` implements [`Fields`] and [`Words`] for all messages and enums. By hand are:
+//! `build.rs` implements [`Fields`] and [`Words`] for all messages and enums. The handwritten parts are:
 //!
 //! * `json/date.rs`: partial dates.
-//! * `json/person_key.rs`: a person is named by an object with one key, or by one word.
-//! * `json/read.rs`: parses JSON, with errors by field.
+//! * `json/person_key.rs`: person keys, written as an object with one key or as a single string.
+//! * `json/read.rs`: parsing, with errors that identify the field.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -46,7 +47,7 @@ mod generated {
     include!(concat!(env!("OUT_DIR"), "/dancu.json.rs"));
 }
 
-/// A message as its .proto file describes it.
+/// The schema of a message, from its .proto file.
 #[derive(Debug)]
 pub struct Message {
     /// Its name, without the package.
@@ -56,7 +57,7 @@ pub struct Message {
 }
 
 impl Message {
-    /// The type of the field at a path, as in `relations[0].name`; `None` if the field does not exist.
+    /// The type of the field at a path such as `relations[0].name`; `None` if the field does not exist.
     pub fn kind_at(&self, path: &str) -> Option<Kind> {
         let (name, mut rest) = path.split_at(path.find(['.', '[']).unwrap_or(path.len()));
         let field = self.fields.iter().find(|field| field.name == name)?;
@@ -83,13 +84,13 @@ impl Message {
 pub struct Field {
     pub name: &'static str,
     pub number: u32,
-    /// The type of its value, of each value for a list.
+    /// The type of the value, or of each element for a list.
     pub kind: Kind,
-    /// Whether it has several values.
+    /// Whether the field is repeated.
     pub is_list: bool,
-    /// The message in it, if its kind is [`Kind::Part`].
+    /// The schema of the nested message, if the kind is [`Kind::Part`].
     pub message: Option<&'static Message>,
-    /// Whether callers cannot replace it: the registry maintains it, or an operation of its own does.
+    /// Whether the field is read-only for callers, because the registry or a dedicated operation maintains it.
     pub is_kept: bool,
     /// Whether a policy must permit it explicitly.
     pub is_sensitive: bool,
@@ -99,15 +100,15 @@ pub struct Field {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     Text,
-    /// A whole number.
+    /// An integer.
     Number,
-    /// Yes or no.
+    /// A boolean.
     Flag,
     /// A date, of any precision.
     Date,
-    /// One of a few words.
+    /// An enum value.
     Word,
-    /// A list of texts or words.
+    /// A list of strings or enum values.
     List,
     /// An object.
     Part,
@@ -115,25 +116,25 @@ pub enum Kind {
 
 /// A message with a JSON form.
 pub trait Fields: Default {
-    /// Its description.
+    /// The message's schema.
     const MESSAGE: &'static Message;
 
     /// Writes the fields that are not empty.
     ///
     /// # Errors
-    /// Those of the writer.
+    /// If the serializer fails.
     fn write<S: SerializeStruct>(&self, to: &mut S) -> Result<(), S::Error>;
 
     /// Reads the value of one field, by its position in [`Self::MESSAGE`].
     ///
     /// # Errors
-    /// A value of another kind.
+    /// If the value has the wrong type.
     fn read<'de, A: MapAccess<'de>>(&mut self, field: usize, from: &mut A) -> Result<(), A::Error>;
 }
 
-/// What may contain text.
+/// A value that may contain strings.
 pub trait Texts {
-    /// Calls the visitor for each text, which it may change.
+    /// Calls the visitor on each string. The visitor may modify it.
     fn texts(&mut self, visit: &mut dyn FnMut(&mut String));
 }
 
@@ -161,32 +162,32 @@ impl<T: Texts> Texts for Vec<T> {
     }
 }
 
-/// An enum whose values are words. Unspecified has none.
+/// An enum whose values are written as strings ("words"). The unspecified value has no word.
 pub trait Words: Copy + Into<i32> + TryFrom<i32> {
-    /// The words.
+    /// The words for the values.
     const WORDS: &'static [&'static str];
-    /// The number of each word.
+    /// The enum number of each word.
     const NUMBERS: &'static [i32];
-    /// The error for another word.
+    /// The error message for an unknown word.
     const EXPECTED: &'static str;
 }
 
-/// The error for a word that is not a field of a person. The list of them would be long.
+/// The error message for an unknown `PersonField`. Listing all the fields would make it too long.
 const FIELD_EXPECTED: &str = "expected the name of a field of a person";
 
-/// The word of a value; empty for unspecified.
+/// The word for a value; empty for the unspecified value.
 pub fn word<E: Words>(value: E) -> &'static str {
-    of_number::<E>(value.into()).unwrap_or_default()
+    word_for_number::<E>(value.into()).unwrap_or_default()
 }
 
-/// The value of a word.
+/// The value that a word denotes.
 pub fn named<E: Words>(word: &str) -> Option<E> {
     let index = E::WORDS.iter().position(|known| *known == word)?;
     E::try_from(E::NUMBERS[index]).ok()
 }
 
-/// The word of a value from the wire, which this build may not know.
-fn of_number<E: Words>(number: i32) -> Option<&'static str> {
+/// The word for an enum number from the wire, or `None` if this build does not know the number.
+fn word_for_number<E: Words>(number: i32) -> Option<&'static str> {
     E::NUMBERS.iter().position(|known| *known == number).map(|index| E::WORDS[index])
 }
 
@@ -224,7 +225,8 @@ impl<'de, T: Fields> Visitor<'de> for MessageVisitor<T> {
     }
 }
 
-/// Reads the name of a field as its position. Most writers keep the order, so the search begins after the previous field.
+/// Deserializes a field name to the field's index. Most writers preserve field order, so the search starts after the previous
+/// field.
 struct FieldName {
     fields: &'static [Field],
     next: usize,
@@ -260,12 +262,12 @@ fn put<T: Serialize + Default + PartialEq, S: SerializeStruct>(
     if *value == T::default() { Ok(()) } else { to.serialize_field(name, value) }
 }
 
-/// Reads a field; null means the same as an omitted one.
+/// Reads a field, treating null as an omitted field.
 fn take<'de, T: Default + Deserialize<'de>, A: MapAccess<'de>>(from: &mut A) -> Result<T, A::Error> {
     Ok(from.next_value::<Option<T>>()?.unwrap_or_default())
 }
 
-/// Reads a case of a oneof, of which an object may have one.
+/// Reads one case of a oneof, and fails if another case is already set.
 fn case<'de, T: Deserialize<'de>, O, A: MapAccess<'de>>(
     from: &mut A,
     to: &mut Option<O>,
@@ -284,14 +286,14 @@ fn list<T: Clone, U: From<T>>(values: &[T]) -> Vec<U> {
     values.iter().cloned().map(U::from).collect()
 }
 
-/// The value of an enum as its word. In a list, a value unknown to this build is its number.
+/// An enum value, serialized as its word. In a list, a value unknown to this build is serialized as its number.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Word<E>(i32, PhantomData<E>);
 
 impl<E: Words> Word<E> {
-    /// The value of a single field, which is omitted if this build does not know it.
+    /// Wraps the value of a singular field. A value unknown to this build becomes 0, so that the field is omitted.
     fn known(number: i32) -> Self {
-        Self(if of_number::<E>(number).is_some() { number } else { 0 }, PhantomData)
+        Self(if word_for_number::<E>(number).is_some() { number } else { 0 }, PhantomData)
     }
 }
 
@@ -309,7 +311,7 @@ impl<E> From<Word<E>> for i32 {
 
 impl<E: Words> Serialize for Word<E> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match of_number::<E>(self.0) {
+        match word_for_number::<E>(self.0) {
             Some(word) => to.serialize_str(word),
             None => to.serialize_i32(self.0),
         }
@@ -364,7 +366,7 @@ impl<'de> Deserialize<'de> for Hex {
     }
 }
 
-/// A number that needs all its 64 bits, as text: many programs read JSON's numbers as floating point.
+/// A number that needs all 64 bits. It is written as a string, because many programs parse JSON numbers as floating point.
 #[derive(Default, PartialEq)]
 struct Digest(u64);
 

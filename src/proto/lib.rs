@@ -1,7 +1,7 @@
-//! The generated protobuf types and services, and `Debug` implementations for messages with personal data.
+//! The generated protobuf types and services, with `Debug` implementations that redact personal data.
 //!
-//! This crate owns the messages, their JSON form, and the methods that Rust allows only next to a type. It must not know the
-//! rules of the register, a node or the client.
+//! This crate owns the messages, their JSON form, and the methods and trait implementations that Rust allows only in the crate
+//! that defines a type. It must not depend on the registry's rules, the node or the client.
 //!
 //! The modules are nested like the packages (`dancu.store.v1` is `store::v1`), because generated code uses these paths.
 
@@ -32,7 +32,7 @@ pub use self::parts::is_json_within_limits;
 
 /// Public API: persons, writes, reads, verification.
 pub mod registry {
-    /// Version 1. Its names are re-exported by the module above.
+    /// Version 1. The parent module re-exports its contents.
     pub mod v1 {
         #![allow(clippy::all, clippy::pedantic)]
         tonic::include_proto!("dancu.registry.v1");
@@ -42,7 +42,7 @@ pub mod registry {
 
 /// Public API for operators.
 pub mod cluster {
-    /// Version 1. Its names are re-exported by the module above.
+    /// Version 1. The parent module re-exports its contents.
     pub mod v1 {
         #![allow(clippy::all, clippy::pedantic)]
         tonic::include_proto!("dancu.cluster.v1");
@@ -52,7 +52,7 @@ pub mod cluster {
 
 /// API between nodes.
 pub mod peer {
-    /// Version 1. Its names are re-exported by the module above.
+    /// Version 1. The parent module re-exports its contents.
     pub mod v1 {
         #![allow(clippy::all, clippy::pedantic)]
         tonic::include_proto!("dancu.peer.v1");
@@ -62,7 +62,7 @@ pub mod peer {
 
 /// Formats of files and log entries.
 pub mod store {
-    /// Version 1. Its names are re-exported by the module above.
+    /// Version 1. The parent module re-exports its contents.
     pub mod v1 {
         #![allow(clippy::all, clippy::pedantic)]
         tonic::include_proto!("dancu.store.v1");
@@ -70,31 +70,32 @@ pub mod store {
     pub use v1::*;
 }
 
-/// The metadata key of calls and answers for the id of the cluster: in a call, of the one that answered the caller last.
+/// The metadata key for the cluster ID. In a response, it identifies the responding cluster; in a request, the cluster that last
+/// responded to the caller.
 pub const CLUSTER_ID: &str = "dancu-cluster-id";
-/// The metadata key of answers to writes for the client address of the leader, if another node answers.
+/// The metadata key for the leader's client address. Set in the response to a write that was sent to another node.
 pub const LEADER_ADDRESS: &str = "dancu-leader-address";
 
 /// All descriptors, for reflection and for the tests that walk the API.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/dancu.descriptors.bin"));
 
-/// The OpenAPI description of the public methods without streams.
+/// The OpenAPI description of the public non-streaming methods.
 pub const OPENAPI: &str = include_str!(concat!(env!("OUT_DIR"), "/dancu.openapi.json"));
 
 include!(concat!(env!("OUT_DIR"), "/dancu.methods.rs"));
 
-// `Debug` for messages that may have personal data or secrets, because logs and errors must not contain them. Which messages may be
-// shown is an option in their .proto files: see proto/dancu/options.proto.
+// Redacting `Debug` implementations for messages that may contain personal data or secrets, which must not reach logs or errors.
+// An option in the .proto files marks the messages that are safe to show; see proto/dancu/options.proto.
 include!(concat!(env!("OUT_DIR"), "/dancu.debug.rs"));
 
 include!(concat!(env!("OUT_DIR"), "/dancu.registry.rs"));
 
-/// Encodes and decodes messages as [`ProstCodec`] does, but with buffers of the required size instead of 8 KiB each. Most
-/// messages have some hundred bytes, and memory that is not in a cache is slow.
+/// Encodes and decodes messages like [`ProstCodec`], but sizes each buffer to fit instead of allocating 8 KiB. Most messages are
+/// a few hundred bytes long, and touching uncached memory is slow.
 #[derive(Debug, Clone, Copy)]
 pub struct Codec<T, U>(PhantomData<(T, U)>);
 
-/// An initial buffer size for most messages; larger ones reserve more. The responses of a stream are sent together up to 32 KiB,
+/// An initial buffer size that fits most messages; larger ones reserve more. Responses on a stream are batched up to 32 KiB,
 /// which is tonic's default.
 fn small_buffer() -> BufferSettings {
     BufferSettings::new(512, 32 << 10)
@@ -125,7 +126,7 @@ where
     }
 }
 
-/// Checks the number of parts of a message before it decodes them: see [`parts`].
+/// Checks how many nested messages a request contains before decoding it; see [`parts`].
 #[derive(Debug)]
 pub struct CheckedDecoder<U>(ProstDecoder<U>);
 
@@ -165,7 +166,7 @@ impl<T: Message> Encoder for ExactEncoder<T> {
     }
 }
 
-/// Reads the value of gRPC's `grpc-timeout` header: 1 to 8 digits and a unit. `None` for anything else.
+/// Parses the value of gRPC's `grpc-timeout` header: 1 to 8 digits and a unit. Returns `None` for anything else.
 pub fn grpc_timeout(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if !(1..=8).contains(&digits.len()) || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -188,14 +189,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn debug_shows_only_what_the_protocols_permit() {
+    fn debug_shows_only_fields_marked_shown() {
         use registry::{NewPersonalId, Person, PersonName, Rejection, Written, event};
         let name = PersonName { given: "Hoa".to_owned(), ..PersonName::default() };
         let person = Person { uid: 7, record_revision: 9, birth_name: Some(name), ..Person::default() };
         assert_eq!(format!("{person:?}"), "Person { uid: 7, record_revision: 9, .. }");
         let written = Written { new_personal_id: "001190000001".to_owned(), ..Written::default() };
         assert!(!format!("{written:?}").contains("001190000001"));
-        // Nothing is said about these two in their files.
+        // The .proto files do not mark these two as `shown`.
         let id = NewPersonalId { place_code: "001".to_owned() };
         assert_eq!(format!("{id:?}"), "NewPersonalId(redacted)");
         let birth = registry::Birth { new_personal_id: Some(id), ..registry::Birth::default() };
@@ -205,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn reason_has_the_status_that_its_comment_names() {
+    fn status_code_matches_proto_comment() {
         use registry::ErrorReason;
         assert_eq!(ErrorReason::IdentifierTaken.status_code(), tonic::Code::AlreadyExists);
         assert_eq!(ErrorReason::Overloaded.status_code(), tonic::Code::ResourceExhausted);

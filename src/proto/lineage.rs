@@ -1,10 +1,11 @@
-//! The clusters before this one, and which of their revisions it does not have.
+//! Queries on a cluster's lineage: the predecessors that it was recovered or restored from, and which of their revisions were
+//! lost. Each [`Fork`] records where one predecessor ended.
 
 use crate::store::{Fork, Lineage, LogId};
 
 impl Lineage {
-    /// True when `own`, the current cluster, continues the given cluster's register including this revision: it must have been
-    /// taken over at every fork since.
+    /// Whether the current cluster, `own`, has the given revision of the given cluster. The revision must have survived every
+    /// fork since that cluster.
     pub fn has(&self, own: &str, cluster_id: &str, revision: u64) -> bool {
         if cluster_id == own {
             return true;
@@ -15,22 +16,22 @@ impl Lineage {
         self.forks[since..].iter().all(|fork| fork.revision.is_some_and(|last| revision <= last))
     }
 
-    /// The first cluster of the lineage, which signatures name; `cluster_id` if there is no earlier one.
+    /// The first cluster in the lineage, which is the one that signatures refer to; `cluster_id` if there is no predecessor.
     pub fn origin<'a>(&'a self, cluster_id: &'a str) -> &'a str {
         self.forks.first().map_or(cluster_id, |fork| &fork.cluster_id)
     }
 
-    /// The end of the cluster in which a revision meant a change that was lost with it; `None` for every revision that this register
-    /// has or will have. A cluster that goes on begins with a higher revision than the ended one can have given out, so no number
-    /// means two things.
+    /// The fork at which a revision was lost, or `None` for any revision that this registry has or will have. A successor cluster
+    /// starts above the highest revision that its predecessor could have assigned, so a revision number never denotes two
+    /// changes.
     pub fn lost(&self, revision: u64) -> Option<&Fork> {
         let was_lost =
             |fork: &&Fork| fork.revision.is_some_and(|last| (last + 1..fork.resumed_at).contains(&revision));
         self.forks.iter().find(was_lost)
     }
 
-    /// Whether a node that knows this entry to be committed has gone beyond the end of the last of these clusters. Uncommitted entries
-    /// may still be of that one, however far they reach.
+    /// Whether a node with this committed entry has moved past the last fork. Only committed entries count: uncommitted ones may
+    /// still belong to the predecessor, however high their indexes are.
     pub fn is_passed_by(&self, committed: Option<LogId>) -> bool {
         let last = self.forks.last().and_then(|fork| fork.last);
         last.is_none_or(|last| committed.is_some_and(|id| id.index > last.index))
@@ -42,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn committed_entry_behind_the_fork_is_of_the_new_cluster() {
+    fn committed_entry_after_the_fork_belongs_to_the_new_cluster() {
         let id = |term, index| LogId { term, leader_id: 1, index };
         let fork = Fork { last: Some(id(7, 90)), ..Fork::default() };
         let lineage = Lineage { forks: vec![Fork::default(), fork] };

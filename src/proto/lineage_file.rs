@@ -1,5 +1,5 @@
 //! The deprecated methods `Lineage::read` and `Lineage::write`. Only this crate can define them, and it cannot depend on storage,
-//! so they repeat its file format: `[format 1][CRC-32 of format and message, big endian][message]`. Nodes do not use them.
+//! so they duplicate its file format: `[format 1][CRC-32 of format and message, big endian][message]`. Nodes do not use them.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -28,7 +28,7 @@ fn framed(message: &[u8]) -> Vec<u8> {
 }
 
 impl Lineage {
-    /// The lineage in a data directory.
+    /// Reads the lineage from a data directory.
     ///
     /// # Errors
     /// If the file is unreadable or damaged.
@@ -50,7 +50,7 @@ impl Lineage {
     /// Replaces the lineage in a data directory atomically. Durable on return.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// If a file system operation fails.
     #[deprecated(note = "use dancu::storage::lineage::write")]
     pub fn write(&self, data: &Path) -> Result<(), LineageFileError> {
         let (path, temporary) = (data.join("lineage"), data.join("lineage.tmp"));

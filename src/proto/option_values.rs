@@ -1,4 +1,5 @@
-//! Enums as values of command-line options, with their help. The orphan rule allows these implementations only in this crate.
+//! Makes enums usable as values of command-line options, with help text. The orphan rule allows these implementations only in
+//! this crate.
 
 use std::sync::LazyLock;
 
@@ -12,7 +13,7 @@ use crate::registry::{
     PhysicalStatusKind, ResidenceKind, UnitEdition,
 };
 
-/// Makes the words of enums the values of options.
+/// Implements `ValueEnum` for enums, using their JSON names as the option values.
 macro_rules! options {
     ($($name:ident)+) => {$(
         impl ValueEnum for $name {
@@ -34,7 +35,7 @@ options! {
     Gender UnitEdition PhysicalStatusKind BloodType MaritalStatus HouseholdRole EidLevel ResidenceKind PersonStatus Doubt LegalBasis
 }
 
-/// The meaning of a word that does not say it itself.
+/// The help text for a value whose name is not self-explanatory.
 fn meaning(word: &str) -> Option<&'static str> {
     Some(match word {
         "v63" => "The 63 provinces",

@@ -1,4 +1,4 @@
-//! The writes of a command and their outcomes, the same way for a single write and for a set.
+//! Uniform access to a command's writes and their outcomes, whether the command has a single write or a set.
 
 use std::slice;
 
@@ -9,7 +9,7 @@ use crate::store::command::Op;
 use crate::store::{Command, Reply, reply};
 
 impl Command {
-    /// The writes; none in a command of another kind.
+    /// The command's writes; empty for other kinds of command.
     pub fn writes(&self) -> &[Write] {
         match &self.op {
             Some(Op::Write(write)) => slice::from_ref(write),
@@ -18,7 +18,7 @@ impl Command {
         }
     }
 
-    /// The same, to change them.
+    /// The command's writes, mutably.
     pub fn writes_mut(&mut self) -> &mut [Write] {
         match &mut self.op {
             Some(Op::Write(write)) => slice::from_mut(write),
@@ -29,7 +29,7 @@ impl Command {
 }
 
 impl Reply {
-    /// The outcomes of the writes; none in a reply of another kind.
+    /// The outcomes of the writes; empty for other kinds of reply.
     pub fn outcomes(&self) -> &[WriteOutcome] {
         match &self.reply {
             Some(reply::Reply::Write(outcome)) => slice::from_ref(outcome),
@@ -38,7 +38,7 @@ impl Reply {
         }
     }
 
-    /// The same, to change them.
+    /// The outcomes of the writes, mutably.
     pub fn outcomes_mut(&mut self) -> &mut [WriteOutcome] {
         match &mut self.reply {
             Some(reply::Reply::Write(outcome)) => slice::from_mut(outcome),
@@ -49,7 +49,7 @@ impl Reply {
 }
 
 impl WriteOutcome {
-    /// Why the write was refused, if it was.
+    /// Why the write was rejected, if it was.
     pub fn rejection(&self) -> Option<&Rejection> {
         match &self.outcome {
             Some(Outcome::Rejected(why)) => Some(why),
@@ -57,7 +57,7 @@ impl WriteOutcome {
         }
     }
 
-    /// The outcomes of an all-or-nothing batch of `count` writes, of which one was rejected.
+    /// The outcomes of an all-or-nothing batch of `count` writes in which the write at `position` was rejected.
     pub fn aborted(count: usize, position: usize, culprit: Rejection) -> Vec<Self> {
         let detail =
             format!("write {position} (from 0) of this batch was rejected, so nothing of it was applied");

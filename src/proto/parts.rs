@@ -1,8 +1,8 @@
-//! Limits the number of messages within a request. An empty person takes two bytes on the wire and a kilobyte in memory, so
-//! decoding a request of a few megabytes could take gigabytes.
+//! Limits the number of nested messages ("parts") in a request. An empty person takes two bytes on the wire and a kilobyte in
+//! memory, so decoding a request of a few megabytes could take gigabytes.
 //!
-//! The encoded bytes are therefore checked before decoding. The descriptors tell which fields are lists of messages. In JSON,
-//! each object is a message.
+//! The encoded bytes are therefore checked before decoding. The descriptors identify the repeated message fields. In JSON, each
+//! object counts as a message.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -14,25 +14,25 @@ use prost_types::field_descriptor_proto::Label;
 use super::DESCRIPTORS;
 
 /// Messages up to this size are not checked, because they cannot take much memory.
-const SMALL: usize = 1 << 10;
+const MAX_UNCHECKED_BYTES: usize = 1 << 10;
 
 /// Maximum length of a list.
-const LIST: u16 = 1_100;
+const MAX_LIST_LEN: u16 = 1_100;
 
-/// Number of counters for lists. Fields with the same remainder share one.
-const NUMBERS: usize = 64;
+/// The number of list length counters. Fields whose numbers are equal modulo this value share a counter.
+const LIST_COUNTERS: usize = 64;
 
-/// Maximum number of elements in all lists together: enough for a full BatchVerify, plus one per [`BYTES`] of the request.
-const PARTS: usize = 34_000;
-const BYTES: usize = 8;
+/// Maximum total number of list elements: enough for a full BatchVerify, plus one per [`BYTES_PER_EXTRA_PART`] bytes of the request.
+const MAX_PARTS: usize = 34_000;
+const BYTES_PER_EXTRA_PART: usize = 8;
 
-/// Messages between nodes are not checked: a snapshot has a list of all its files.
-const PEERS: &str = "dancu.peer.v1";
+/// Messages between nodes are not checked, because a snapshot lists all its files.
+const PEER_PACKAGE: &str = "dancu.peer.v1";
 
 /// Maximum depth of nested messages, as in prost.
-const DEPTH: u32 = 100;
+const MAX_DEPTH: u32 = 100;
 
-/// The message fields of a type, by number: the type of the field, and whether it is a list.
+/// A type's message-typed fields, by field number: the index of the field's type, and whether the field is repeated.
 type Fields = HashMap<u32, (usize, bool)>;
 
 struct Types {
@@ -51,33 +51,33 @@ static TYPES: LazyLock<Types> = LazyLock::new(|| {
     let by_name: HashMap<String, usize> =
         all.iter().enumerate().map(|(index, (name, _))| (name.clone(), index)).collect();
     let fields = all.iter().map(|(_, message)| {
-        let held = message.field.iter().filter_map(|field| {
+        let payload = message.field.iter().filter_map(|field| {
             let of = by_name.get(field.type_name())?;
             Some((field.number().unsigned_abs(), (*of, field.label() == Label::Repeated)))
         });
-        held.collect()
+        payload.collect()
     });
     let fields = fields.collect();
     Types { by_name, fields }
 });
 
-/// Checks that a request is within the limits; true for other messages. Malformed requests also pass, because the decoder refuses
-/// them.
+/// Whether a request is within the limits. Messages other than requests always pass. Malformed requests pass too, because the
+/// decoder rejects them.
 pub fn is_within_limits<M: Name>(bytes: &[u8]) -> bool {
-    if bytes.len() <= SMALL || !M::NAME.ends_with("Request") || M::PACKAGE == PEERS {
+    if bytes.len() <= MAX_UNCHECKED_BYTES || !M::NAME.ends_with("Request") || M::PACKAGE == PEER_PACKAGE {
         return true;
     }
     let Some(of) = TYPES.by_name.get(&format!(".{}.{}", M::PACKAGE, M::NAME)) else { return true };
-    let mut left = PARTS + bytes.len() / BYTES;
-    check_lists(*of, bytes, &mut left, DEPTH)
+    let mut left = MAX_PARTS + bytes.len() / BYTES_PER_EXTRA_PART;
+    check_lists(*of, bytes, &mut left, MAX_DEPTH)
 }
 
-/// Checks the same of a request in JSON. Malformed requests may pass, because the parser refuses them.
+/// Whether a JSON request is within the limits. Malformed requests may pass, because the parser rejects them.
 pub fn is_json_within_limits(text: &[u8]) -> bool {
-    if text.len() <= SMALL {
+    if text.len() <= MAX_UNCHECKED_BYTES {
         return true;
     }
-    let mut left = PARTS + text.len() / BYTES;
+    let mut left = MAX_PARTS + text.len() / BYTES_PER_EXTRA_PART;
     // The number of objects in each open list; `None` for an open object.
     let mut open: Vec<Option<u16>> = Vec::new();
     let (mut is_text, mut is_escaped) = (false, false);
@@ -90,7 +90,7 @@ pub fn is_json_within_limits(text: &[u8]) -> bool {
             b'{' => {
                 if let Some(Some(length)) = open.last_mut() {
                     *length += 1;
-                    if *length > LIST {
+                    if *length > MAX_LIST_LEN {
                         return false;
                     }
                 }
@@ -98,8 +98,8 @@ pub fn is_json_within_limits(text: &[u8]) -> bool {
                 left = fewer;
                 open.push(None);
             }
-            // The parser refuses it.
-            b'[' if open.len() > DEPTH as usize => return true,
+            // The parser rejects nesting this deep.
+            b'[' if open.len() > MAX_DEPTH as usize => return true,
             b'[' => open.push(Some(0)),
             b'}' | b']' => drop(open.pop()),
             _ => {}
@@ -111,28 +111,28 @@ pub fn is_json_within_limits(text: &[u8]) -> bool {
 fn check_lists(of: usize, mut bytes: &[u8], left: &mut usize, depth: u32) -> bool {
     let Some(depth) = depth.checked_sub(1) else { return true };
     let fields = &TYPES.fields[of];
-    // Counted per field, because other fields may stand between the elements of a list.
-    let mut lengths = [0_u16; NUMBERS];
+    // Lengths are counted per field, because other fields may be interleaved with the elements of a list.
+    let mut lengths = [0_u16; LIST_COUNTERS];
     while !bytes.is_empty() {
-        let Some((number, held)) = next(&mut bytes) else { return true };
-        let Some((of, is_list)) = held.and_then(|_| fields.get(&number)) else { continue };
+        let Some((number, payload)) = next(&mut bytes) else { return true };
+        let Some((of, is_list)) = payload.and_then(|_| fields.get(&number)) else { continue };
         if *is_list {
-            let length = &mut lengths[number as usize % NUMBERS];
+            let length = &mut lengths[number as usize % LIST_COUNTERS];
             *length += 1;
             let Some(fewer) = left.checked_sub(1) else { return false };
             *left = fewer;
-            if *length > LIST {
+            if *length > MAX_LIST_LEN {
                 return false;
             }
         }
-        if !check_lists(*of, held.unwrap_or_default(), left, depth) {
+        if !check_lists(*of, payload.unwrap_or_default(), left, depth) {
             return false;
         }
     }
     true
 }
 
-/// The number of the next field, and its bytes if it has a length; `None` if it is malformed.
+/// Reads the next field. Returns its number and, if it is length-delimited, its bytes; `None` if it is malformed.
 fn next<'a>(bytes: &mut &'a [u8]) -> Option<(u32, Option<&'a [u8]>)> {
     let key = varint(bytes)?;
     let number = u32::try_from(key >> 3).ok()?;
@@ -142,9 +142,9 @@ fn next<'a>(bytes: &mut &'a [u8]) -> Option<(u32, Option<&'a [u8]>)> {
         5 => 4,
         2 => {
             let length = usize::try_from(varint(bytes)?).ok()?;
-            let (held, rest) = bytes.split_at_checked(length)?;
+            let (payload, rest) = bytes.split_at_checked(length)?;
             *bytes = rest;
-            return Some((number, Some(held)));
+            return Some((number, Some(payload)));
         }
         _ => return None,
     };
@@ -180,7 +180,10 @@ mod tests {
         let claims = list(r#"{"attribute":"full_name","text":"{[{["}"#, 32);
         let subject = format!(r#"{{"key":{{"personal_id":"\"{{"}},"claims":{claims}}}"#);
         assert!(is_json_within_limits(list(&subject, 1_000).as_bytes()), "a full BatchVerify");
-        assert!(!is_json_within_limits(list("{}", usize::from(LIST) + 1).as_bytes()), "one long list");
+        assert!(
+            !is_json_within_limits(list("{}", usize::from(MAX_LIST_LEN) + 1).as_bytes()),
+            "one long list"
+        );
         let lists = list(&format!(r#"{{"claims":{}}}"#, list("{}", 500)), 1_000);
         assert!(!is_json_within_limits(lists.as_bytes()), "lists within lists");
         let texts = list(r#""{}""#, 100_000);
@@ -223,14 +226,14 @@ mod tests {
         let person = TYPES.by_name[".dancu.registry.v1.Person"];
         let passes = |times| {
             let mut left = usize::MAX;
-            check_lists(person, &mixed.repeat(times), &mut left, DEPTH)
+            check_lists(person, &mixed.repeat(times), &mut left, MAX_DEPTH)
         };
         assert!(
-            passes(usize::from(LIST)) && !passes(usize::from(LIST) + 1),
+            passes(usize::from(MAX_LIST_LEN)) && !passes(usize::from(MAX_LIST_LEN) + 1),
             "elements of two lists alternate"
         );
         for cut in [1_500, bytes.len() - 1] {
-            // The decoder refuses it.
+            // The result is irrelevant, because the decoder rejects truncated input.
             is_within_limits::<BatchVerifyRequest>(&bytes[..cut]);
         }
         assert!(is_within_limits::<ImportRequest>(&[0xff; 5_000]));

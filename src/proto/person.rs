@@ -1,19 +1,19 @@
-//! What many rules ask of a record.
+//! Accessors and predicates on person records that many rules share.
 
 use crate::registry::{Credential, Gender, Person, PersonName, PhysicalStatusKind, RelationKind};
 
 impl Person {
-    /// The whole birth name; empty if there is none.
+    /// The full birth name; empty if there is none.
     pub fn full_name(&self) -> String {
         self.birth_name.as_ref().map(full_name).unwrap_or_default()
     }
 
-    /// Whether the record says DECEASED.
+    /// Whether the physical status is DECEASED.
     pub fn is_dead(&self) -> bool {
         self.physical_status.is_some_and(|status| status.kind() == PhysicalStatusKind::Deceased)
     }
 
-    /// Whether one record says MALE and the other FEMALE.
+    /// Whether one record is MALE and the other FEMALE.
     pub fn differs_in_gender(&self, other: &Self) -> bool {
         let genders = (self.gender(), other.gender());
         matches!(genders, (Gender::Male, Gender::Female) | (Gender::Female, Gender::Male))
@@ -24,14 +24,14 @@ impl Person {
         self.personal_id == *number || self.cancelled_personal_ids.contains(number)
     }
 
-    /// The person's credential of a type with a number.
+    /// The person's credential with the given type and number.
     pub fn credential(&self, kind: i32, number: &str) -> Option<&Credential> {
         self.credentials.iter().find(|held| held.is(kind, number))
     }
 }
 
 impl RelationKind {
-    /// The possible kinds of the relation in the other record.
+    /// The kinds that the inverse relation, in the other person's record, can have.
     pub fn backward(self) -> &'static [Self] {
         match self {
             Self::Father | Self::Mother => &[Self::Child],
@@ -45,13 +45,13 @@ impl RelationKind {
 }
 
 impl Credential {
-    /// Whether this is the credential of a type with a number.
+    /// Whether this credential has the given type and number.
     pub fn is(&self, kind: i32, number: &str) -> bool {
         self.r#type == kind && self.number == number
     }
 }
 
-/// The whole birth name in the form of ATTRIBUTE_FULL_NAME: family, middle and given name, separated by one space.
+/// The full birth name as ATTRIBUTE_FULL_NAME defines it: family, middle and given name, separated by single spaces.
 pub fn full_name(name: &PersonName) -> String {
     joined([&name.family, &name.middle, &name.given])
 }

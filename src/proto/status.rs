@@ -1,4 +1,4 @@
-//! The gRPC status of a rejection, with its `google.rpc` error details.
+//! Converts a rejection to a gRPC status with `google.rpc` error details.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -10,13 +10,13 @@ use tonic_types::{ErrorDetails, StatusExt};
 use crate::error::{doubt_name, reason_name};
 use crate::registry::{ErrorReason, Rejection};
 
-/// The domain of every reason.
+/// The `ErrorInfo` domain of every reason.
 const DOMAIN: &str = "dancu";
 
-/// The metadata key of the retry delay for gRPC libraries that retry calls themselves.
+/// The metadata key for the retry delay, which gRPC libraries with built-in retries honor.
 const PUSHBACK: &str = "grpc-retry-pushback-ms";
 
-/// A status under construction.
+/// A builder for an error status.
 pub struct Answer {
     reason: ErrorReason,
     message: String,
@@ -60,7 +60,7 @@ impl Answer {
     }
 }
 
-/// The status of a rejection, to which more metadata can be added.
+/// Starts building the status for a rejection. The caller can add more metadata.
 pub fn answer(rejection: &Rejection) -> Answer {
     let reason = rejection.reason();
     let message = match (reason, rejection.field.as_str()) {
@@ -89,7 +89,7 @@ pub fn answer(rejection: &Rejection) -> Answer {
     answer
 }
 
-/// A rejection by validation alone.
+/// Converts a validation rejection, which needs no additional metadata.
 impl From<Rejection> for Status {
     fn from(rejected: Rejection) -> Self {
         answer(&rejected).status()

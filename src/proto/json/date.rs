@@ -1,4 +1,4 @@
-//! A partial date as text: `1990-05-17`, `1990-05` or `1990`.
+//! Formats and parses partial dates: `1990-05-17`, `1990-05` or `1990`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::registry::PartialDate;
 
-/// The error for text that is not a date.
+/// The error message for a string that is not a date.
 pub const DATE_EXPECTED: &str = "expected a date as YYYY-MM-DD, YYYY-MM or YYYY";
 
 impl fmt::Display for PartialDate {
@@ -28,7 +28,7 @@ impl FromStr for PartialDate {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        // A given part must not be 0, which means unknown.
+        // A part that is present must not be 0, because 0 means unknown.
         let number = |part: Option<&str>, digits: usize| match part {
             None => Some(0),
             Some(p) if p.len() == digits && p.bytes().all(|b| b.is_ascii_digit()) => {

@@ -1,6 +1,6 @@
-//! Identifies a person: by one word, or by a JSON object with one key.
+//! Parses person keys, which are written either as a single string or as a JSON object with one key.
 //!
-//! | in one word | as JSON |
+//! | as a string | as an object |
 //! |---|---|
 //! | `001190000001`, `id=001190000001` | `{"personal_id": "001190000001"}` |
 //! | `271450001`, `271.450.001`, `old-id=271450001` | `{"old_id_number": "271450001"}` |
@@ -19,10 +19,10 @@ use super::{Words, named};
 use crate::registry::person_key::Key;
 use crate::registry::{CredentialKey, CredentialType, PersonKey};
 
-/// The first letters of a token: see `domain::policy`.
+/// The prefix of a person token; see `domain::policy`.
 pub const TOKEN_PREFIX: &str = "person_";
 
-/// Whether a word is meant as a token.
+/// Whether a string is intended as a token.
 fn is_token(word: &str) -> bool {
     word.get(..TOKEN_PREFIX.len()).is_some_and(|first| first.eq_ignore_ascii_case(TOKEN_PREFIX))
 }
@@ -38,7 +38,7 @@ impl FromStr for PersonKey {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
-        // People write long numbers in groups, and some keyboards write digits of double width.
+        // People write long numbers in groups, and some keyboards produce full-width digits.
         let number: String = text.nfkc().filter(|c| !matches!(c, ' ' | '.' | '-')).collect();
         let digits = |count| number.len() == count && number.bytes().all(|byte| byte.is_ascii_digit());
         let key = match text.split_once('=') {
@@ -74,7 +74,7 @@ impl FromStr for CredentialKey {
 /// The keys of the JSON form.
 #[derive(Deserialize)]
 #[serde(variant_identifier, rename_all = "snake_case")]
-enum Way {
+enum KeyKind {
     PersonUid,
     PersonalId,
     OldIdNumber,
@@ -100,11 +100,11 @@ impl<'de> Deserialize<'de> for PersonKey {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<PersonKey, A::Error> {
                 let key = match map.next_key()? {
-                    Some(Way::PersonUid) => Key::PersonUid(map.next_value()?),
-                    Some(Way::PersonalId) => Key::PersonalId(map.next_value()?),
-                    Some(Way::OldIdNumber) => Key::OldIdNumber(map.next_value()?),
-                    Some(Way::Credential) => Key::Credential(map.next_value()?),
-                    Some(Way::Token) => Key::Token(map.next_value()?),
+                    Some(KeyKind::PersonUid) => Key::PersonUid(map.next_value()?),
+                    Some(KeyKind::PersonalId) => Key::PersonalId(map.next_value()?),
+                    Some(KeyKind::OldIdNumber) => Key::OldIdNumber(map.next_value()?),
+                    Some(KeyKind::Credential) => Key::Credential(map.next_value()?),
+                    Some(KeyKind::Token) => Key::Token(map.next_value()?),
                     None => return Err(de::Error::invalid_length(0, &self)),
                 };
                 match map.next_key::<IgnoredAny>()? {

@@ -1,4 +1,4 @@
-//! Parses the JSON form. Errors name the field as the API does, and never quote the input, which may be personal data.
+//! Parses the JSON form. Errors identify the field by its API path, and never quote the input, which may be personal data.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -10,51 +10,51 @@ use crate::registry::{ErrorReason, Rejection};
 /// Parses one JSON value.
 ///
 /// # Errors
-/// With the field as a dotted path, if it is known.
+/// If the input is invalid. The rejection gives the field as a dotted path, if it is known.
 pub fn read<T: DeserializeOwned>(text: &[u8]) -> Result<T, Rejection> {
-    // Tracking the path costs time, so it is only done for invalid input. To check the encoding of the whole text takes less
-    // time than to check each string in it.
+    // Tracking the path is slow, so it is done only for invalid input. Validating the UTF-8 of the whole input at once is faster
+    // than validating each string in it.
     if let Ok(text) = std::str::from_utf8(text)
         && let Ok(value) = serde_json::from_str(text)
     {
         return Ok(value);
     }
     let mut json = serde_json::Deserializer::from_slice(text);
-    let value = deserialize(&mut json).map_err(|error| problem(&error))?;
-    json.end().map_err(|error| rejection(ErrorReason::FieldInvalid, "", syntax(&error)))?;
+    let value = deserialize(&mut json).map_err(|error| to_rejection(&error))?;
+    json.end().map_err(|error| rejection(ErrorReason::FieldInvalid, "", syntax_error(&error)))?;
     Ok(value)
 }
 
-/// Converts a value that was parsed or built before.
+/// Converts a value that has already been parsed or built.
 ///
 /// # Errors
 /// As [`read`].
 pub fn read_value<T: DeserializeOwned>(value: &Value) -> Result<T, Rejection> {
-    T::deserialize(value).or_else(|_| deserialize(value).map_err(|error| problem(&error)))
+    T::deserialize(value).or_else(|_| deserialize(value).map_err(|error| to_rejection(&error)))
 }
 
 fn rejection(reason: ErrorReason, field: &str, detail: String) -> Rejection {
     Rejection { reason: reason.into(), field: field.to_owned(), detail, ..Rejection::default() }
 }
 
-fn problem(error: &Error<serde_json::Error>) -> Rejection {
+fn to_rejection(error: &Error<serde_json::Error>) -> Rejection {
     let path = error.path().to_string();
     let path = path.trim_end_matches('?').trim_matches('.');
     let (reason, detail) = match error.inner() {
-        error if !error.is_data() => (ErrorReason::FieldInvalid, syntax(error)),
-        error => data(&message(error)),
+        error if !error.is_data() => (ErrorReason::FieldInvalid, syntax_error(error)),
+        error => data_error(&message(error)),
     };
     rejection(reason, path, detail)
 }
 
-/// The error in valid JSON with a wrong field or value.
-fn data(message: &str) -> (ErrorReason, String) {
+/// Describes an invalid field or value in syntactically valid JSON.
+fn data_error(message: &str) -> (ErrorReason, String) {
     let detail = if message == DATE_EXPECTED {
         return (ErrorReason::DateInvalid, message.to_owned());
     } else if message.starts_with("unknown field") {
         "no such field exists".to_owned()
     } else if message.starts_with("duplicate field") {
-        // Names a field of the form, never one of the input.
+        // This message quotes a field name from the schema, never from the input.
         message.to_owned()
     } else {
         // The message has the input first and the expectation last, so the text after the last "expected" is not input.
@@ -66,8 +66,8 @@ fn data(message: &str) -> (ErrorReason, String) {
     (ErrorReason::FieldInvalid, detail)
 }
 
-/// The error in text that is not JSON. The parser's message does not quote the text.
-fn syntax(error: &serde_json::Error) -> String {
+/// Describes a syntax error. The parser's message does not quote the input.
+fn syntax_error(error: &serde_json::Error) -> String {
     format!("not JSON: {}, line {}, column {}", message(error), error.line(), error.column())
 }
 

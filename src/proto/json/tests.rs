@@ -1,4 +1,4 @@
-//! Kinds of fields that no person or event has. `dancu_ui::json` tests those.
+//! Tests the field types that do not occur in a person or an event. `dancu_ui::json` tests the others.
 
 use prost_types::FieldMask;
 use serde::de::DeserializeOwned;
@@ -9,8 +9,8 @@ use crate::registry::{
     WriteOutcome, claim, write, write_outcome,
 };
 
-/// A message is written as this text, and read from it.
-fn has_form<T: Serialize + DeserializeOwned + PartialEq>(message: &T, text: &str) {
+/// Asserts that a message serializes to this JSON and deserializes from it.
+fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq>(message: &T, text: &str) {
     assert_eq!(serde_json::to_string(message).unwrap(), text);
     assert!(read::<T>(text.as_bytes()).unwrap() == *message, "{text}");
 }
@@ -22,14 +22,14 @@ fn each_kind_of_field_has_a_form() {
         value: Some(claim::Value::Gender(Gender::Female.into())),
         required_strength: 1,
     };
-    has_form(&claim, r#"{"attribute":"gender","gender":"female","required_strength":"exact"}"#);
+    assert_round_trip(&claim, r#"{"attribute":"gender","gender":"female","required_strength":"exact"}"#);
     let patch = PatchPerson {
         update_mask: Some(FieldMask { paths: vec!["gender".to_owned()] }),
         expected_record_revision: 7,
         ..PatchPerson::default()
     };
     let patch = Write { write: Some(write::Write::Patch(Box::new(patch))) };
-    has_form(&patch, r#"{"patch":{"update_mask":["gender"],"expected_record_revision":7}}"#);
+    assert_round_trip(&patch, r#"{"patch":{"update_mask":["gender"],"expected_record_revision":7}}"#);
     let rejected = Rejection {
         reason: ErrorReason::IdentifierTaken.into(),
         doubts: vec![5, 99],
@@ -42,17 +42,17 @@ fn each_kind_of_field_has_a_form() {
         r#"{"rejected":{"reason":"IDENTIFIER_TAKEN","doubts":["recorded_already",99]}}"#
     );
     let page = FindPersonsRequest { page: Bytes::from_static(b"\x01\xff"), ..FindPersonsRequest::default() };
-    has_form(&page, r#"{"page":"01ff"}"#);
+    assert_round_trip(&page, r#"{"page":"01ff"}"#);
     let cursor = FeedCursor { scope: u64::MAX, revision: 9, ..FeedCursor::default() };
-    has_form(&cursor, r#"{"revision":9,"scope":"18446744073709551615"}"#);
-    has_form(&crate::registry::ListAttributeSetsRequest {}, "{}");
+    assert_round_trip(&cursor, r#"{"revision":9,"scope":"18446744073709551615"}"#);
+    assert_round_trip(&crate::registry::ListAttributeSetsRequest {}, "{}");
 }
 
 #[test]
 fn enum_has_words() {
     assert_eq!((word(Gender::Female), word(Gender::Unspecified)), ("female", ""));
     assert_eq!((named("female"), named::<Gender>("FEMALE")), (Some(Gender::Female), None));
-    has_form(&Vec::from([Gender::Male, Gender::Unknown]), r#"["male","unknown"]"#);
+    assert_round_trip(&Vec::from([Gender::Male, Gender::Unknown]), r#"["male","unknown"]"#);
 }
 
 #[test]
