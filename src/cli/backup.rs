@@ -1,5 +1,6 @@
-//! `dancu backup`: creates keys, shows the content of a backup, and runs drills. Nodes write backups: see `[backup]` in
-//! their configuration.
+//! `dancu backup`: generates backup keys, shows the status of a backup, and runs restore drills.
+//!
+//! The nodes themselves write the backup, as configured in the `[backup]` section of their configuration.
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write as _};
@@ -20,8 +21,9 @@ use dancu_ui::time::{self, ago};
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
-/// A backup without a newer instant is old. Longer than the limit of the node and the alert, because this machine's clock may differ.
-const LATE_MS: u64 = 300_000;
+/// Age of the latest recovery point at which a backup counts as stale. It is higher than the thresholds of the node and of the
+/// alert, because this machine's clock may be skewed.
+const STALE_AFTER_MS: u64 = 300_000;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -69,16 +71,17 @@ pub struct Location {
 }
 
 impl Location {
-    /// After how many milliseconds without a newer instant the backup is old: a node may write less often.
-    fn late_ms(&self) -> u64 {
+    /// Returns the age, in milliseconds, at which the backup counts as stale. It is higher if the node archives its log less
+    /// often.
+    fn stale_after_ms(&self) -> u64 {
         let config = self.config.as_ref().and_then(|file| NodeConfig::load(file).ok());
-        config.map_or(LATE_MS, |config| LATE_MS.max(config.backup.log_every_ms * 3))
+        config.map_or(STALE_AFTER_MS, |config| STALE_AFTER_MS.max(config.backup.log_every_ms * 3))
     }
 
-    /// Opens the location.
+    /// Opens the backup location.
     ///
     /// # Errors
-    /// If there is none.
+    /// If no location is configured, or it cannot be opened.
     pub fn place(&self) -> Result<Place, Failure> {
         let from = match (&self.from, &self.config) {
             (Some(from), _) => Some(from.clone()),
@@ -102,10 +105,10 @@ pub struct Opener {
 }
 
 impl Opener {
-    /// The key in the file.
+    /// Reads the private key.
     ///
     /// # Errors
-    /// If it cannot be read, or is none.
+    /// If the file cannot be read or does not contain a key.
     pub fn key(&self) -> Result<PrivateKey, Failure> {
         let text = std::fs::read_to_string(&self.key).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => Failure::Input(format!(
@@ -118,16 +121,16 @@ impl Opener {
         key.map_err(|error| Failure::Input(format!("{}: {error}", self.key.display())))
     }
 
-    /// The archive that the key can decrypt.
+    /// Finds the archive that the key can decrypt.
     ///
     /// # Errors
-    /// If there is none, or the key is invalid.
+    /// If there is no such archive, or the key is invalid.
     pub async fn source(&self, place: &Place) -> Result<Source, Failure> {
         Source::find(place, self.key()?, self.cluster.as_deref()).await.map_err(failure)
     }
 }
 
-/// The exit code and message for a backup error.
+/// Maps a backup error to an exit code and a message.
 pub fn failure(error: BackupError) -> Failure {
     match error {
         BackupError::Input(text) => Failure::Input(text),
@@ -143,7 +146,7 @@ pub fn failure(error: BackupError) -> Failure {
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
         Command::Key { file } => key(&file, output),
-        Command::Status { from } => status(&from.place()?, from.late_ms(), output).await,
+        Command::Status { from } => status(&from.place()?, from.stale_after_ms(), output).await,
         Command::Drill { connect, from, opener, scratch } => {
             let source = opener.source(&from.place()?).await?;
             drill(&connect, &source, &scratch, output).await
@@ -173,8 +176,8 @@ fn key(file: &Path, output: &Output) -> Result<ExitCode, Failure> {
     )
 }
 
-/// The state of one archive.
-struct Seen {
+/// The status of one archive.
+struct ArchiveStatus {
     archive: Archive,
     ranges: Vec<Range>,
     /// The time up to which everything was archived.
@@ -183,50 +186,51 @@ struct Seen {
     drill: Option<DrillResult>,
 }
 
-impl Seen {
-    async fn of(archive: Archive, late_ms: u64) -> Result<Self, Failure> {
+impl ArchiveStatus {
+    async fn of(archive: Archive, stale_after_ms: u64) -> Result<Self, Failure> {
         let (survey, drill) =
             (archive.survey().await.map_err(failure)?, archive.last_drill().await.map_err(failure)?);
         let newest_ms = survey.catalog.newest.map(|(_, at_ms)| at_ms);
-        let complaints = survey.complaints(now_ms(), late_ms);
+        let complaints = survey.complaints(now_ms(), stale_after_ms);
         Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, complaints, drill })
     }
 
-    fn is_well(&self) -> bool {
+    fn is_healthy(&self) -> bool {
         self.complaints.is_empty() && self.drill.as_ref().is_none_or(|drill| drill.passed)
     }
 }
 
-async fn status(place: &Place, late_ms: u64, output: &Output) -> Result<ExitCode, Failure> {
+async fn status(place: &Place, stale_after_ms: u64, output: &Output) -> Result<ExitCode, Failure> {
     let mut all = Vec::new();
     for archive in Archive::all(place).await.map_err(failure)? {
-        all.push(Seen::of(archive, late_ms).await?);
+        all.push(ArchiveStatus::of(archive, stale_after_ms).await?);
     }
     if all.is_empty() {
         return Err(Failure::Negative(format!("{} holds no backup", place.shown())));
     }
-    let is_well = all.iter().all(Seen::is_well);
+    let is_healthy = all.iter().all(ArchiveStatus::is_healthy);
     output.result(
-        || all.iter().map(seen_json).collect(),
-        || all.iter().map(seen_text).collect::<Vec<_>>().join("\n\n"),
+        || all.iter().map(status_json).collect(),
+        || all.iter().map(status_text).collect::<Vec<_>>().join("\n\n"),
     )?;
-    Ok(yes_or_no(is_well))
+    Ok(yes_or_no(is_healthy))
 }
 
-fn seen_json(seen: &Seen) -> Value {
+fn status_json(status: &ArchiveStatus) -> Value {
     let point = |point: dancu_node::backup::Point| json!({ "index": point.index, "revision": point.revision, "at": time::utc(point.at_ms) });
-    let ranges = seen.ranges.iter().map(|range| json!({ "from": point(range.from), "to": point(range.to) }));
+    let ranges =
+        status.ranges.iter().map(|range| json!({ "from": point(range.from), "to": point(range.to) }));
     json!({
-        "cluster_id": seen.archive.cluster_id,
-        "key_id": seen.archive.key_id,
+        "cluster_id": status.archive.cluster_id,
+        "key_id": status.archive.key_id,
         "restorable": ranges.collect::<Vec<_>>(),
-        "newest_at": seen.newest_ms.map(time::utc),
-        "problems": seen.complaints.iter().map(complaint_text).collect::<Vec<_>>(),
-        "last_drill": seen.drill,
+        "newest_at": status.newest_ms.map(time::utc),
+        "problems": status.complaints.iter().map(complaint_text).collect::<Vec<_>>(),
+        "last_drill": status.drill,
     })
 }
 
-/// What is wrong, and what to do.
+/// Describes a problem and how to fix it.
 fn complaint_text(complaint: &Complaint) -> String {
     match complaint {
         Complaint::Nothing => {
@@ -258,18 +262,18 @@ fn complaint_text(complaint: &Complaint) -> String {
     }
 }
 
-fn seen_text(seen: &Seen) -> String {
+fn status_text(status: &ArchiveStatus) -> String {
     let row = |name: &str, value: String| vec![name.to_owned(), value];
     let mut rows =
-        vec![row("cluster", seen.archive.cluster_id.clone()), row("key", seen.archive.key_id.clone())];
-    for range in &seen.ranges {
+        vec![row("cluster", status.archive.cluster_id.clone()), row("key", status.archive.key_id.clone())];
+    for range in &status.ranges {
         let (from, to) = (time::local(range.from.at_ms), time::local(range.to.at_ms));
         let (first, end) = (grouped(range.from.revision), grouped(range.to.revision));
         rows.push(row("restorable", format!("{from} .. {to}, revisions {first} .. {end}")));
     }
-    rows.push(row("newest", seen.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
-    rows.extend(seen.complaints.iter().map(|complaint| row("PROBLEM", complaint_text(complaint))));
-    rows.push(row("last drill", seen.drill.as_ref().map_or("never".to_owned(), drill_text)));
+    rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
+    rows.extend(status.complaints.iter().map(|complaint| row("PROBLEM", complaint_text(complaint))));
+    rows.push(row("last drill", status.drill.as_ref().map_or("never".to_owned(), drill_text)));
     table(&["", time::TIME], rows)
 }
 
@@ -306,12 +310,12 @@ async fn drill(
     Ok(yes_or_no(result.passed))
 }
 
-/// The progress bar of a restore.
+/// Creates the progress bar of a restore.
 pub fn restore_bar() -> ProgressBar {
     ProgressBar::new(0).with_style(bar_style("{msg:4} {bar:40} {percent:>3} %  {eta} left"))
 }
 
-/// Shows how far a restore is.
+/// Updates the progress bar of a restore.
 pub fn show_progress(bar: &ProgressBar, progress: Progress) {
     let (what, done, all) = match progress {
         Progress::Base(done, all) => ("base", done, all),

@@ -1,5 +1,4 @@
-//! `dancu certs`: manages the certificate authorities of a cluster, and issues certificates to nodes, agencies and
-//! operators. `dancu cluster status` and the console take from here what they say about the expiry of certificates.
+//! `dancu certs`: manages the CAs of a cluster, and issues, renews and revokes the certificates of nodes, agencies and operators.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -14,14 +13,14 @@ use dancu_ui::options::value_name;
 use dancu_ui::output::{Output, table};
 use serde_json::{Value, json};
 
-/// The two authorities: for nodes among themselves, and for clients.
-const CIRCLES: [Circle; 2] = [Circle::Peers, Circle::Clients];
+/// The two trust domains, each with its own CA: one for peer connections and one for client connections.
+const TRUST_DOMAINS: [Circle; 2] = [Circle::Peers, Circle::Clients];
 
 /// Default validity of a certificate in days: one year, plus a month to renew it.
-const HOLD: u32 = 397;
+const CERTIFICATE_DAYS: u32 = 397;
 
-/// Default validity of an authority in days.
-const AUTHORITY_HOLDS: u32 = 3650;
+/// Default validity of a CA certificate in days.
+const CA_DAYS: u32 = 3650;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -32,7 +31,7 @@ pub enum Command {
         #[command(flatten)]
         place: AuthorityFolder,
         /// Validity of the authorities in days
-        #[arg(long, default_value_t = AUTHORITY_HOLDS, value_parser = days())]
+        #[arg(long, default_value_t = CA_DAYS, value_parser = days())]
         days: u32,
         /// Make the certificates of a node, with the names and addresses by which clients reach it [default: its own
         /// name]
@@ -50,7 +49,7 @@ pub enum Command {
         #[command(flatten)]
         place: AuthorityFolder,
         /// Validity in days
-        #[arg(long, global = true, default_value_t = HOLD, value_parser = days())]
+        #[arg(long, global = true, default_value_t = CERTIFICATE_DAYS, value_parser = days())]
         days: u32,
         #[command(subcommand)]
         to: Issue,
@@ -63,7 +62,7 @@ pub enum Command {
         #[arg(long, default_value_t = 60, value_parser = days())]
         within: u32,
         /// Validity of the new certificates in days
-        #[arg(long, default_value_t = HOLD, value_parser = days())]
+        #[arg(long, default_value_t = CERTIFICATE_DAYS, value_parser = days())]
         days: u32,
     },
     /// List the certificates in a folder, with their expiry
@@ -83,10 +82,10 @@ pub enum Command {
         #[arg(value_enum)]
         step: Step,
         /// Validity of the new authorities in days
-        #[arg(long, default_value_t = AUTHORITY_HOLDS, value_parser = days())]
+        #[arg(long, default_value_t = CA_DAYS, value_parser = days())]
         authority_days: u32,
         /// Validity of the new certificates in days
-        #[arg(long, default_value_t = HOLD, value_parser = days())]
+        #[arg(long, default_value_t = CERTIFICATE_DAYS, value_parser = days())]
         days: u32,
     },
     /// Revoke a certificate: each node closes its connections and refuses new ones as soon as it has the new
@@ -179,14 +178,15 @@ pub fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
             let agencies = agencies.into_iter().map(|id| Issue::Agency { id, csr: None });
             let operators = operators.into_iter().map(|name| Issue::Operator { name, role: Role::Admin });
             let asked: Vec<Issue> = nodes.chain(agencies).chain(operators).collect();
-            // Checked first: an invalid name must not leave authorities behind, because they cannot be made a second
-            // time.
+            // Validate the names first. `init` cannot be rerun once the CAs exist, so an invalid name must not leave them behind.
             asked.iter().try_for_each(|to| to.holder().map(drop))?;
-            for circle in CIRCLES {
+            for circle in TRUST_DOMAINS {
                 Authority::init(&folder, circle, days)?;
             }
-            let issued =
-                asked.into_iter().map(|to| issue(&folder, HOLD, to)).collect::<Result<Vec<_>, _>>()?;
+            let issued = asked
+                .into_iter()
+                .map(|to| issue(&folder, CERTIFICATE_DAYS, to))
+                .collect::<Result<Vec<_>, _>>()?;
             let (values, mut lines): (Vec<_>, Vec<_>) = issued.into_iter().unzip();
             let shown = folder.display();
             lines.insert(0, format!("{shown} holds the authorities"));
@@ -209,7 +209,7 @@ pub fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
 }
 
 impl Issue {
-    /// The holder of the certificate.
+    /// Returns the subject of the certificate.
     fn holder(&self) -> Result<Principal, Failure> {
         match self {
             Self::Node { name, .. } => named(Kind::Node, name),
@@ -227,7 +227,7 @@ impl Issue {
     }
 }
 
-/// Issues the certificates, and describes for programs and for people which files each holder gets.
+/// Issues the certificates. Returns the directories that the subject needs, as JSON and as a message.
 fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure> {
     let holder = to.holder()?;
     let authority = Authority::open(folder, Circle::Clients)?;
@@ -254,10 +254,10 @@ fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure
     Ok((json!({ "client_tls": for_clients, "peer_tls": for_peers }), text))
 }
 
-/// Renews certificates that expire soon, and shows the expiry of the authorities.
+/// Renews certificates that expire soon, and shows when the CAs expire.
 fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitCode, Failure> {
     let (mut renewed, mut bound, mut authorities) = (Vec::new(), Vec::new(), Vec::new());
-    for circle in CIRCLES {
+    for circle in TRUST_DOMAINS {
         let authority = Authority::open(folder, circle)?;
         let done = authority.renew(within, days)?;
         let named = |holder: &Principal| format!("{}: {holder}", circle.name());
@@ -286,7 +286,7 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
 
 fn revoke(folder: &Path, kind: Kind, name: &str, output: &Output) -> Result<ExitCode, Failure> {
     let holder = named(kind, name)?;
-    let circles: &[Circle] = if let Kind::Node = kind { &CIRCLES } else { &[Circle::Clients] };
+    let circles: &[Circle] = if let Kind::Node = kind { &TRUST_DOMAINS } else { &[Circle::Clients] };
     for circle in circles {
         Authority::open(folder, *circle)?.revoke(&holder)?;
     }
@@ -303,7 +303,7 @@ fn revoke(folder: &Path, kind: Kind, name: &str, output: &Output) -> Result<Exit
     output.result(|| -> Value { json!({ "revoked": name, "lists": lists }) }, text)
 }
 
-/// The holder with this kind and name.
+/// Validates the name and returns the certificate subject.
 fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
     let holder = match kind {
         Kind::Node => Principal::node(name),
@@ -327,7 +327,7 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
 /// Lists the certificates.
 ///
 /// # Errors
-/// If the folder has none, or one cannot be read.
+/// If the directory contains no certificate, or one cannot be read.
 fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
     let listed = list(folder)?;
     let now = now_ms() / 1000;
@@ -365,10 +365,10 @@ pub enum Step {
     Finish,
 }
 
-/// Runs a step for both authorities, and lists the files to copy.
+/// Runs one step of the CA rotation for both CAs, and lists the files to copy.
 ///
 /// # Errors
-/// If another step is due, or a file cannot be used.
+/// If the step is out of order, or a file cannot be read or written.
 pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> Result<ExitCode, Failure> {
     let (todo, told, next) = match step {
         Step::Announce => (
@@ -388,7 +388,7 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
         ),
     };
     let mut done = Vec::new();
-    for circle in CIRCLES {
+    for circle in TRUST_DOMAINS {
         let holders = Authority::replace(folder, circle, todo, days)?;
         let named = |holder: Principal| format!("{}: {holder}", circle.name());
         done.push(holders.map(|holders| holders.into_iter().map(named).collect::<Vec<_>>()));

@@ -1,12 +1,11 @@
-//! `dancu cluster`: forms a cluster, changes its members, and shows its state.
+//! `dancu cluster`: bootstraps a cluster, changes its membership, and shows its status.
 //!
 //! ```text
-//! members    reads the state of a cluster from any of its nodes; finds nodes by name
-//! diagnosis  the most important problem, in one line
-//! advice     everything that needs a person, with the commands that help
-//! status     the nodes as JSON and as a table
-//! upgrade    the level of the cluster, and the nodes that keep it
+//! members    fetches the cluster status from any node, and resolves node names
+//! upgrade    shows, raises or holds the cluster version
 //! ```
+//!
+//! The diagnosis, the advice and the status table are in `dancu_ui::cluster`, because the console uses them too.
 
 mod members;
 mod upgrade;
@@ -18,7 +17,7 @@ use serde_json::{Value, json};
 use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
 use dancu_ui::cluster::status::{described, nodes_json};
 
-use self::members::{at, id_of, misnamed, read_status};
+use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
 use dancu_proto::cluster::{Member, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
@@ -145,7 +144,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     match command {
         Command::Init { connect, peers } => {
             let formed = connect.client()?.init(peers.clone()).await;
-            let formed = misnamed(&connect, &peers, formed).await?;
+            let formed = explain_wrong_address(&connect, &peers, formed).await?;
             output.result(
                 || {
                     let members: Vec<Value> = formed.members.iter().map(whole).collect();
@@ -156,22 +155,22 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         }
         Command::Add { connect, peer } => {
             let added = connect.client()?.add_node(peer.clone()).await;
-            let member = misnamed(&connect, &[peer], added).await?;
+            let member = explain_wrong_address(&connect, &[peer], added).await?;
             output.result(
                 || whole(&member),
                 || format!("added {} as node {}: it catches up now", member.name, member.node_id),
             )
         }
         Command::Promote { connect, node } => {
-            let node_id = id_of(&connect, &node).await?;
+            let node_id = resolve_node_id(&connect, &node).await?;
             connect.client()?.promote(node_id).await?;
             output.result(|| json!({ "promoted": node_id }), || format!("node {node_id} votes now"))
         }
         Command::Remove { connect, node, force } => remove(&connect, &node, force, output).await,
         Command::Move { connect, node, peer } => {
-            let node_id = id_of(&connect, &node).await?;
+            let node_id = resolve_node_id(&connect, &node).await?;
             let moved = connect.client()?.move_node(node_id, peer.clone()).await;
-            let member = misnamed(&connect, &[peer], moved).await?;
+            let member = explain_wrong_address(&connect, &[peer], moved).await?;
             output.result(
                 || whole(&member),
                 || format!("{} is at {} for the other nodes now", member.name, member.peer_address),
@@ -179,7 +178,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         }
         Command::Transfer { connect, node } => {
             let to = match node {
-                Some(node) => id_of(&connect, &node).await?,
+                Some(node) => resolve_node_id(&connect, &node).await?,
                 None => 0,
             };
             let leader = connect.client()?.transfer_leadership(to).await?;
@@ -211,7 +210,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
 }
 
 async fn remove(connect: &Connect, node: &str, force: bool, output: &Output) -> Result<ExitCode, Failure> {
-    let node_id = id_of(connect, node).await?;
+    let node_id = resolve_node_id(connect, node).await?;
     if !force {
         confirm(&read_status(connect, false).await?, node_id)?;
     }

@@ -1,4 +1,4 @@
-//! `dancu consent`: manages the consents of people.
+//! `dancu consent`: grants, withdraws, checks and lists the consents that people give to agencies.
 
 use std::process::ExitCode;
 
@@ -84,12 +84,12 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 ..ConsentRecord::default()
             };
             let answer = client.grant_consent(client.context(), grant.whom.key(), consent).await;
-            show(&answer.map_err(|error| Failure::of_write(error, again))?, output)
+            show(&answer.map_err(|error| Failure::of_write(error, retry_hint))?, output)
         }
         Command::Withdraw { connect, consent_id } => {
             let client = connect.client()?;
             let answer = client.withdraw_consent(client.context(), consent_id).await;
-            show(&answer.map_err(|error| Failure::of_write(error, again))?, output)
+            show(&answer.map_err(|error| Failure::of_write(error, retry_hint))?, output)
         }
         Command::Check { connect, consent_id } => {
             let answer = connect.client()?.check_consent(consent_id).await?;
@@ -103,8 +103,8 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     }
 }
 
-/// The advice after a write whose outcome is unknown.
-fn again() -> String {
+/// Returns the hint that is shown when the outcome of a write is unknown.
+fn retry_hint() -> String {
     tr("repeat the same command: a recorded or withdrawn consent does not change").to_owned()
 }
 

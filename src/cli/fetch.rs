@@ -1,4 +1,4 @@
-//! A GET request to a node's HTTP listener, which uses no TLS.
+//! Sends GET requests to a node's HTTP listener, which does not use TLS.
 
 use std::io;
 use std::time::Duration;
@@ -8,16 +8,16 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, StatusCode};
 use tokio::time::timeout;
 
-/// Time limit for a response.
+/// Timeout for a request.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The largest response that is read, in bytes.
+/// Maximum size of a response body, in bytes.
 const MAX_BYTES: usize = 64 << 20;
 
-/// The response body of a GET request to `address` (host:port).
+/// Sends a GET request to `address` (host:port) and returns the response body.
 ///
 /// # Errors
-/// If there is no response in time, or its status is not 200.
+/// If the request fails or times out, or the status is not 200.
 pub async fn get(address: &str, path: &str) -> io::Result<String> {
     let (status, body) = timeout(TIMEOUT, request(&format!("http://{}{path}", bare(address)))).await??;
     if status == StatusCode::OK {
@@ -26,7 +26,7 @@ pub async fn get(address: &str, path: &str) -> io::Result<String> {
     Err(io::Error::other(format!("it answered: HTTP/1.1 {status} {}", body.trim())))
 }
 
-/// Asks only the given address: without proxies or redirects.
+/// Contacts only the given address: ignores proxy settings and does not follow redirects.
 async fn request(url: &str) -> io::Result<(StatusCode, String)> {
     let client = Client::builder().no_proxy().redirect(Policy::none()).build().map_err(root_cause)?;
     let mut response = client.get(url).send().await.map_err(root_cause)?;
@@ -40,7 +40,7 @@ async fn request(url: &str) -> io::Result<(StatusCode, String)> {
     Ok((response.status(), String::from_utf8(body).map_err(io::Error::other)?))
 }
 
-/// reqwest's own message only says that a request failed; the innermost error says why.
+/// Returns the innermost error, which gives the cause. reqwest's own message says only that the request failed.
 fn root_cause(error: reqwest::Error) -> io::Error {
     let mut cause: &(dyn std::error::Error + 'static) = &error;
     while let Some(source) = cause.source() {

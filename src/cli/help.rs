@@ -1,5 +1,7 @@
-//! Arranges clap's help, which groups the commands and lists a command's own options first. Clap speaks English alone: in Vietnamese
-//! it gets all headings and notes from here, and a mistake is told from its kind and its parts.
+//! Customizes clap's help and error output.
+//!
+//! The help lists the commands in groups, and a command's own options before the shared ones. Clap only has English messages, so
+//! for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from their kind and context.
 
 use std::error::Error;
 use std::ffi::OsString;
@@ -13,7 +15,7 @@ use dancu_lists::import;
 use dancu_ui::language::{fill, is_vietnamese, told, tr, word};
 use dancu_ui::options::CONNECTION;
 
-/// The help heading of the claims of a verification.
+/// The help heading for the claim options of `dancu verify`.
 pub const CLAIMS: &str = "Claims, at least one";
 
 /// The groups of commands.
@@ -42,7 +44,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
 ];
 
-/// The command line with grouped commands, ungrouped ones last, and without empty defaults.
+/// Groups the commands in the help, with ungrouped ones last, and hides empty default values.
 pub fn arranged(command: Command) -> Command {
     let shown = |arg: Arg| {
         let is_empty = matches!(arg.get_default_values(), [only] if only.is_empty());
@@ -51,28 +53,28 @@ pub fn arranged(command: Command) -> Command {
     grouped(with_each_arg(command, &shown))
 }
 
-/// Changes all options and arguments, those of subcommands too.
+/// Applies `change` to every option and argument, including those of subcommands.
 pub fn with_each_arg(command: Command, change: &dyn Fn(Arg) -> Arg) -> Command {
     command.mut_args(change).mut_subcommands(|subcommand| with_each_arg(subcommand, change))
 }
 
-/// The help of commands and options in the language of the reader.
+/// Translates the help of all commands and options into the user's language.
 pub fn translated(command: Command) -> Command {
     if !is_vietnamese() {
         return command;
     }
     let version = Arg::new("version").short('V').long("version").action(ArgAction::Version);
     let command = command.disable_version_flag(true).arg(version.help("Print version"));
-    let mut command = grouped(with_own_words(command));
-    // Only now clap adds the command `help`.
+    let mut command = grouped(translate_command(command));
+    // Clap adds the `help` subcommand only when the command is built.
     command.build();
     with_help_command(command)
 }
 
-/// Gives a command and those below it every text for which clap has an English one of its own.
-fn with_own_words(command: Command) -> Command {
+/// Translates a command and its subcommands, replacing each of clap's built-in English strings.
+fn translate_command(command: Command) -> Command {
     let texts = [command.get_about(), command.get_long_about(), command.get_after_long_help()];
-    let [about, long_about, after] = texts.map(|text| Resettable::from(text.map(by_paragraph)));
+    let [about, long_about, after] = texts.map(|text| Resettable::from(text.map(translate_paragraphs)));
     let template =
         format!("{{about-with-newline}}\n{} {{usage}}\n\n{{all-args}}{{after-help}}", usage_heading());
     let help = Arg::new("help").short('h').long("help").action(ArgAction::Help).display_order(usize::MAX);
@@ -80,19 +82,20 @@ fn with_own_words(command: Command) -> Command {
     let command = command.disable_help_flag(true).arg(help);
     let command = command.about(about).long_about(long_about).after_long_help(after).help_template(template);
     let command = command.subcommand_help_heading(tr("Commands")).subcommand_value_name(tr("COMMAND"));
-    // Headings stand in the order of their first argument, and `mut_arg` moves one to the end.
+    // Clap orders headings by their first argument, and `mut_arg` moves an argument to the end.
     let mut args: Vec<Arg> = command.get_arguments().cloned().collect();
     args.sort_by_key(|arg| (arg.get_help_heading().is_some(), !arg.is_positional()));
     let translate = |command: Command, (place, arg): (usize, &Arg)| {
         command.mut_arg(arg.get_id(), |arg| translated_arg(arg, place))
     };
-    args.iter().enumerate().fold(command, translate).mut_subcommands(with_own_words)
+    args.iter().enumerate().fold(command, translate).mut_subcommands(translate_command)
 }
 
-/// An argument with its heading and help. `place` orders those without a name, which clap sorts like options under a heading of ours.
+/// Translates the heading and help of an argument. `place` fixes the order of positional arguments, which clap would otherwise
+/// sort like options when they have a custom heading.
 fn translated_arg(arg: Arg, place: usize) -> Arg {
-    let notes = [values_in_words(&arg), notes(&arg)].concat();
-    let with_notes = |text| StyledStr::from(format!("{}{notes}", by_paragraph(text)));
+    let notes = [possible_values_text(&arg), notes(&arg)].concat();
+    let with_notes = |text| StyledStr::from(format!("{}{notes}", translate_paragraphs(text)));
     let [help, long_help] = [arg.get_help(), arg.get_long_help()].map(|text| text.map(with_notes));
     let usual = if arg.is_positional() { "Arguments" } else { "Options" };
     let heading = [CONNECTION, CLAIMS].into_iter().find(|own| arg.get_help_heading() == Some(own));
@@ -111,7 +114,7 @@ fn usage_heading() -> String {
     format!("{style}{}:{style:#}", tr("Usage"))
 }
 
-/// The variable and the default of an option.
+/// Formats the environment variable and the default value of an option.
 fn notes(arg: &Arg) -> String {
     let variable = arg.get_env().map(|name| {
         let value = std::env::var_os(name).unwrap_or_default();
@@ -129,15 +132,15 @@ fn with_help_command(command: Command) -> Command {
     })
 }
 
-/// Translates each paragraph that has a translation, and the example of a mapping as a whole.
-fn by_paragraph(text: &StyledStr) -> StyledStr {
+/// Translates each paragraph that has a translation. The example of an import mapping is replaced as a whole.
+fn translate_paragraphs(text: &StyledStr) -> StyledStr {
     let [english, vietnamese] = import::EXAMPLES;
     let text = text.to_string().replace(english.trim_end(), vietnamese.trim_end());
     text.split("\n\n").map(tr).collect::<Vec<_>>().join("\n\n").into()
 }
 
-/// The words that an option accepts, with their meanings.
-fn values_in_words(arg: &Arg) -> String {
+/// Formats the possible values of an option, with their translations.
+fn possible_values_text(arg: &Arg) -> String {
     let in_words = |value: &PossibleValue| match (value.get_name(), word(value.get_name())) {
         (name, meaning) if meaning == name.replace('_', " ") => name.to_owned(),
         (name, meaning) => format!("{name} ({meaning})"),
@@ -149,13 +152,16 @@ fn values_in_words(arg: &Arg) -> String {
     format!(": {}", values.iter().map(in_words).collect::<Vec<_>>().join(", "))
 }
 
-/// Prints what clap answers instead of running a command: help, the version or a mistake. Returns the exit code.
+/// Prints the help, version or usage error that clap returned, and returns the exit code.
 pub fn print(error: clap::Error) -> ExitCode {
-    let (is_mistake, exit_code) = (error.use_stderr(), error.exit_code());
+    let (is_usage_error, exit_code) = (error.use_stderr(), error.exit_code());
     let text = in_words(error);
     // A closed pipe is not an error.
-    let _ =
-        if is_mistake { write!(anstream::stderr(), "{text}") } else { write!(anstream::stdout(), "{text}") };
+    let _ = if is_usage_error {
+        write!(anstream::stderr(), "{text}")
+    } else {
+        write!(anstream::stdout(), "{text}")
+    };
     ExitCode::from(u8::try_from(exit_code).unwrap_or(2))
 }
 
@@ -163,26 +169,26 @@ fn in_words(error: clap::Error) -> String {
     if !is_vietnamese() {
         return error.render().ansi().to_string();
     }
-    let Some(mistake) = mistake(&error) else { return with_placeholder(&error.render()) };
+    let Some(usage_error) = usage_error(&error) else { return translate_placeholder(&error.render()) };
     let style = *Styles::default().get_error();
-    let mut paragraphs = vec![format!("{style}{}:{style:#} {mistake}", tr("error"))];
+    let mut paragraphs = vec![format!("{style}{}:{style:#} {usage_error}", tr("error"))];
     paragraphs.extend(tips(&error).map(|tip| format!("  {tip}")));
     if let Some(ContextValue::StyledStr(usage)) = error.get(ContextKind::Usage) {
-        // Its first word is clap's heading.
-        let usage = with_placeholder(usage);
+        // Replace the first word, which is clap's English heading.
+        let usage = translate_placeholder(usage);
         paragraphs.extend(usage.split_once(' ').map(|(_, usage)| format!("{} {usage}", usage_heading())));
     }
     paragraphs.push(fill("For more, try {}.", &[&"'--help'"]));
     paragraphs.join("\n\n") + "\n"
 }
 
-/// Clap has no setting for the placeholder of options in a usage.
-fn with_placeholder(text: &StyledStr) -> String {
+/// Translates the `[OPTIONS]` placeholder in a usage line, for which clap has no setting.
+fn translate_placeholder(text: &StyledStr) -> String {
     text.ansi().to_string().replace("[OPTIONS]", tr("[OPTIONS]"))
 }
 
-/// What is wrong with a command line; `None` for help and the version.
-fn mistake(error: &clap::Error) -> Option<String> {
+/// Returns the translated message of a usage error, or `None` if the error is a request for help or the version.
+fn usage_error(error: &clap::Error) -> Option<String> {
     use ContextKind::{InvalidArg, InvalidSubcommand, InvalidValue, PriorArg};
     let [arg, value, command, prior] = [InvalidArg, InvalidValue, InvalidSubcommand, PriorArg]
         .map(|kind| error.get(kind).map(ToString::to_string).unwrap_or_default());
@@ -209,7 +215,7 @@ fn mistake(error: &clap::Error) -> Option<String> {
     })
 }
 
-/// What the user may have meant.
+/// Returns suggestions for what the user may have meant.
 fn tips(error: &clap::Error) -> impl Iterator<Item = String> {
     let said = |kind| error.get(kind).map(ToString::to_string).filter(|said| !said.is_empty());
     let valid = said(ContextKind::ValidValue).or_else(|| said(ContextKind::ValidSubcommand));
@@ -224,10 +230,11 @@ fn tips(error: &clap::Error) -> impl Iterator<Item = String> {
     tips.into_iter().flatten()
 }
 
-/// Parses the command line. An error shows the usage, without connection options that are set only by the environment.
+/// Parses the command line. The usage line in an error omits the connection options, which clap would otherwise list even if only
+/// the environment sets them.
 ///
 /// # Errors
-/// A mistake in the command line; also help and version, which clap reports as errors.
+/// If the command line is invalid, or requests help or the version, which clap also reports as errors.
 pub fn read(
     command: Command,
     words: impl IntoIterator<Item = OsString> + Clone,
@@ -235,8 +242,8 @@ pub fn read(
     match command.clone().try_get_matches_from(words.clone()) {
         Err(error) if error.use_stderr() => {
             let hidden = |arg: Arg| {
-                let leads_to_cluster = arg.get_help_heading() == Some(tr(CONNECTION));
-                if leads_to_cluster { arg.hide(true) } else { arg }
+                let is_connection_option = arg.get_help_heading() == Some(tr(CONNECTION));
+                if is_connection_option { arg.hide(true) } else { arg }
             };
             with_each_arg(command, &hidden).try_get_matches_from(words)
         }
@@ -269,7 +276,7 @@ mod tests {
 
     use super::*;
 
-    /// What the command line answers in Vietnamese.
+    /// Returns the Vietnamese help or error output for a command line.
     fn answer(words: &str) -> String {
         let words = words.split(' ').map(OsString::from);
         let read = || read(translated(crate::command()), words).map_err(in_words);
@@ -277,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn help_of_clerks_is_translated() {
+    fn help_of_clerk_commands_is_translated() {
         fn missing(command: &Command) -> Vec<String> {
             let helps = command.get_arguments().filter_map(Arg::get_help);
             let texts = command.get_about().into_iter().chain(helps).map(ToString::to_string);
@@ -294,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_told_in_the_language_of_the_reader() {
+    fn usage_errors_are_translated() {
         let english =
             ["rror", "sage", "ption", "ound", "xist", "alue", "equired", "try", "laims", "alse", "env"];
         for words in [
@@ -320,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn no_help_has_words_of_clap() {
+    fn translated_help_has_no_english_from_clap() {
         fn all(command: &Command, words: &str) -> Vec<String> {
             let words = format!("{words}{} ", command.get_name());
             let below = command.get_subcommands().flat_map(|command| all(command, &words));
@@ -370,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn example_of_a_mapping_is_in_the_language_of_the_reader() {
+    fn mapping_example_is_translated() {
         let vietnamese = answer("dancu import --help");
         assert!(vietnamese.contains("\"Ngày sinh\" = ") && !vietnamese.contains("\"Born\""), "{vietnamese}");
         let english = read(crate::command(), ["dancu", "import", "--help"].map(OsString::from));
@@ -379,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_the_user_are_not_translated() {
+    fn user_input_is_not_translated() {
         for (words, quoted) in [
             ("dancu tip:", "'tip:'"),
             ("dancu person get --tip:", "'--tip:'"),

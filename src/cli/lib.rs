@@ -1,29 +1,47 @@
-//! The command line: one file for each subcommand, which parses, calls and prints.
+//! The `dancu` command line. Each subcommand has a module that parses its arguments, calls the cluster and prints the result.
 //!
-//! This crate must not hold rules of the register or anything that the console needs too: that belongs in `dancu-ui`. `import` and
-//! `check` come from `dancu-lists`, `console` from `dancu-console`.
+//! This crate must not contain the rules of the registry, which belong in `dancu-domain`, or anything that the console also
+//! needs, which belongs in `dancu-ui`. The commands `import` and `check` come from `dancu-lists`, and `console` comes from
+//! `dancu-console`.
 //!
 //! ```text
-//! node       runs a node                     import     people from a file, resumable
-//! cluster    for operators                   register   people, events, ids, credentials ..
-//! recover    after a lost majority           verify     claims about one person
-//! backup     status of backups, drills       load       first node of a cluster, from files
-//! feed       change feeds of agencies        policy     access control
-//! restore    a cluster from a backup         stats      numbers of people and events
-//! certs      certificates                    audit      the audit trail and its proofs
-//! console    all of it in a browser          receipt    signed answers, verified offline
-//! check      a whole list, with a verdict for each cell
-//! lab/       test clusters, synthetic people unit       administrative units
+//! node       runs a node
+//! cluster    bootstraps a cluster, changes its membership, shows its status
+//! recover    recovers from the permanent loss of a quorum
+//! backup     shows the status of a backup, runs restore drills
+//! restore    starts a new cluster from a backup
+//! load       builds the first node of a new cluster from files, offline
+//! certs      manages CAs and certificates
+//! register   reads and writes people, life events, ids and credentials
+//! verify     verifies claims about one person
+//! receipt    verifies signed receipts, also offline
+//! policy     manages access control
+//! consent    manages people's consents
+//! feed       manages and consumes change feeds
+//! audit      queries the audit trail and verifies its proofs
+//! stats      counts people and events
+//! unit       looks up administrative units
+//! lab/       local test clusters, benchmarks and synthetic data
 //!
-//! help       `dancu --help` in groups        serving    one node within this process
-//! man        man pages, shell completions    fetch      HTTP requests to a node
+//! help             groups and translates `dancu --help`
+//! man              generates man pages and shell completions
+//! serving          runs one node in this process
 //! service_manager  reports the node's state to systemd
+//! fetch            sends HTTP requests to a node
 //! ```
 //!
-//! Results go to standard output, everything else (progress, logs, errors) to standard error, so that output can be
-//! piped. Exit codes: 0 success, 1 a negative answer, 2 invalid command line, configuration or input, 3 no node could
-//! be reached, 4 a fault of a node. Yes/no questions reserve 1 for "no", so there an unknown person is 2. `verify` has
-//! only three codes: yes, no, and no answer.
+//! Results go to standard output and everything else (progress, logs, errors) to standard error, so that the output can be piped.
+//!
+//! | exit code | meaning |
+//! |---|---|
+//! | 0 | success |
+//! | 1 | a negative answer |
+//! | 2 | an invalid command line, configuration or input |
+//! | 3 | no node could be reached |
+//! | 4 | a node fault |
+//!
+//! Commands that answer a yes/no question reserve 1 for "no", so they exit with 2 for an unknown person. `verify` uses only three
+//! codes: 0 for yes, 1 for no, and 2 for no answer.
 
 mod audit;
 mod backup;
@@ -148,12 +166,12 @@ enum Command {
     Man(man::Args),
 }
 
-/// The command line.
+/// Builds the clap definition of the command line.
 fn command() -> clap::Command {
     help::arranged(Cli::command())
 }
 
-/// Runs the command of this process.
+/// Parses this process's arguments and runs the command.
 pub fn main() -> ExitCode {
     dancu_runtime::telemetry::abort_on_panic();
     let words: Vec<_> = std::env::args_os().collect();
@@ -175,11 +193,11 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Parses a command line, which begins with the program's name, without running it. Tests check the commands of the
-/// manual with it.
+/// Parses a command line without running it. The first word is the program name. Tests use this to check the commands in the
+/// manual.
 ///
 /// # Errors
-/// The error in it.
+/// If the command line is invalid.
 pub fn understands(words: &[String]) -> Result<(), String> {
     match command().try_get_matches_from(words) {
         Err(error) if error.use_stderr() => Err(error.to_string()),
@@ -198,10 +216,10 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
 
 fn run(cli: Cli) -> Result<ExitCode, Failure> {
     let output = Output::new(cli.json);
-    // One thread per processor: neither more threads nor a separate one for Raft increase the throughput.
+    // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     if available_parallelism().is_ok_and(|processors| processors.get() == 1) {
-        // At least two, because one may wait for the disk of the audit log: see dancu_node::audit::log.
+        // Use at least two threads, because one may block on the audit log's disk: see `dancu_node::audit::log`.
         runtime.worker_threads(2);
     }
     let runtime = runtime.enable_all().build().map_err(|e| {

@@ -1,5 +1,5 @@
-//! `dancu man`: generates man pages and shell completions from the definition of the command line. Hidden, because
-//! packages contain them.
+//! `dancu man`: generates man pages and shell completions from the clap definition. The command is hidden, because the packages
+//! already include these files.
 
 use std::fs;
 use std::path::PathBuf;

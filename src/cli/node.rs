@@ -19,27 +19,27 @@ pub struct Args {
     config: PathBuf,
 }
 
-/// Runs the node until SIGTERM or SIGINT; a second signal ends it at once.
+/// Runs the node until SIGTERM or SIGINT. A second signal terminates it immediately.
 ///
 /// # Errors
-/// An input failure for the configuration, a fault for ports, folders and disks.
+/// An input failure for an invalid configuration, or a fault for problems with ports, directories and disks.
 pub async fn run(args: Args) -> Result<ExitCode, Failure> {
     let config = NodeConfig::load(&args.config).map_err(Failure::input)?;
     telemetry::init(&config.log).map_err(Failure::input)?;
     let stopping = stop_signal();
     tokio::pin!(stopping);
     let name = config.name.clone();
-    let manager = service_manager::inform();
+    let manager = service_manager::start_reporting();
     let mut serving = tokio::select! {
         started = Serving::start(config) => started?,
         signalled = &mut stopping => return signalled.map(|()| ExitCode::SUCCESS),
     };
     tracing::info!(name, version = env!("CARGO_PKG_VERSION"), "serving");
-    // Without a service manager there is no receiver.
+    // The send fails if there is no service manager.
     let _ = manager.send(serving.node().clone());
     let outcome = tokio::select! {
         signalled = &mut stopping => signalled,
-        failure = serving.broken() => Err(failure),
+        failure = serving.wait_for_failure() => Err(failure),
     };
     tracing::info!("stopping");
     serving.stop().await;

@@ -1,5 +1,5 @@
-//! `dancu receipt`: verifies the receipt of a verification, and shows its content. With the set of keys this works
-//! without a cluster.
+//! `dancu receipt`: verifies a receipt, which is the signed result of a verification, and shows its content. Given the cluster's
+//! public keys, it works offline.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -59,8 +59,8 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Verify(args) => verify(*args, output).await.map_err(Failure::unanswered),
         Command::Keys(args) => {
             let keys = match &args.address {
-                Some(address) => fetched(address).await?,
-                None => parsed("the node", &args.connect.client()?.receipt_keys().await?)?,
+                Some(address) => fetch_keys(address).await?,
+                None => parse_keys("the node", &args.connect.client()?.receipt_keys().await?)?,
             };
             print(format!("{:#}", keys.to_json()))?;
             Ok(ExitCode::SUCCESS)
@@ -72,10 +72,10 @@ async fn verify(args: Verify, output: &Output) -> Result<ExitCode, Failure> {
     let receipt = read(&args.file)?;
     let Some(keys) = &args.keys else {
         let answer = args.connect.client()?.verify_receipt(receipt.trim().to_owned()).await?;
-        output.result(|| answered_json(&answer), || answered_text(&answer))?;
+        output.result(|| response_json(&answer), || response_text(&answer))?;
         return Ok(yes_or_no(answer.verdict() == ReceiptVerdict::Valid));
     };
-    match check(&receipt, &keys_of(keys).await?) {
+    match check(&receipt, &load_keys(keys).await?) {
         Ok(checked) => output.result(|| checked_json(&checked), || checked_text(&checked)),
         Err(refused) => {
             let verdict = word(refused.verdict());
@@ -100,9 +100,9 @@ fn read(path: &Path) -> Result<String, Failure> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-async fn keys_of(place: &str) -> Result<KeySet, Failure> {
+async fn load_keys(place: &str) -> Result<KeySet, Failure> {
     if let Some(rest) = place.strip_prefix("http://") {
-        return fetched(rest.split('/').next().unwrap_or_default()).await;
+        return fetch_keys(rest.split('/').next().unwrap_or_default()).await;
     }
     if place.starts_with("https://") {
         return Err(Failure::Input(
@@ -116,13 +116,13 @@ async fn keys_of(place: &str) -> Result<KeySet, Failure> {
         .map_err(|detail| Failure::Input(format!("{place} is not a set of receipt keys: {detail}")))
 }
 
-async fn fetched(address: &str) -> Result<KeySet, Failure> {
+async fn fetch_keys(address: &str) -> Result<KeySet, Failure> {
     let keys = fetch::get(address, KEYS_PATH).await;
     let keys = keys.map_err(|error| Failure::Unavailable(format!("no keys from {address}: {error}")))?;
-    parsed(address, &keys)
+    parse_keys(address, &keys)
 }
 
-fn parsed(address: &str, keys: &str) -> Result<KeySet, Failure> {
+fn parse_keys(address: &str, keys: &str) -> Result<KeySet, Failure> {
     KeySet::parse(keys.as_bytes())
         .map_err(|detail| Failure::Input(format!("{address} shows no set of receipt keys: {detail}")))
 }
@@ -148,12 +148,12 @@ fn checked_text(checked: &Checked) -> String {
         let shown = opened.iter().find(|opened| opened.verdict == Some(place));
         shown.map(|opened| value_text(&opened.value)).unwrap_or_default()
     };
-    let row = |(place, told): (usize, &dancu_node::receipt::Disclosed)| {
+    let row = |(place, disclosed): (usize, &dancu_node::receipt::Disclosed)| {
         vec![
-            told.attribute.clone(),
-            told.verdict.clone(),
-            told.strength.clone(),
-            told.precision.clone(),
+            disclosed.attribute.clone(),
+            disclosed.verdict.clone(),
+            disclosed.strength.clone(),
+            disclosed.precision.clone(),
             of(place),
         ]
     };
@@ -165,16 +165,16 @@ fn checked_text(checked: &Checked) -> String {
     let whole = whole.map(|opened| format!("\n{}: {}", opened.name, value_text(&opened.value)));
     let whole: String = whole.collect();
     let missing = checked.missing();
-    let said = said(content, outcome(content.all_match, &missing));
-    format!("genuine: signed with key {kid}\n{said}\n{shown}{whole}{}", cut_off(&missing))
+    let summary = summary(content, outcome(content.all_match, &missing));
+    format!("genuine: signed with key {kid}\n{summary}\n{shown}{whole}{}", missing_text(&missing))
 }
 
-/// What the receipt does not tell, on a line of its own.
-fn cut_off(missing: &[String]) -> String {
+/// Returns a line that lists the disclosures that were removed from the receipt, or an empty string.
+fn missing_text(missing: &[String]) -> String {
     if missing.is_empty() { String::new() } else { format!("\ncut off: {}", missing.join(", ")) }
 }
 
-/// The outcome, which is about nobody in particular without the subject.
+/// Describes the outcome. If the subject's disclosure was removed, warns that the receipt does not identify the person.
 fn outcome(all_match: bool, missing: &[String]) -> &'static str {
     match (all_match, missing.iter().any(|part| part == "subject")) {
         (true, false) => "all claims match",
@@ -184,8 +184,8 @@ fn outcome(all_match: bool, missing: &[String]) -> &'static str {
     }
 }
 
-/// The node, the time, the outcome, and the position in the audit trail.
-fn said(content: &Content, all: &str) -> String {
+/// Formats the node, the time, the outcome, and the position in the audit trail.
+fn summary(content: &Content, all: &str) -> String {
     let Content { node_id, time_ms, agency, revision, consistency, .. } = content;
     let agency = if agency.is_empty() { "somebody" } else { agency };
     let procedure = match content.procedure.as_str() {
@@ -203,7 +203,7 @@ fn said(content: &Content, all: &str) -> String {
     )
 }
 
-/// A text without quotes; other values as JSON.
+/// Formats a string without quotes, and any other value as JSON.
 fn value_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), ToOwned::to_owned)
 }
@@ -221,7 +221,7 @@ fn checked_json(checked: &Checked) -> Value {
     })
 }
 
-fn answered_text(answer: &VerifyReceiptResponse) -> String {
+fn response_text(answer: &VerifyReceiptResponse) -> String {
     let Some(attested) = &answer.attested else { return format!("NOT GENUINE: {}", answer.detail) };
     let all = outcome(attested.all_match, &answer.missing);
     format!(
@@ -233,11 +233,11 @@ fn answered_text(answer: &VerifyReceiptResponse) -> String {
         attested.audit_node_id,
         attested.audit_position,
         answer.opened,
-        cut_off(&answer.missing),
+        missing_text(&answer.missing),
     )
 }
 
-fn answered_json(answer: &VerifyReceiptResponse) -> Value {
+fn response_json(answer: &VerifyReceiptResponse) -> Value {
     let attested = answer.attested.as_ref().map(|attested| {
         json!({
             "node_id": attested.node_id, "time_ms": attested.time_ms, "agency": attested.agency_id,

@@ -1,5 +1,5 @@
-//! `dancu recover`: continues after the permanent loss of a majority of the central nodes. All subcommands but
-//! `confirm` work on stopped nodes.
+//! `dancu recover`: recovers a cluster that has permanently lost a quorum of its central nodes. All subcommands except `confirm`
+//! operate on stopped nodes.
 
 mod nodes;
 mod plan;
@@ -67,7 +67,7 @@ pub enum Command {
 /// Runs the subcommand.
 ///
 /// # Errors
-/// An input failure if the command is impossible for this folder, a fault if the folder cannot be used.
+/// An input failure if the command does not apply to this data directory, or a fault if the directory cannot be used.
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
         Command::Look(nodes) => {
@@ -127,7 +127,7 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
         eprintln!(
             "The nodes of the old cluster are refused from then on, and writes that only they had are gone."
         );
-        agreed(&name, "this ends the old cluster for good")?;
+        confirm_by_typing(&name, "this ends the old cluster for good")?;
     }
     let recovered = recovery::apply(&config, member.clone(), Vec::new()).await.map_err(Failure::fault)?;
     let Identity { cluster_id, node_id, .. } = &recovered.identity;
@@ -146,7 +146,7 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
 }
 
 /// Asks the user to type a name, so that confirmation is deliberate.
-fn agreed(name: &str, what: &str) -> Result<(), Failure> {
+fn confirm_by_typing(name: &str, what: &str) -> Result<(), Failure> {
     match asked(&format!("Type {name} to continue: ")) {
         Some(answer) if answer == name => Ok(()),
         Some(_) => Err(Failure::Input("nothing was changed".to_owned())),
@@ -154,7 +154,7 @@ fn agreed(name: &str, what: &str) -> Result<(), Failure> {
     }
 }
 
-/// How to add nodes to a new cluster with a single voter.
+/// Returns instructions for adding nodes to a new cluster with a single voter.
 pub(super) fn next_steps(member: &Member) -> String {
     format!(
         "Its configuration must say role = \"central\". Then:\n  \
@@ -165,7 +165,7 @@ pub(super) fn next_steps(member: &Member) -> String {
     )
 }
 
-/// The same after a recovery, where the other nodes keep their data.
+/// Like [`next_steps`], but for a recovery, in which the other nodes keep their data.
 fn steps_after_recovery(member: &Member) -> String {
     let (client, peer) = (&member.client_address, &member.peer_address);
     format!(
@@ -200,9 +200,9 @@ async fn join(folder: &Folder, peer: &str, output: &Output) -> Result<ExitCode, 
 }
 
 /// The word that the operator types to confirm.
-const WORD: &str = "confirm";
+const CONFIRMATION_WORD: &str = "confirm";
 
-/// Shows the list, asks for confirmation, and confirms.
+/// Shows the lost changes, prompts the operator, and confirms the recovery, which admits agencies again.
 ///
 /// # Errors
 /// See [`Failure`]: an input failure when nothing was recovered.
@@ -215,7 +215,7 @@ async fn confirm(connect: &Connect, yes: bool, output: &Output) -> Result<ExitCo
     }
     if recovery.confirmed_at_ms == 0 && !yes {
         eprintln!("{}\n", lost_text(&recovery));
-        agreed(WORD, "this lets agencies read and write again")?;
+        confirm_by_typing(CONFIRMATION_WORD, "this lets agencies read and write again")?;
     }
     let changed = recovery.confirmed_at_ms == 0 && client.confirm_recovery().await?;
     output.result(

@@ -1,4 +1,4 @@
-//! `dancu restore`: makes the first node of a cluster from a backup.
+//! `dancu restore`: creates the first node of a new cluster from a backup, at the latest state or at a point in time.
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
@@ -46,7 +46,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         (None, Some(revision)) => Target::Revision(revision),
         (None, None) => Target::Newest,
     };
-    let source = chosen(&args.from, &args.opener, target).await?;
+    let source = select_source(&args.from, &args.opener, target).await?;
     let bar = restore_bar();
     let restored =
         restoration::restore(&config, &source, target, |progress| show_progress(&bar, progress)).await;
@@ -80,12 +80,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     )
 }
 
-/// The archive to restore from.
+/// Selects the archive to restore from.
 ///
 /// # Errors
-/// Where the location has backups of several clusters and none is named, or another one has the target: which there are, and the command
-/// to go on with.
-async fn chosen(from: &str, opener: &Opener, target: Target) -> Result<Source, Failure> {
+/// If the location holds backups of several clusters, and either no cluster is specified or only a different one covers the
+/// target. The error lists the clusters and suggests a command.
+async fn select_source(from: &str, opener: &Opener, target: Target) -> Result<Source, Failure> {
     let (all, named) = (
         Source::all(&Place::open(from).map_err(crate::backup::failure)?, opener.key()?)
             .await
@@ -94,7 +94,7 @@ async fn chosen(from: &str, opener: &Opener, target: Target) -> Result<Source, F
     );
     let mut found = Vec::new();
     for source in all.iter().filter(|_| all.len() > 1) {
-        found.push(Found::of(source, target).await?);
+        found.push(Candidate::of(source, target).await?);
     }
     let has_target = |cluster_id| found.iter().any(|it| it.cluster_id == cluster_id && it.has_target);
     let is_clear = match named {
@@ -105,19 +105,19 @@ async fn chosen(from: &str, opener: &Opener, target: Target) -> Result<Source, F
         return Source::one(all, named).map_err(crate::backup::failure);
     }
     let words: Vec<String> = std::env::args().skip(1).collect();
-    Err(Failure::Input(several(from, &mut found, &words)))
+    Err(Failure::Input(ambiguous_source_text(from, &mut found, &words)))
 }
 
-/// What the choice between backups depends on.
-struct Found {
+/// A cluster whose backup could be restored.
+struct Candidate {
     cluster_id: String,
-    /// The cluster that it went on from.
+    /// The cluster from which this one was restored or recovered.
     before: Option<String>,
     end: Option<Point>,
     has_target: bool,
 }
 
-impl Found {
+impl Candidate {
     async fn of(source: &Source, target: Target) -> Result<Self, Failure> {
         let forks = source.lineage().await.map_err(crate::backup::failure)?.unwrap_or_default().forks;
         Ok(Self {
@@ -129,10 +129,11 @@ impl Found {
     }
 }
 
-/// The clusters, the newest first, and the command of these words for the newest one that has the target.
-fn several(from: &str, found: &mut [Found], words: &[String]) -> String {
+/// Formats the error for an ambiguous restore. Lists the clusters, first those that cover the target and then by recency, and
+/// suggests the command line `words` with the first of them as `--cluster`.
+fn ambiguous_source_text(from: &str, found: &mut [Candidate], words: &[String]) -> String {
     found.sort_by_key(|it| Reverse((it.has_target, it.end.map(|end| end.at_ms))));
-    let row = |it: &Found| {
+    let row = |it: &Candidate| {
         let (until, revision) = it.end.map_or(("nothing".to_owned(), String::new()), |end| {
             (time::local(end.at_ms), grouped(end.revision))
         });
@@ -140,7 +141,7 @@ fn several(from: &str, found: &mut [Found], words: &[String]) -> String {
     };
     let rows =
         table(&["cluster", "until (UTC+7)", "revision", "went on from"], found.iter().map(row).collect());
-    // A cluster that was named has not got the target.
+    // Drop any existing `--cluster` option: that cluster does not cover the target.
     let named = words.iter().position(|word| word == "--cluster");
     let is_kept = |at: usize| named.is_none_or(|named| at != named && at != named + 1);
     let kept = words.iter().enumerate().filter(|(at, word)| is_kept(*at) && !word.starts_with("--cluster="));
@@ -153,7 +154,7 @@ fn several(from: &str, found: &mut [Found], words: &[String]) -> String {
     )
 }
 
-/// What was restored although objects of the backup are damaged.
+/// Lists the corrupt backup objects that the restore was able to work around.
 fn damaged_text(damaged: &[String]) -> String {
     match damaged {
         [] => String::new(),
@@ -164,7 +165,7 @@ fn damaged_text(damaged: &[String]) -> String {
     }
 }
 
-/// The items to check before agencies are admitted; empty if the latest state was restored.
+/// Lists the items to check before agencies are admitted. Returns an empty string if the latest state was restored.
 fn withdrawn_text(withdrawn: &Withdrawn) -> String {
     let unknown = match withdrawn.unknown.as_str() {
         "" => String::new(),
@@ -199,7 +200,7 @@ mod tests {
 
     #[test]
     fn newest_cluster_with_the_target_is_proposed_with_the_whole_command() {
-        let found = |cluster_id: &str, at_ms, has_target| Found {
+        let found = |cluster_id: &str, at_ms, has_target| Candidate {
             cluster_id: cluster_id.to_owned(),
             before: None,
             end: Some(Point { at_ms, ..Point::default() }),
@@ -212,7 +213,7 @@ mod tests {
             "restore /mnt --cluster=third --at 2026",
         ] {
             let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
-            let text = several("/mnt", &mut all, &words);
+            let text = ambiguous_source_text("/mnt", &mut all, &words);
             assert!(text.ends_with("\n  dancu restore /mnt --at 2026 --cluster second"), "{text}");
             assert!(["first", "second", "third"].iter().all(|name| text.contains(name)), "{text}");
         }

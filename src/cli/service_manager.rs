@@ -1,15 +1,16 @@
-//! Reports the state of a node to the service manager: systemd, for units with `Type=notify`.
+//! Reports the state of a node to systemd, for units with `Type=notify`.
 //!
-//! The start is complete when the node is ready in the sense of `/readyz`. So a rolling restart, in which each
-//! `systemctl restart` begins after the previous one has returned, interrupts no client. The start is also complete
-//! when the node cannot make progress alone: when it waits for a cluster, or when neither its state nor the snapshot
-//! that it receives has grown for [`TIMEOUT`], for example without a leader. Otherwise the first node of a stopped
-//! cluster would wait for those that are started after it.
+//! Startup is reported as complete when the node is ready in the sense of `/readyz`. A rolling restart, in which each
+//! `systemctl restart` begins after the previous one has returned, therefore interrupts no client.
 //!
-//! Until then the time limit of the start (`TimeoutStartSec=`) is extended, because a node may have to apply hours of
-//! log. Afterwards `systemctl status` shows whether the node is ready, and if not, why.
+//! Startup is also reported as complete when the node cannot make progress on its own. That is the case if it is waiting to join
+//! a cluster, or if neither its applied index nor an incoming snapshot has advanced for [`STALL_TIMEOUT`], for example because
+//! there is no leader. Otherwise the first node of a stopped cluster would wait for nodes that are only started after it.
 //!
-//! Deliberately absent: a watchdog. It would kill a node whose disk hangs, which would not restart any sooner.
+//! Until startup is complete, the node keeps extending the start timeout (`TimeoutStartSec=`), because it may have to apply hours
+//! of log entries. Afterwards, `systemctl status` shows whether the node is ready, and if not, why.
+//!
+//! Deliberately absent: a watchdog. It would kill a node whose disk hangs, and that node would not come back any sooner.
 
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -21,54 +22,56 @@ use dancu_proto::cluster::{NodeState, NodeStatus};
 use sd_notify::{NotifyState, notify};
 
 /// Interval between checks of the node.
-const EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long a start continues without progress.
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a node may make no progress before its startup is reported as complete.
+const STALL_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The extension of the start by each message, in microseconds.
-const EXTENSION: u32 = 60_000_000;
+/// How much each notification extends the start timeout, in microseconds.
+const TIMEOUT_EXTENSION_US: u32 = 60_000_000;
 
-/// Reports that the start continues and, once the node has been sent over the channel, its state, until the sender is
-/// dropped. Runs on a separate thread, because the socket of a hanging service manager may block. Does nothing without
-/// a service manager.
-pub fn inform() -> Sender<Arc<Node>> {
+/// Starts reporting to the service manager. The caller sends the node over the returned channel once the node has started. Until
+/// then, the reports only extend the start timeout. Reporting stops when the sender is dropped.
+///
+/// Runs on a separate thread, because a write to the socket of a hung service manager may block. Does nothing if there is no
+/// service manager.
+pub fn start_reporting() -> Sender<Arc<Node>> {
     let (sender, opened) = mpsc::channel();
     if env::var_os("NOTIFY_SOCKET").is_some() {
         let thread = thread::Builder::new().name("service-manager".to_owned());
-        if let Err(error) = thread.spawn(move || follow(&opened)) {
+        if let Err(error) = thread.spawn(move || report_loop(&opened)) {
             tracing::warn!(%error, "cannot report the start of this node to the service manager");
         }
     }
     sender
 }
 
-fn follow(opened: &Receiver<Arc<Node>>) {
+fn report_loop(opened: &Receiver<Arc<Node>>) {
     let mut node = None;
     let (mut progress, mut since) = (None, Instant::now());
-    let (mut started, mut said) = (false, String::new());
+    let (mut started, mut last_text) = (false, String::new());
     loop {
-        match opened.recv_timeout(EVERY) {
+        match opened.recv_timeout(POLL_INTERVAL) {
             Ok(opened) => node = Some(opened),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
         }
         let status = node.as_ref().map(|node| node.status());
-        let now = status.as_ref().map(has_got);
+        let now = status.as_ref().map(catch_up_progress);
         if now != progress {
             (progress, since) = (now, Instant::now());
         }
-        let over = status.as_ref().is_some_and(|status| is_over(status, since.elapsed()));
-        let text = status.map_or_else(|| "opening its data".to_owned(), in_words);
+        let over = status.as_ref().is_some_and(|status| is_startup_complete(status, since.elapsed()));
+        let text = status.map_or_else(|| "opening its data".to_owned(), status_text);
         let state = match started {
-            true if text == said => continue,
+            true if text == last_text => continue,
             true => None,
             false if over => Some(NotifyState::Ready),
-            false => Some(NotifyState::ExtendTimeoutUsec(EXTENSION)),
+            false => Some(NotifyState::ExtendTimeoutUsec(TIMEOUT_EXTENSION_US)),
         };
         let states: Vec<NotifyState<'_>> = state.into_iter().chain([NotifyState::Status(&text)]).collect();
         match notify(&states) {
-            Ok(()) => (started, said) = (started || over, text),
+            Ok(()) => (started, last_text) = (started || over, text),
             Err(error) => {
                 tracing::warn!(%error, "cannot report the state of this node to the service manager");
             }
@@ -76,17 +79,17 @@ fn follow(opened: &Receiver<Arc<Node>>) {
     }
 }
 
-/// The quantities that grow while a node catches up: its state, and the snapshot that it receives.
-fn has_got(status: &NodeStatus) -> (u64, u64) {
+/// Returns the values that grow while a node catches up: its applied index, and the bytes received of an incoming snapshot.
+fn catch_up_progress(status: &NodeStatus) -> (u64, u64) {
     (status.applied_index, status.receiving.as_ref().map_or(0, |snapshot| snapshot.present_bytes))
 }
 
-/// Whether the start is complete for a node that has made no progress for this time.
-fn is_over(status: &NodeStatus, without_progress: Duration) -> bool {
-    status.not_ready.is_empty() || status.state() == NodeState::Waiting || without_progress >= TIMEOUT
+/// Whether startup is complete for a node that has made no progress for `without_progress`.
+fn is_startup_complete(status: &NodeStatus, without_progress: Duration) -> bool {
+    status.not_ready.is_empty() || status.state() == NodeState::Waiting || without_progress >= STALL_TIMEOUT
 }
 
-fn in_words(status: NodeStatus) -> String {
+fn status_text(status: NodeStatus) -> String {
     if status.not_ready.is_empty() { "ready".to_owned() } else { status.not_ready }
 }
 
@@ -101,10 +104,10 @@ mod tests {
             not_ready: not_ready.to_owned(),
             ..NodeStatus::default()
         };
-        assert!(is_over(&with(NodeState::Learner, ""), Duration::ZERO));
-        assert!(is_over(&with(NodeState::Waiting, "it waits for a cluster"), Duration::ZERO));
+        assert!(is_startup_complete(&with(NodeState::Learner, ""), Duration::ZERO));
+        assert!(is_startup_complete(&with(NodeState::Waiting, "it waits for a cluster"), Duration::ZERO));
         let behind = with(NodeState::Learner, "no leader has confirmed this node's state yet");
-        assert!(!is_over(&behind, TIMEOUT / 2), "it is catching up");
-        assert!(is_over(&behind, TIMEOUT), "there is no leader");
+        assert!(!is_startup_complete(&behind, STALL_TIMEOUT / 2), "it is catching up");
+        assert!(is_startup_complete(&behind, STALL_TIMEOUT), "there is no leader");
     }
 }

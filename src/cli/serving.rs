@@ -1,5 +1,5 @@
-//! One node within this process: its listeners, its servers, and its shutdown. Used by `dancu node` and, four times, by
-//! `dancu dev`.
+//! Runs one node in this process: binds its listeners, starts its servers, and shuts it down. `dancu node` runs one such node,
+//! and `dancu dev` runs four.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tokio::net::TcpListener;
 use tokio::task::{JoinError, JoinHandle};
 use tokio_util::sync::CancellationToken;
 
-/// File descriptors in addition to those of clients: for files of the stores, other nodes, and HTTP.
+/// File descriptors that are needed besides client connections: for store files, peer connections and HTTP.
 const OTHER_DESCRIPTORS: u64 = 1024;
 
 /// A running node.
@@ -30,20 +30,20 @@ pub struct Serving {
 }
 
 impl Serving {
-    /// Binds the ports, opens the data folder and serves. The ports are first, so that the folder is not touched if one
-    /// is in use.
+    /// Binds the ports, opens the data directory and starts serving. The ports are bound first, so that the directory is not
+    /// touched if a port is in use.
     ///
     /// # Errors
-    /// A fault that names the port or the folder, and the remedy.
+    /// A fault that gives the port or the directory, and the remedy.
     pub async fn start(mut config: NodeConfig) -> Result<Self, Failure> {
-        allow_descriptors(config.limits.max_connections);
+        raise_descriptor_limit(config.limits.max_connections);
         forbid_core_dumps();
         let clients = listen("client_listen", config.client_listen).await?;
         let http = match config.http_listen {
             Some(address) => Some(listen("http_listen", address).await?),
             None => None,
         };
-        // From here on the addresses are the bound ones: a configured port may have been 0.
+        // Replace the configured addresses with the bound ones, because a configured port may be 0.
         let bound = |listener: &TcpListener| listener.local_addr().map_err(Failure::fault);
         config.client_listen = bound(&clients)?;
         config.http_listen = http.as_ref().map(bound).transpose()?;
@@ -68,8 +68,8 @@ impl Serving {
         &self.node
     }
 
-    /// Waits until the node stops serving by itself, for example after a disk fault, and returns the reason.
-    pub async fn broken(&mut self) -> Failure {
+    /// Waits until the node stops serving on its own, for example after a disk fault, and returns the reason.
+    pub async fn wait_for_failure(&mut self) -> Failure {
         let forever = std::future::pending();
         let why = tokio::select! {
             fault = self.node.out_of_service() => format!("this node is out of service: {fault}"),
@@ -88,16 +88,16 @@ impl Serving {
         node.shutdown().await;
     }
 
-    /// Stops a node together with its whole cluster, without a transfer of leadership.
-    pub async fn stop_with_all(self) {
+    /// Stops the node as part of a shutdown of the whole cluster, without transferring leadership.
+    pub async fn stop_without_transfer(self) {
         let node = self.drain().await;
         node.stop().await;
     }
 
-    /// Accepts no more requests, and completes those in flight.
+    /// Stops accepting requests, and waits for those in flight.
     async fn drain(self) -> Arc<Node> {
         self.stop.cancel();
-        // Errors no longer matter, because the node stops. `broken` may already have awaited a task that has ended.
+        // Errors no longer matter, because the node is stopping. `wait_for_failure` may already have awaited a finished task.
         if !self.clients.is_finished() {
             drop(self.clients.await);
         }
@@ -108,7 +108,7 @@ impl Serving {
     }
 }
 
-/// The certificates for the client listener.
+/// Loads the certificates for the client listener.
 fn certificates(config: &NodeConfig) -> Result<Option<Arc<Tls>>, Failure> {
     let Some(folder) = &config.client_tls else {
         warn_of_plaintext("clients are served", "ask for anything", "client_tls", config.client_listen);
@@ -118,9 +118,9 @@ fn certificates(config: &NodeConfig) -> Result<Option<Arc<Tls>>, Failure> {
     tls.map(|tls| Some(Arc::new(tls))).map_err(Failure::fault)
 }
 
-/// Raises the soft limit of file descriptors as far as permitted: the system default is 1,024, for old programs that
+/// Raises the soft limit on file descriptors to the hard limit. The system default is 1,024, for the sake of old programs that
 /// use select(2).
-fn allow_descriptors(connections: usize) {
+fn raise_descriptor_limit(connections: usize) {
     let limit = getrlimit(Resource::Nofile);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }) {
         tracing::warn!(%error, "cannot raise the limit of file descriptors");
@@ -134,7 +134,7 @@ fn allow_descriptors(connections: usize) {
     }
 }
 
-/// A core dump would contain citizens' records and the node's keys, in an unprotected file.
+/// Disables core dumps, which would put citizens' records and the node's keys into an unprotected file.
 fn forbid_core_dumps() {
     if let Err(error) = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) }) {
         tracing::warn!(%error, "a crash of this process may leave citizens' records in a core dump");
@@ -159,7 +159,7 @@ fn describe<E: std::fmt::Display>(ended: Result<Result<(), E>, JoinError>) -> St
     }
 }
 
-/// The source of the node's HTTP responses.
+/// Supplies the node's status to the HTTP endpoints.
 struct Source(Arc<Node>);
 
 impl StatusSource for Source {

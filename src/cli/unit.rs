@@ -1,5 +1,7 @@
-//! `dancu unit`: finds an administrative unit by code, and the matching units of the other edition; or finds units by
-//! name, or by an address.
+//! `dancu unit`: looks up administrative units (provinces, districts and communes) by code, name or address.
+//!
+//! Codes exist in two editions, for the units before and after July 2025. A lookup by code can also list the matching units of
+//! the other edition.
 
 use std::process::ExitCode;
 
@@ -35,7 +37,7 @@ pub struct Args {
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let edition = args.edition;
     if !args.unit.bytes().all(|byte| byte.is_ascii_digit()) {
-        return named(&args.unit, edition, output);
+        return find_by_name(&args.unit, edition, output);
     }
     let needed = || Failure::Input("a code needs its edition: --edition v63 or --edition v34".to_owned());
     let (client, edition) = (args.connect.client()?, edition.ok_or_else(needed)?);
@@ -57,9 +59,9 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     )
 }
 
-/// Lists the units whose names contain this text, otherwise those that it names as an address, from the built-in tables without
-/// a cluster.
-fn named(name: &str, edition: Option<UnitEdition>, output: &Output) -> Result<ExitCode, Failure> {
+/// Lists the units whose names contain `name`. If there are none, interprets `name` as an address. Uses the built-in tables and
+/// needs no cluster.
+fn find_by_name(name: &str, edition: Option<UnitEdition>, output: &Output) -> Result<ExitCode, Failure> {
     let wanted = text::folded(name);
     let is_named = |unit: &&units::Unit| {
         edition.is_none_or(|edition| unit.edition == edition)
@@ -80,7 +82,7 @@ fn named(name: &str, edition: Option<UnitEdition>, output: &Output) -> Result<Ex
     output.result(|| json!({ "units": found.iter().map(unit_json).collect::<Vec<_>>() }), || rows(&found))
 }
 
-/// The names that a unit had before, from the built-in tables.
+/// Returns the former names of a unit, from the built-in tables.
 fn former_names(unit: &Unit) -> &'static [FormerName] {
     units::find(unit.edition(), &unit.code).map_or(&[], |unit| &unit.former_names)
 }

@@ -43,7 +43,7 @@ pub struct Args {
     connect: Connect,
 }
 
-/// The strengths that can be required.
+/// Returns the parser for `--require`, which accepts only the match strengths that can be required.
 fn strength() -> impl TypedValueParser<Value = MatchStrength> {
     let words = [MatchStrength::Exact, MatchStrength::Canonical].map(word);
     PossibleValuesParser::new(words).map(|text| named(&text).unwrap_or_default())
@@ -197,7 +197,7 @@ struct Claims {
 }
 
 impl Claims {
-    /// The claims of the API, each with the required match strength.
+    /// Converts the options to API claims, each with the required match strength.
     fn list(self, required: MatchStrength) -> Vec<Claim> {
         use Attribute as A;
         let text = |attribute, text: Option<String>| Some((attribute, Value::Text(text?)));
@@ -239,7 +239,8 @@ impl Claims {
     }
 }
 
-/// Parses an address, as `dancu event move --to` does; or a country or a code with its edition, and a detail after a comma.
+/// Parses an address as `dancu event move --to` does. Also accepts a country code or a unit code with its edition, optionally
+/// followed by a comma and a detail.
 fn place(text: &str) -> Result<Address, String> {
     let (place, detail) = text.split_once(',').unwrap_or((text, ""));
     let detail = detail.trim().to_owned();

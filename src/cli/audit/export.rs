@@ -1,4 +1,4 @@
-//! `dancu audit export`: a node's log as NDJSON.
+//! `dancu audit export`: writes a node's audit log as NDJSON.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -49,7 +49,7 @@ pub async fn run(args: Args) -> Result<ExitCode, Failure> {
         match part.part {
             Some(Part::Start(start)) => {
                 (node, next) = (start.node_id, start.first);
-                lines.push(line::head(&start));
+                lines.push(line::header(&start));
             }
             Some(Part::Records(records)) => {
                 for bytes in records.records {

@@ -1,5 +1,7 @@
-//! `dancu audit history` and `find`: lists accesses, newest first, from a central node. `disclose`: an agency tells a person who has
-//! seen their data.
+//! `dancu audit history`, `find` and `disclose`: queries of the audit trail.
+//!
+//! `history` and `find` list accesses from a central node, newest first. `disclose` lets an agency tell a person who has accessed
+//! their data.
 
 use std::process::ExitCode;
 
@@ -59,26 +61,26 @@ pub struct Find {
     limit: usize,
 }
 
-/// The most accesses in one request.
-const PAGE: usize = 500;
+/// Maximum number of accesses per request.
+const PAGE_SIZE: usize = 500;
 
 /// The results of a search.
-struct Found<T> {
+struct SearchResults<T> {
     accesses: Vec<T>,
     coverage: Vec<LogCoverage>,
-    /// Whether there are more than the limit.
+    /// Whether more accesses match than the limit allows.
     more: bool,
 }
 
-impl<T> Found<T> {
-    /// Reads pages of a given size, each from the token of the one before, up to the limit.
+impl<T> SearchResults<T> {
+    /// Fetches pages until there are `limit` accesses or no more pages. `page` takes the page size and the page token.
     async fn read(
         limit: usize,
         mut page: impl AsyncFnMut(u32, Bytes) -> Result<(Vec<T>, Bytes, Vec<LogCoverage>), ClientError>,
     ) -> Result<Self, Failure> {
         let (mut accesses, mut next, mut coverage) = (Vec::new(), Bytes::new(), Vec::new());
         while accesses.len() < limit {
-            let size = u32::try_from((limit - accesses.len()).min(PAGE)).expect("a page is small");
+            let size = u32::try_from((limit - accesses.len()).min(PAGE_SIZE)).expect("a page is small");
             let more;
             (more, next, coverage) = page(size, next).await?;
             accesses.extend(more);
@@ -105,12 +107,12 @@ impl<T> Found<T> {
                 })
             },
             || text(accesses),
-            || about(coverage, *more),
+            || omissions_text(coverage, *more),
         )
     }
 }
 
-impl Found<AccessRecord> {
+impl SearchResults<AccessRecord> {
     async fn show(&self, output: &Output, client: &Client) -> Result<ExitCode, Failure> {
         let names = if output.is_json() { Names::default() } else { Names::known_to(client).await };
         self.print(output, line::access, |accesses| table_of(accesses, &names))
@@ -127,7 +129,7 @@ pub async fn of_person(args: History, output: &Output) -> Result<ExitCode, Failu
         let answer = client.access_history(key.clone(), size, next, options).await?;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    Found::read(args.limit, page).await?.show(output, &client).await
+    SearchResults::read(args.limit, page).await?.show(output, &client).await
 }
 
 /// Lists the accesses that match the options.
@@ -150,10 +152,10 @@ pub async fn find(args: Find, output: &Output) -> Result<ExitCode, Failure> {
         let answer = client.query_accesses(QueryAccessesRequest { limit, page, ..asked.clone() }).await?;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    Found::read(args.limit, page).await?.show(output, &client).await
+    SearchResults::read(args.limit, page).await?.show(output, &client).await
 }
 
-/// Accesses as an aligned table.
+/// Formats accesses as an aligned table.
 pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
     let row = |access: &AccessRecord| {
         let context = access.context.clone().unwrap_or_default();
@@ -182,8 +184,8 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
     table_that_fits(&header, accesses.iter().map(row).collect())
 }
 
-/// Remarks on missing parts: records that were not searched, and further results.
-pub fn about(coverage: &[LogCoverage], more: bool) -> String {
+/// Describes what the result omits: further matches, and audit records that were not searched.
+pub fn omissions_text(coverage: &[LogCoverage], more: bool) -> String {
     let more = more.then(|| tr("there are more: --limit").to_owned());
     more.into_iter().chain(gaps(coverage)).collect::<Vec<_>>().join("\n")
 }
@@ -200,7 +202,7 @@ pub struct Disclose {
     limit: usize,
 }
 
-/// Lists the accesses that the person may learn of.
+/// Lists the accesses that may be disclosed to the person.
 ///
 /// # Errors
 /// See [`Failure`].
@@ -210,7 +212,7 @@ pub async fn run(args: Disclose, output: &Output) -> Result<ExitCode, Failure> {
         let answer = client.disclose_accesses(args.whom.key(), size, next).await?;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    Found::read(args.limit, page).await?.print(output, disclosed_json, text)
+    SearchResults::read(args.limit, page).await?.print(output, disclosed_json, text)
 }
 
 fn disclosed_json(of: &DisclosedAccess) -> serde_json::Value {

@@ -1,5 +1,7 @@
-//! The lines of an exported log, and the JSON form of an access. Each line contains the hashed bytes and a readable
-//! form rendered from them. A reader can render the bytes again to detect an edited line.
+//! The line format of an exported audit log, and the JSON form of an access record.
+//!
+//! Each record line contains the bytes that were hashed and a readable form rendered from those bytes. A verifier detects an
+//! edited line by rendering the bytes again and comparing the result.
 //!
 //! ```text
 //! {"dancu_audit":1, "cluster_id", "node_id", "first", "size", "frontier": [..]}     the header
@@ -21,12 +23,12 @@ use dancu_ui::json::word;
 use dancu_ui::time;
 
 /// The version of the format.
-pub const FORM: u64 = 1;
+pub const FORMAT_VERSION: u64 = 1;
 
-/// The header line.
-pub fn head(start: &ExportStart) -> String {
+/// Renders the header line.
+pub fn header(start: &ExportStart) -> String {
     json!({
-        "dancu_audit": FORM,
+        "dancu_audit": FORMAT_VERSION,
         "cluster_id": start.cluster_id,
         "node_id": start.node_id,
         "first": start.first,
@@ -36,7 +38,7 @@ pub fn head(start: &ExportStart) -> String {
     .to_string()
 }
 
-/// The line of a record.
+/// Renders the line of a record.
 pub fn record(position: u64, bytes: &[u8], record: &AccessRecord) -> String {
     json!({
         "position": position,
@@ -47,7 +49,7 @@ pub fn record(position: u64, bytes: &[u8], record: &AccessRecord) -> String {
     .to_string()
 }
 
-/// The line of a checkpoint.
+/// Renders the line of a checkpoint.
 pub fn checkpoint(checkpoint: &Checkpoint) -> String {
     json!({ "checkpoint": checkpoint_json(checkpoint) }).to_string()
 }
@@ -65,7 +67,7 @@ pub fn checkpoint_json(checkpoint: &Checkpoint) -> Value {
 }
 
 /// Parses a checkpoint from its JSON.
-pub fn checkpoint_of(json: &Value) -> Option<Checkpoint> {
+pub fn parse_checkpoint(json: &Value) -> Option<Checkpoint> {
     let bytes = |name: &str| json[name].as_str().and_then(unhex).map(Into::into);
     Some(Checkpoint {
         cluster_id: json["cluster_id"].as_str()?.to_owned(),
@@ -75,13 +77,13 @@ pub fn checkpoint_of(json: &Value) -> Option<Checkpoint> {
         time_ms: json["time_ms"].as_u64()?,
         public_key: bytes("public_key")?,
         signature: bytes("signature")?,
-        // An export has only the signature that every version can check.
+        // Exports omit the note signature. They carry only the signature that every release can verify.
         note_signature: Default::default(),
     })
 }
 
 /// Parses the header line.
-pub fn start_of(json: &Value) -> Option<ExportStart> {
+pub fn parse_header(json: &Value) -> Option<ExportStart> {
     let frontier = json["frontier"].as_array()?.iter();
     Some(ExportStart {
         cluster_id: json["cluster_id"].as_str()?.to_owned(),
@@ -92,7 +94,7 @@ pub fn start_of(json: &Value) -> Option<ExportStart> {
     })
 }
 
-/// An access as JSON.
+/// Renders an access record as JSON.
 pub fn access(record: &AccessRecord) -> Value {
     let fields = record.fields().map(word);
     json!({

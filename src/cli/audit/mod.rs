@@ -1,10 +1,14 @@
 //! `dancu audit`: reads the audit trail and verifies its integrity.
 //!
 //! ```text
-//! history     the accesses to one person       checkpoint  a signed checkpoint of a log
-//! find        accesses by caller, method ..    prove       an inclusion proof of a record
-//! export      a node's log as NDJSON           verify      an export, a proof or a log folder, offline
-//! usage       numbers of accesses by agency    disclose    the accesses to a person, for that person
+//! history     lists the accesses to one person
+//! find        lists accesses by caller, method and time
+//! usage       counts accesses by agency
+//! disclose    lists the accesses that may be disclosed to a person
+//! export      writes a node's audit log as NDJSON
+//! checkpoint  shows the latest signed checkpoint of a log
+//! prove       fetches and verifies the inclusion proof of a record
+//! verify      verifies an export, a proof, a signed note or a log directory offline
 //! ```
 
 mod export;
@@ -54,7 +58,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// A client, and the id of the node.
+    /// Returns a client and the id of the selected node.
     async fn open(&self) -> Result<(Client, u64), Failure> {
         let client = self.connect.client()?;
         let node_id = node_id(&client, self.node.as_deref()).await?;
@@ -62,10 +66,10 @@ impl Log {
     }
 }
 
-/// The id of a node that is given by name or id; 0, the answering node, if none is given.
+/// Resolves a node name or id to an id. Without one, returns 0, which selects the node that handles the request.
 ///
 /// # Errors
-/// If no node has this name, and those of [`Client::query_accesses`], which supplies the names.
+/// If no node has this name, or if [`Client::query_accesses`], which supplies the names, fails.
 async fn node_id(client: &Client, named: Option<&str>) -> Result<u64, Failure> {
     let Some(named) = named else { return Ok(0) };
     if let Ok(id) = named.parse() {

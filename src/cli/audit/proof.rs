@@ -1,8 +1,10 @@
-//! `dancu audit checkpoint` and `prove`: a node's newest checkpoint, and inclusion proofs. This program verifies proofs
-//! itself and does not trust the node that returned them.
+//! `dancu audit checkpoint`, `prove` and `verify`: integrity checks of an audit log.
 //!
-//! `dancu audit verify`: verifies without a cluster what they and `dancu audit export` have written: a proof as JSON, a checkpoint as a
-//! signed note, an exported log; or the folder of a log.
+//! `checkpoint` fetches a node's latest signed checkpoint, and `prove` fetches the Merkle inclusion proof of a record. The
+//! command verifies both locally and does not trust the node that returned them.
+//!
+//! `verify` works offline. It accepts a proof in JSON, a checkpoint in signed note format, the output of `dancu audit export`, or
+//! the directory of a log.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -27,7 +29,7 @@ use serde_json::{Value, json};
 use super::history::table_of;
 use super::{Log, node_id};
 
-/// The hint for a key that was not compared with a trusted one.
+/// Hint that is printed when the signing key was not compared with a trusted key.
 const COMPARE_KEY: &str =
     "\ncompare this key with `dancu audit checkpoint`, or pass the expected one as --key";
 
@@ -54,20 +56,20 @@ pub fn to_json(proof: &ProveInclusionResponse, access: &AccessRecord, included: 
     })
 }
 
-/// Size limit of a proof, which is a record and about 60 hashes, and of a note, in bytes.
-const LONGEST: u64 = 1 << 20;
+/// Maximum size of a proof or note file, in bytes. A proof consists of a record and about 60 hashes.
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// A proof read from a file, and its record.
-pub struct Read {
+/// A proof that was read from a file and verified.
+pub struct VerifiedProof {
     /// The access, decoded from the hashed bytes.
     pub access: AccessRecord,
-    /// The signing key, if the proof is valid.
+    /// The signing key if the proof is valid, otherwise the reason why it is invalid.
     pub signed_by: Result<Vec<u8>, &'static str>,
 }
 
-/// Verifies a proof in JSON; `None` for other JSON.
-fn proof_of(json: &Value) -> Option<Read> {
-    let checkpoint = line::checkpoint_of(&json["checkpoint"])?;
+/// Parses and verifies a proof. Returns `None` if the JSON is not a proof.
+fn verify_proof(json: &Value) -> Option<VerifiedProof> {
+    let checkpoint = line::parse_checkpoint(&json["checkpoint"])?;
     let bytes = unhex(json["record"].as_str()?)?;
     let path = json["path"].as_array()?.iter();
     let path: Option<Vec<bytes::Bytes>> = path.map(|hash| Some(unhex(hash.as_str()?)?.into())).collect();
@@ -82,26 +84,26 @@ fn proof_of(json: &Value) -> Option<Read> {
     } else {
         Err("the hashes do not connect the record to a root that its node signed")
     };
-    Some(Read { access, signed_by })
+    Some(VerifiedProof { access, signed_by })
 }
 
-/// The text of a file; `None` if it is too long for a proof or note.
-fn short_text(path: &Path) -> Option<String> {
+/// Reads a file. Returns `None` if it is unreadable, or too large to be a proof or a note.
+fn read_small_file(path: &Path) -> Option<String> {
     let about = std::fs::metadata(path).ok()?;
-    let may_be = about.is_file() && about.len() <= LONGEST;
+    let may_be = about.is_file() && about.len() <= MAX_FILE_BYTES;
     may_be.then(|| std::fs::read_to_string(path).ok())?
 }
 
-/// The proof in a file; `None` if the file has none.
-fn proof_in(path: &Path) -> Option<Read> {
-    proof_of(&serde_json::from_str(&short_text(path)?).ok()?)
+/// Reads and verifies the proof in a file. Returns `None` if the file does not contain a proof.
+fn read_proof(path: &Path) -> Option<VerifiedProof> {
+    verify_proof(&serde_json::from_str(&read_small_file(path)?).ok()?)
 }
 
 /// Prints whether the proof is valid; exit code 1 if not.
 ///
 /// # Errors
 /// When standard output cannot be written.
-fn show_proof(read: &Read, pinned: Option<&[u8]>, output: &Output) -> Result<ExitCode, Failure> {
+fn show_proof(read: &VerifiedProof, pinned: Option<&[u8]>, output: &Output) -> Result<ExitCode, Failure> {
     let outcome = match &read.signed_by {
         Ok(key) if pinned.is_some_and(|pinned| pinned != key) => Err("another key has signed"),
         Ok(key) => Ok(hex(key)),
@@ -127,15 +129,15 @@ fn show_proof(read: &Read, pinned: Option<&[u8]>, output: &Output) -> Result<Exi
     Ok(yes_or_no(outcome.is_ok()))
 }
 
-/// The note in a file; `None` if the file is not a note.
-fn note_in(path: &Path) -> Option<String> {
-    short_text(path).filter(|text| text.contains("\n\n\u{2014} "))
+/// Reads a signed note. Returns `None` if the file is not a note.
+fn read_note(path: &Path) -> Option<String> {
+    read_small_file(path).filter(|text| text.contains("\n\n\u{2014} "))
 }
 
 /// Verifies a note with the key of its log; exit code 1 if it is invalid.
 ///
 /// # Errors
-/// If no key is given: a note does not contain one.
+/// If no key is given. A note does not contain its key.
 fn verify_note(note: &str, key: Option<&Key>, output: &Output) -> Result<ExitCode, Failure> {
     let key =
         key.ok_or_else(|| Failure::Input("a signed note needs --key: the key is not in it".to_owned()))?;
@@ -230,7 +232,7 @@ fn text(checkpoint: &Checkpoint, signed: bool) -> String {
     )
 }
 
-/// Shows a record and the result of its proof.
+/// Shows a record and whether its inclusion proof is valid.
 ///
 /// # Errors
 /// See [`Failure`].
@@ -271,7 +273,7 @@ pub struct Verify {
     key: Option<Key>,
 }
 
-/// An Ed25519 key, with its name if it has one.
+/// An Ed25519 public key, with an optional name.
 #[derive(Clone)]
 pub(super) struct Key {
     pub(super) name: Option<String>,
@@ -288,16 +290,16 @@ fn key(text: &str) -> Result<Key, String> {
     Ok(Key { name: Some(name), public_key })
 }
 
-/// Verifies the input; exit code 1 if something is wrong.
+/// Verifies the input; exit code 1 if verification fails.
 ///
 /// # Errors
 /// If the input cannot be read, or is not a log.
 pub fn verify(args: &Verify, output: &Output) -> Result<ExitCode, Failure> {
-    if let Some(note) = note_in(&args.path) {
+    if let Some(note) = read_note(&args.path) {
         return verify_note(&note, args.key.as_ref(), output);
     }
     let key = args.key.as_ref().map(|key| key.public_key.to_vec());
-    if let Some(read) = proof_in(&args.path) {
+    if let Some(read) = read_proof(&args.path) {
         return show_proof(&read, key.as_deref(), output);
     }
     let pinned = key.is_some();
@@ -355,7 +357,7 @@ fn file(path: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, Failur
     let first = lines.next().ok_or_else(no_export)?.map_err(|e| file_failure("read", path, &e))?;
     let json: Value = serde_json::from_str(&first).map_err(|_| no_export())?;
     match json["dancu_audit"].as_u64() {
-        Some(line::FORM) => {}
+        Some(line::FORMAT_VERSION) => {}
         Some(form) => {
             let what = format!(
                 "{} has form {form}, which this version does not support: use a newer one",
@@ -365,8 +367,8 @@ fn file(path: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, Failur
         }
         None => return Err(no_export()),
     }
-    let start = line::start_of(&json).ok_or_else(no_export)?;
-    if line::head(&start) != first {
+    let start = line::parse_header(&json).ok_or_else(no_export)?;
+    if line::header(&start) != first {
         return Ok(Err(Bad::at(start.first, "the first line was edited")));
     }
     let mut check = match Check::of_export(&start, key) {
@@ -376,8 +378,8 @@ fn file(path: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, Failur
     let mut covered = start.first;
     for text in lines {
         let checked = match text {
-            Ok(text) => one(&mut check, &mut covered, &text),
-            // The line is no longer UTF-8.
+            Ok(text) => verify_line(&mut check, &mut covered, &text),
+            // The line is not valid UTF-8, so it was modified.
             Err(error) if error.kind() == std::io::ErrorKind::InvalidData => {
                 Err(Bad::at(check.next(), "its line was edited"))
             }
@@ -398,12 +400,12 @@ fn file(path: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, Failur
 }
 
 /// Verifies a line after the header.
-fn one(check: &mut Check, covered: &mut u64, text: &str) -> Result<(), Bad> {
+fn verify_line(check: &mut Check, covered: &mut u64, text: &str) -> Result<(), Bad> {
     let position = check.next();
     let edited = || Bad::at(position, "its line was edited");
     let json: Value = serde_json::from_str(text).map_err(|_| edited())?;
     if json.get("checkpoint").is_some() {
-        let checkpoint = line::checkpoint_of(&json["checkpoint"]);
+        let checkpoint = line::parse_checkpoint(&json["checkpoint"]);
         let checkpoint = checkpoint.filter(|it| line::checkpoint(it) == text);
         let checkpoint =
             checkpoint.ok_or_else(|| Bad::at(*covered, "the line of the next checkpoint was edited"))?;
@@ -437,7 +439,7 @@ mod tests {
 
     use super::*;
 
-    /// The proof of the only record of a log.
+    /// Returns the inclusion proof for a log that has a single record.
     fn proof() -> Value {
         let folder = tempfile::tempdir().unwrap();
         let key = Key::open(folder.path(), true).unwrap();
@@ -456,10 +458,10 @@ mod tests {
     fn proof_can_be_verified_offline() {
         let written = proof();
         assert_eq!(written["included"], true);
-        let read = proof_of(&written).unwrap();
+        let read = verify_proof(&written).unwrap();
         assert_eq!(read.signed_by.map(|key| hex(&key)).unwrap(), written["checkpoint"]["public_key"]);
         assert_eq!(read.access.method, "Verification/Verify");
-        assert!(proof_of(&json!({ "accesses": [] })).is_none());
+        assert!(verify_proof(&json!({ "accesses": [] })).is_none());
     }
 
     #[test]
@@ -471,7 +473,7 @@ mod tests {
         ] {
             let mut edited = proof();
             *edited.pointer_mut(place).unwrap() = value;
-            assert!(proof_of(&edited).is_some_and(|read| read.signed_by.is_err()), "{place}");
+            assert!(verify_proof(&edited).is_some_and(|read| read.signed_by.is_err()), "{place}");
         }
     }
 
@@ -484,7 +486,7 @@ mod tests {
         let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 3 };
         let (cluster_id, node_id) = (owner.cluster_id.clone(), 3);
         let start = ExportStart { cluster_id, node_id, size: RECORDS, ..ExportStart::default() };
-        let mut lines = vec![line::head(&start)];
+        let mut lines = vec![line::header(&start)];
         let mut tree = Frontier::default();
         for position in 0..RECORDS {
             let persons = vec![AccessedPerson {
@@ -512,7 +514,7 @@ mod tests {
         file(file_of_lines.path(), None).unwrap().map_err(|bad| (bad.position, bad.detail))
     }
 
-    /// The index of a record's line.
+    /// Returns the index of a record's line in the export.
     fn at(position: u64) -> usize {
         usize::try_from(1 + position + position / 10).unwrap()
     }
@@ -539,7 +541,7 @@ mod tests {
     }
 
     #[test]
-    fn dropped_swapped_and_cut_records_are_reported() {
+    fn dropped_swapped_and_truncated_records_are_reported() {
         let lines = export();
         for position in [0, 7, 15, RECORDS - 1] {
             let mut dropped = lines.clone();

@@ -1,4 +1,4 @@
-//! `dancu audit usage`: how often each agency used the register, by procedure and method, and on which days.
+//! `dancu audit usage`: reports how often each agency used the registry, by procedure and method, and on which days.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use dancu_ui::output::Output;
 use dancu_ui::{Failure, time};
 use serde_json::json;
 
-use super::history::about;
+use super::history::omissions_text;
 
 /// Selects accesses.
 #[derive(clap::Args)]
@@ -34,7 +34,7 @@ pub struct Usage {
 /// # Errors
 /// See [`Failure`].
 pub async fn run(args: Usage, output: &Output) -> Result<ExitCode, Failure> {
-    /// A year of accesses takes long, and each request has its own time limit.
+    /// Effectively unlimited: counting a year of accesses takes a long time, and each request has its own timeout.
     const TIMEOUT: Duration = Duration::from_secs(30 * 86_400);
     let client = args.connect.client()?;
     let names = Names::known_to(&client).await;
@@ -49,5 +49,5 @@ pub async fn run(args: Usage, output: &Output) -> Result<ExitCode, Failure> {
         let advice = "choose a shorter period, or one agency by --by-agency";
         return Err(Failure::Input(format!("more than {MOST} different uses: {advice}")));
     }
-    output.answer(|| json!({ "uses": uses.json() }), || uses.text(), || about(&uses.coverage, false))
+    output.answer(|| json!({ "uses": uses.json() }), || uses.text(), || omissions_text(&uses.coverage, false))
 }

@@ -1,4 +1,5 @@
-//! `dancu cluster upgrade`: the level of a cluster, the next one, and the nodes that keep the present one.
+//! `dancu cluster upgrade`: shows the current and the next cluster version (`level` in the code), and the nodes that block the
+//! upgrade.
 
 use std::process::ExitCode;
 
@@ -9,7 +10,7 @@ use dancu_ui::output::{Output, yes_or_no};
 
 use super::members::read_status;
 
-/// Raises the level now, or holds it, if that is asked for, and shows how far the upgrade is.
+/// Raises or holds the cluster version if requested, then shows the progress of the upgrade.
 ///
 /// # Errors
 /// See [`Failure`].

@@ -1,27 +1,30 @@
-//! Messages of a feed as CloudEvents 1.0.
+//! Converts the messages of a change feed to CloudEvents 1.0.
 //!
 //! | type | data |
 //! |---|---|
-//! | `dancu.feed.snapshot` | a snapshot begins: after the next `complete`, delete the people that it did not contain |
-//! | `dancu.person.changed` | the person: store it |
-//! | `dancu.person.left` | delete this person |
-//! | `dancu.feed.complete` | the events so far are the register as of this revision |
+//! | `dancu.feed.snapshot` | A snapshot begins. After the next `complete`, delete the people that the snapshot did not contain. |
+//! | `dancu.person.changed` | Store this person. |
+//! | `dancu.person.left` | Delete this person. |
+//! | `dancu.feed.complete` | The events so far add up to the registry as of this revision. |
 //!
-//! The data have the same form as the lines of `dancu feed follow`.
+//! The `data` of an event has the same form as a line of `dancu feed follow`.
 //!
 //! # Ids
 //!
-//! A receiver may skip an event whose `source` and `id` it knows, so an id belongs to one content at one place of the feed:
+//! A receiver may deduplicate events by `source` and `id`. An id must therefore identify both the content of an event and its
+//! position in the feed:
 //!
 //! ```text
-//! 9/7/5f0c2f9e81d3a6b4          revision 9, person 7, and a random id of the snapshot that came before
-//! 9/7/5f0c2f9e81d3a6b4/1c2d..   the same in a feed by consent, with a digest of the cursor after the message
-//! 9/7/5f0c2f9e81d3a6b4/released the same after the person was parked: see `parked.rs`
+//! 9/7/5f0c2f9e81d3a6b4           revision 9, person 7, and the random id of the preceding snapshot
+//! 9/7/5f0c2f9e81d3a6b4/1c2d..    in a consent-based feed: also a digest of the cursor after the message
+//! 9/7/5f0c2f9e81d3a6b4/released  an event that was held back and then released: see `parked.rs`
 //! ```
 //!
-//! A new snapshot sends known revisions again, with other fields or to a receiver that lost its data. Consents change the
-//! fields of a person, and bring people back, without a new revision. An event that is sent again after an interruption keeps
-//! its id, except in feeds by consent if the message has changed since.
+//! The revision and the person are not enough. A new snapshot sends the same revisions again, either with different fields or to
+//! a receiver that lost its data. A change of consent can alter a person's fields, or bring the person back into the feed,
+//! without a new revision.
+//!
+//! An event that is resent after an interruption keeps its id, except in a consent-based feed if the message has changed since.
 
 use dancu_proto::registry::{FeedCursor, FollowResponse};
 use dancu_sha256::{Sha256, hex};
@@ -32,18 +35,18 @@ use serde_json::{Value, json};
 use super::files::random;
 use super::follow::lines;
 
-/// Random bytes in the id of a snapshot.
-pub const SNAPSHOT: usize = 8;
+/// Number of random bytes in a snapshot id.
+pub const SNAPSHOT_ID_BYTES: usize = 8;
 
-/// A random id for a new snapshot.
+/// Generates a random id for a new snapshot.
 ///
 /// # Errors
-/// When the system has no random numbers.
+/// If the system's random number generator fails.
 pub fn snapshot_id() -> Result<String, Failure> {
-    random(SNAPSHOT)
+    random(SNAPSHOT_ID_BYTES)
 }
 
-/// The events of a whole message, in order. `snapshot` is the random id of the last snapshot.
+/// Converts a complete message to events, in order. `snapshot` is the random id of the last snapshot.
 pub fn events(feed: &str, snapshot: &str, message: &FollowResponse) -> Vec<Value> {
     let cursor = message.cursor.clone().unwrap_or_default();
     let place = match cursor.consents {
@@ -74,8 +77,9 @@ pub fn events(feed: &str, snapshot: &str, message: &FollowResponse) -> Vec<Value
     lines(message, &mut 0).into_iter().map(event).collect()
 }
 
-/// Messages combined into one, up to the first news. A node sends a large message in parts, and all parts but the last have the cursor
-/// before it.
+/// Merges feed messages into one until there is something to deliver.
+///
+/// A node splits a large message into parts. Every part except the last carries the cursor from before the message.
 pub struct Page {
     message: FollowResponse,
     in_snapshot: bool,
@@ -84,7 +88,7 @@ pub struct Page {
 }
 
 impl Page {
-    /// An empty page after a cursor.
+    /// Creates an empty page that starts after `cursor`.
     pub fn after(cursor: Option<FeedCursor>) -> Self {
         let in_snapshot = cursor.as_ref().is_none_or(|cursor| cursor.next_uid != 0);
         Self { message: FollowResponse { cursor, ..FollowResponse::default() }, in_snapshot, is_whole: true }
@@ -94,8 +98,8 @@ impl Page {
     pub fn take(&mut self, message: FollowResponse) {
         let page = &mut self.message;
         if message.snapshot != 0 {
-            // A snapshot replaces everything before it. That may be its own first part, after a lost connection: people who
-            // left since then would stay in the copy.
+            // A snapshot replaces everything before it. After a lost connection, the page may hold the first part of an earlier
+            // attempt at this snapshot. If those items were kept, people who have left since would stay in the consumer's copy.
             page.items.clear();
         }
         self.is_whole = message.items.is_empty() || message.cursor != page.cursor;
@@ -105,18 +109,18 @@ impl Page {
         (page.cursor, page.complete_revision) = (message.cursor, message.complete_revision);
     }
 
-    /// Whether the consumer has something to do: change people, or finish a snapshot.
-    pub fn has_news(&self) -> bool {
+    /// Whether the page can be delivered: no part is missing, and it either changes people or completes a snapshot.
+    pub fn is_deliverable(&self) -> bool {
         let FollowResponse { items, complete_revision, .. } = &self.message;
         self.is_whole && (!items.is_empty() || (self.in_snapshot && *complete_revision != 0))
     }
 
-    /// Whether there are no people in it so far.
+    /// Whether the page contains no people yet.
     pub fn is_empty(&self) -> bool {
         self.message.items.is_empty()
     }
 
-    /// All of it as one message.
+    /// Returns the merged message.
     pub fn into_message(self) -> FollowResponse {
         self.message
     }
@@ -167,9 +171,9 @@ mod tests {
         );
     }
 
-    /// A feed was widened, a consumer began anew, and consents changed, all at the same revision of a person.
+    /// A feed gains fields, a consumer starts over, and consents change, all while the person's revision stays the same.
     #[test]
-    fn known_id_never_has_new_content() {
+    fn event_id_is_never_reused_for_different_content() {
         let moment = |clock_ms| Some(FeedMoment { clock_ms, ..FeedMoment::default() });
         let checked = |clock_ms, until_ms: Option<u64>, next_consent_uid| FeedCursor {
             consents: moment(clock_ms),
@@ -181,7 +185,7 @@ mod tests {
             ("a1", "", FeedCursor::default()),
             ("b2", "Hoa", FeedCursor::default()),
             ("c3", "", checked(1, None, 0)),
-            // Two pages of one check, and the change that follows it.
+            // Two pages of one consent check, and the change that follows it.
             ("c3", "Mai", checked(1, Some(5), 7)),
             ("c3", "Hoa", checked(5, None, 0)),
             ("c3", "Lan", FeedCursor { revision: 10, ..checked(5, None, 0) }),
@@ -209,33 +213,33 @@ mod tests {
     }
 
     #[test]
-    fn page_has_whole_messages_and_ends_with_news() {
+    fn page_is_deliverable_only_with_complete_messages_and_changes() {
         let mut page = Page::after(at(4, 0));
-        for (message, has_news) in [
+        for (message, is_deliverable) in [
             (part(0, at(5, 0), 5), false),
             // The first part of a large message, and the last one.
             (part(2, at(5, 0), 0), false),
             (part(1, at(6, 0), 6), true),
         ] {
             page.take(message);
-            assert_eq!(page.has_news(), has_news);
+            assert_eq!(page.is_deliverable(), is_deliverable);
         }
         assert_eq!((page.message.items.len(), page.message.cursor), (3, at(6, 0)));
-        // A snapshot without people must end too.
+        // The end of an empty snapshot must be delivered too.
         let mut empty = Page::after(None);
         empty.take(begins(part(0, at(7, 9), 0)));
-        assert!(!empty.has_news() && empty.is_empty());
+        assert!(!empty.is_deliverable() && empty.is_empty());
         empty.take(part(0, at(7, 0), 7));
-        assert!(empty.has_news() && empty.message.snapshot != 0);
+        assert!(empty.is_deliverable() && empty.message.snapshot != 0);
     }
 
     #[test]
-    fn snapshot_that_begins_again_has_nobody_of_its_lost_part() {
+    fn restarted_snapshot_discards_the_partial_attempt() {
         let mut page = Page::after(None);
         page.take(begins(part(2, None, 0)));
-        assert!(!page.has_news(), "a part");
+        assert!(!page.is_deliverable(), "a part");
         page.take(begins(part(1, at(7, 0), 7)));
-        assert!(page.has_news());
+        assert!(page.is_deliverable());
         assert_eq!(page.into_message().items.len(), 1);
     }
 }

@@ -1,4 +1,7 @@
-//! Small files of the feed commands. They run at an agency, where no node is: an error names the file and the remedy.
+//! File helpers for the feed commands.
+//!
+//! These commands run at an agency, not on a node. Their errors therefore give the file and the remedy, and do not mention a
+//! node.
 
 use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
@@ -14,15 +17,15 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The file that a command locks in its folder.
+/// Name of the lock file in a command's directory.
 const LOCK: &str = "LOCK";
 
-/// Creates a folder that only its owner can read, unless it exists.
+/// Creates a directory that only its owner can read, unless it exists.
 ///
 /// # Errors
 /// When it cannot be created.
-pub fn create_folder(path: &Path) -> Result<(), Failure> {
-    files::create_dir(path).map_err(|error| not_written(path, error))
+pub fn create_private_dir(path: &Path) -> Result<(), Failure> {
+    files::create_dir(path).map_err(|error| write_failure(path, error))
 }
 
 /// Replaces a file atomically. Only its owner can read it.
@@ -30,13 +33,13 @@ pub fn create_folder(path: &Path) -> Result<(), Failure> {
 /// # Errors
 /// When it cannot be written.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    files::write_atomically(path, bytes).map_err(|error| not_written(path, error))
+    files::write_atomically(path, bytes).map_err(|error| write_failure(path, error))
 }
 
-/// The JSON in a file, and its bytes; `None` if there is no file.
+/// Reads a JSON file and returns the parsed value and the raw bytes, or `None` if the file does not exist.
 ///
 /// # Errors
-/// When it cannot be read or used.
+/// If the file cannot be read or parsed.
 pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<(T, Vec<u8>)>, Failure> {
     let bytes = match std::fs::read(path) {
         Ok(bytes) => bytes,
@@ -47,12 +50,12 @@ pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<(T, Vec<u8>)>, Fa
     Ok(Some((serde_json::from_slice(&bytes).map_err(unusable)?, bytes)))
 }
 
-/// The content of a JSON file, for people to read.
+/// Serializes a value as indented JSON.
 pub fn pretty(content: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec_pretty(content).expect("texts and numbers are JSON")
 }
 
-fn not_written(path: &Path, error: StorageError) -> Failure {
+fn write_failure(path: &Path, error: StorageError) -> Failure {
     let path = path.display();
     Failure::Input(match error {
         StorageError::Io { source, .. } => format!(
@@ -65,10 +68,10 @@ fn not_written(path: &Path, error: StorageError) -> Failure {
     })
 }
 
-/// Locks a folder for one command, until the file is dropped or the process ends.
+/// Locks a directory exclusively until the returned file is dropped or the process exits.
 ///
 /// # Errors
-/// When another command uses the folder, or it cannot be written.
+/// If another command holds the lock, or the directory is not writable.
 pub fn lock(folder: &Path) -> Result<File, Failure> {
     let file = lock_file(folder)?;
     match file.try_lock() {
@@ -81,11 +84,11 @@ pub fn lock(folder: &Path) -> Result<File, Failure> {
     }
 }
 
-/// The same for a moment: waits while another command has the lock.
+/// Like [`lock`], but blocks while another command holds the lock. Use it only for locks that are held briefly.
 ///
 /// # Errors
-/// When the folder cannot be written.
-pub fn lock_soon(folder: &Path) -> Result<File, Failure> {
+/// If the directory is not writable.
+pub fn lock_blocking(folder: &Path) -> Result<File, Failure> {
     let file = lock_file(folder)?;
     file.lock().map_err(|error| file_failure("lock", &folder.join(LOCK), &error))?;
     Ok(file)
@@ -95,10 +98,10 @@ fn lock_file(folder: &Path) -> Result<File, Failure> {
     let path = folder.join(LOCK);
     let mut options = File::options();
     let file = options.write(true).create(true).truncate(false).mode(0o600).open(&path);
-    file.map_err(|error| not_written(&path, StorageError::io("open", &path)(error)))
+    file.map_err(|error| write_failure(&path, StorageError::io("open", &path)(error)))
 }
 
-/// The secret in a file, without the byte order mark and the line end that editors add.
+/// Reads a secret from a file, stripping the byte order mark and the line ending that editors add.
 ///
 /// # Errors
 /// When the file is empty or cannot be read.
@@ -110,10 +113,10 @@ pub fn secret(path: &Path) -> Result<String, Failure> {
     }
 }
 
-/// Random bytes, in hexadecimal digits.
+/// Returns `bytes` random bytes in hexadecimal.
 ///
 /// # Errors
-/// When the system has none.
+/// If the system's random number generator fails.
 pub fn random(bytes: usize) -> Result<String, Failure> {
     let mut random = vec![0; bytes];
     let made = SystemRandom::new().fill(&mut random);
@@ -123,19 +126,22 @@ pub fn random(bytes: usize) -> Result<String, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::folder::Folder;
+    use super::super::folder::FeedDirectory;
     use super::super::state::State;
     use super::*;
 
-    /// A file stands where a folder is needed, because the tests may run as a user who can write everywhere.
+    /// Provokes the errors with a file in place of a directory. Permissions would not work, because the tests may run as root.
     #[test]
-    fn errors_at_an_agency_name_the_file_and_no_node() {
+    fn errors_mention_the_file_and_not_a_node() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("file");
         std::fs::write(&file, "").unwrap();
         let path = file.join("key");
-        let errors =
-            [write(&path, b"").unwrap_err(), create_folder(&path).unwrap_err(), lock(&file).unwrap_err()];
+        let errors = [
+            write(&path, b"").unwrap_err(),
+            create_private_dir(&path).unwrap_err(),
+            lock(&file).unwrap_err(),
+        ];
         for error in errors.map(|error| error.to_string()) {
             assert!(error.starts_with(&format!("cannot write {}/", file.display())), "{error}");
             assert!(error.contains("name another place") && !error.contains("node"), "{error}");
@@ -143,15 +149,15 @@ mod tests {
     }
 
     #[test]
-    fn folder_is_used_by_one_command_at_a_time() {
+    fn directory_is_used_by_one_command_at_a_time() {
         let folder = tempfile::tempdir().unwrap();
         let first = lock(folder.path()).unwrap();
         let refused = lock(folder.path()).unwrap_err();
         assert!(refused.to_string().starts_with("another command uses "), "{refused}");
-        // `feed post` with its state, and `feed follow --to` with its files.
+        // The lock excludes both `feed post` and `feed follow --to`.
         assert!(
             State::open(folder.path(), "tax", "").is_err()
-                && Folder::open(folder.path(), "tax", None).is_err()
+                && FeedDirectory::open(folder.path(), "tax", None).is_err()
         );
         drop(first);
         lock(folder.path()).unwrap();

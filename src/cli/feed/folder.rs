@@ -1,4 +1,4 @@
-//! Stores a feed in files, for offices behind a firewall and for transport on removable media.
+//! Stores a change feed as files in a directory, for offices behind a firewall and for transport on removable media.
 //!
 //! ```text
 //! 00000000.json     the number of complete files
@@ -12,13 +12,14 @@
 //! LOCK              locked by the command that writes
 //! ```
 //!
-//! A file is complete once its manifest exists. The last manifest has the cursor, so after a crash the file without a
-//! manifest is written again, and no line is in two files. Each manifest has the hash of the previous one, so that
-//! missing and changed files are detected. The last files have no successor: the number in the first file, which
-//! is copied before them, tells that they exist. A manifest is signed with the key of the agency's certificate, so that others
-//! can verify who made the files.
+//! A file is complete once its manifest exists. The last manifest holds the cursor, so after a crash the file without a manifest
+//! is rewritten, and no line appears in two files.
 //!
-//! `dancu feed follow --to` writes such a folder, and `dancu feed check` verifies it.
+//! The manifests form a hash chain, which reveals missing and modified files. The chain cannot reveal that files are missing at
+//! its end. The count in `00000000.json` does, because that file is copied first. Each manifest is signed with the key of the
+//! agency's certificate, so that others can verify who wrote the files.
+//!
+//! `dancu feed follow --to` writes such a directory, and `dancu feed check` verifies it.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -37,11 +38,11 @@ use dancu_ui::{Failure, time};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::files::{create_folder, lock, pretty, read, write};
-use super::{cursor_of, cursor_text};
+use super::files::{create_private_dir, lock, pretty, read, write};
+use super::{cursor_text, parse_cursor};
 
 /// Size at which a file is completed, in bytes.
-const FULL: u64 = 64 << 20;
+const MAX_FILE_BYTES: u64 = 64 << 20;
 
 /// The manifest of a complete file.
 #[derive(Clone, Serialize, Deserialize)]
@@ -62,8 +63,8 @@ pub(super) struct Manifest {
     pub(super) written_at_ms: u64,
 }
 
-/// The folder, and the file in progress.
-pub struct Folder {
+/// Writer for a feed directory. Holds the directory's lock and the file in progress.
+pub struct FeedDirectory {
     path: PathBuf,
     feed: String,
     /// Signs the manifests; absent in a cluster without certificates.
@@ -73,12 +74,12 @@ pub struct Folder {
     /// SHA-256 of the last manifest.
     last: String,
     _lock: File,
-    open: Option<Open>,
+    open: Option<OpenFile>,
     cursor: Option<FeedCursor>,
     complete_revision: u64,
 }
 
-struct Open {
+struct OpenFile {
     file: BufWriter<File>,
     hash: Sha256,
     lines: u64,
@@ -97,24 +98,25 @@ pub(super) fn signature_path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{number:08}.sig"))
 }
 
-/// A manifest and its bytes; `None` if it does not exist.
+/// Reads a manifest and returns it with its raw bytes, or `None` if it does not exist.
 pub(super) fn manifest(folder: &Path, number: u64) -> Result<Option<(Manifest, Vec<u8>)>, Failure> {
     read(&manifest_path(folder, number))
 }
 
-/// The content of the first file.
+/// The content of `00000000.json`.
 #[derive(Serialize, Deserialize)]
 struct Contents {
     feed: String,
     files: u64,
 }
 
-/// The number of files that were completed in a folder, including those that are missing now. 0 in folders of version 0.2.0.
+/// Returns the number of files that were completed in a directory, including any that are now missing. Returns 0 for a directory
+/// that version 0.2.0 wrote.
 pub(super) fn completed(folder: &Path) -> Result<u64, Failure> {
     Ok(read(&manifest_path(folder, 0))?.map_or(0, |(Contents { files, .. }, _)| files))
 }
 
-/// The highest number of a manifest; 0 if there is none.
+/// Returns the highest manifest number, or 0 if there is no manifest.
 pub(super) fn newest(folder: &Path) -> Result<u64, Failure> {
     let mut newest: u64 = 0;
     for entry in fs::read_dir(folder).map_err(|error| file_failure("read", folder, &error))? {
@@ -126,13 +128,13 @@ pub(super) fn newest(folder: &Path) -> Result<u64, Failure> {
     Ok(newest)
 }
 
-impl Folder {
-    /// Opens a folder, or creates it.
+impl FeedDirectory {
+    /// Opens the directory, creating it if necessary.
     ///
     /// # Errors
-    /// If it cannot be read, has another feed, or another command writes into it.
+    /// If the directory cannot be read, holds a different feed, or is locked by another command.
     pub fn open(path: &Path, feed: &str, signer: Option<Arc<Tls>>) -> Result<Self, Failure> {
-        create_folder(path)?;
+        create_private_dir(path)?;
         let lock = lock(path)?;
         let last = match newest(path)? {
             0 => None,
@@ -146,7 +148,7 @@ impl Folder {
             None => Default::default(),
             Some((last, bytes)) => {
                 let hash = hex(&Sha256::digest(&bytes));
-                (last.number, hash, cursor_of(&last.cursor), last.complete_revision)
+                (last.number, hash, parse_cursor(&last.cursor), last.complete_revision)
             }
         };
         let (path, feed) = (path.to_owned(), feed.to_owned());
@@ -168,9 +170,9 @@ impl Folder {
         self.files
     }
 
-    /// Whether the file in progress has reached its size.
+    /// Whether the file in progress has reached the size limit.
     pub fn is_full(&self) -> bool {
-        self.open.as_ref().is_some_and(|open| open.bytes >= FULL)
+        self.open.as_ref().is_some_and(|open| open.bytes >= MAX_FILE_BYTES)
     }
 
     /// Writes the lines of a message.
@@ -182,7 +184,7 @@ impl Folder {
         let failed = |error: io::Error| file_failure("write", &path, &error);
         if !lines.is_empty() && self.open.is_none() {
             let file = BufWriter::new(create_private(&path).map_err(failed)?);
-            self.open = Some(Open { file, hash: Sha256::new(), lines: 0, bytes: 0 });
+            self.open = Some(OpenFile { file, hash: Sha256::new(), lines: 0, bytes: 0 });
         }
         if let Some(open) = &mut self.open {
             for line in lines {
@@ -203,9 +205,9 @@ impl Folder {
     /// Completes the file in progress, if there is one. The file is synced before its manifest is written.
     ///
     /// # Errors
-    /// When that fails.
+    /// If a file cannot be written, or the manifest cannot be signed.
     pub fn finish(&mut self) -> Result<(), Failure> {
-        let Some(Open { mut file, hash, lines, bytes }) = self.open.take() else { return Ok(()) };
+        let Some(OpenFile { mut file, hash, lines, bytes }) = self.open.take() else { return Ok(()) };
         let number = self.files() + 1;
         let path = data_path(&self.path, number);
         let synced = file.flush().and_then(|()| file.get_ref().sync_all());
@@ -244,27 +246,28 @@ pub struct Check {
     authority: Option<PathBuf>,
 }
 
-/// What the manifests prove.
+/// Summary of the files that have been verified so far.
 #[derive(Default)]
-struct Proven {
+struct Verified {
     files: u64,
     complete_revision: u64,
     /// When the last file was completed, in milliseconds since 1970-01-01T00:00:00Z.
     written_at_ms: u64,
     /// SHA-256 of the last manifest.
     last: String,
-    /// The holder of the certificate that signed all of them.
+    /// The subject of the certificate that signed all manifests.
     signer: Option<Principal>,
 }
 
-/// Checks that all files that were completed exist and are unchanged. With an authority, one agency must have signed all
-/// manifests. A whole copy of an earlier time is whole, so the result has the time of the last file.
+/// Checks that all completed files exist and are unmodified. If a CA is given, one agency must have signed all manifests.
+///
+/// An outdated but intact copy of the directory passes the check, so the output includes the time of the last file.
 ///
 /// # Errors
 /// When a file cannot be read.
 pub fn run(args: &Check, output: &Output) -> Result<ExitCode, Failure> {
-    let (proven, problem) = check(&args.folder, args.authority.as_deref())?;
-    let Proven { files, complete_revision, written_at_ms, signer, .. } = &proven;
+    let (verified, problem) = check(&args.folder, args.authority.as_deref())?;
+    let Verified { files, complete_revision, written_at_ms, signer, .. } = &verified;
     let signer = signer.as_ref().map(Principal::to_string);
     output.result(
         || {
@@ -291,19 +294,19 @@ pub fn run(args: &Check, output: &Output) -> Result<ExitCode, Failure> {
     Ok(yes_or_no(problem.is_none()))
 }
 
-/// What the folder proves up to the first problem.
-fn check(folder: &Path, authority: Option<&Path>) -> Result<(Proven, Option<String>), Failure> {
-    let mut proven = Proven::default();
+/// Verifies the files in order. Returns the summary of the valid files, and the first problem, if any.
+fn check(folder: &Path, authority: Option<&Path>) -> Result<(Verified, Option<String>), Failure> {
+    let mut verified = Verified::default();
     for number in 1..=newest(folder)?.max(completed(folder)?).max(1) {
-        if let Err(problem) = proven.add(folder, number, authority)? {
-            return Ok((proven, Some(problem)));
+        if let Err(problem) = verified.add(folder, number, authority)? {
+            return Ok((verified, Some(problem)));
         }
     }
-    Ok((proven, None))
+    Ok((verified, None))
 }
 
-impl Proven {
-    /// Adds a file, or returns what is wrong with it.
+impl Verified {
+    /// Verifies the next file and adds it to the summary. The inner error describes a failed verification.
     fn add(
         &mut self,
         folder: &Path,
@@ -335,7 +338,7 @@ impl Proven {
     }
 }
 
-/// The signer of a manifest, or why it is unknown.
+/// Verifies the signature of a manifest and returns the signer, or the reason why verification failed.
 fn signer(path: &Path, (manifest, bytes): (&Manifest, &[u8]), authority: &Path) -> Result<Principal, String> {
     let text = fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
     let signature: Signature =
@@ -361,14 +364,14 @@ mod tests {
     use dancu_runtime::tls::{Circle, Tls};
 
     use super::*;
-    use crate::feed::folder::Folder;
+    use crate::feed::folder::FeedDirectory;
 
     fn message(revision: u64) -> FollowResponse {
         let cursor = FeedCursor { revision, ..FeedCursor::default() };
         FollowResponse { cursor: Some(cursor), complete_revision: revision, ..FollowResponse::default() }
     }
 
-    fn write(files: &mut Folder, revision: u64) {
+    fn write(files: &mut FeedDirectory, revision: u64) {
         files.take(&[json!({ "complete": revision })], &message(revision)).unwrap();
         files.finish().unwrap();
     }
@@ -378,10 +381,10 @@ mod tests {
     }
 
     #[test]
-    fn folder_continues_after_its_last_manifest_and_detects_changes() {
+    fn directory_resumes_after_its_last_manifest_and_detects_changes() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path();
-        let open = |feed| Folder::open(path, feed, None);
+        let open = |feed| FeedDirectory::open(path, feed, None);
         let mut files = open("tax").unwrap();
         assert!(files.cursor().is_none() && !is_whole(path));
         (1..=3).for_each(|revision| write(&mut files, revision));
@@ -408,25 +411,25 @@ mod tests {
     fn missing_last_files_are_detected() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path();
-        let mut files = Folder::open(path, "tax", None).unwrap();
+        let mut files = FeedDirectory::open(path, "tax", None).unwrap();
         (1..=3).for_each(|revision| write(&mut files, revision));
         drop(files);
         fs::remove_file(path.join("00000003.json")).unwrap();
         fs::remove_file(data_path(path, 3)).unwrap();
-        let (proven, problem) = check(path, None).unwrap();
-        assert_eq!((proven.files, problem.as_deref()), (2, Some("manifest 3 is missing")));
-        // Folders of version 0.2.0 have no such file.
+        let (verified, problem) = check(path, None).unwrap();
+        assert_eq!((verified.files, problem.as_deref()), (2, Some("manifest 3 is missing")));
+        // Version 0.2.0 did not write this file.
         fs::remove_file(path.join("00000000.json")).unwrap();
         assert!(is_whole(path));
-        // The files were moved to a medium: the next one begins with a snapshot.
-        let mut files = Folder::open(path, "tax", None).unwrap();
+        // Once the files have been moved to removable media, the next file starts with a snapshot.
+        let mut files = FeedDirectory::open(path, "tax", None).unwrap();
         write(&mut files, 4);
         drop(files);
         for number in 1..=3 {
             fs::remove_file(path.join(format!("{number:08}.json"))).unwrap();
         }
         assert!(!is_whole(path));
-        assert!(Folder::open(path, "tax", None).unwrap().cursor().is_none());
+        assert!(FeedDirectory::open(path, "tax", None).unwrap().cursor().is_none());
     }
 
     #[test]
@@ -440,16 +443,16 @@ mod tests {
         };
         let authority = root.join("clients/authority.pem");
         let made_by = || {
-            let (proven, problem) = check(&files, Some(&authority)).unwrap();
-            problem.map_or_else(|| Ok(proven.signer.unwrap().to_string()), Err)
+            let (verified, problem) = check(&files, Some(&authority)).unwrap();
+            problem.map_or_else(|| Ok(verified.signer.unwrap().to_string()), Err)
         };
-        let mut tax = Folder::open(&files, "tax", tls("TAX")).unwrap();
+        let mut tax = FeedDirectory::open(&files, "tax", tls("TAX")).unwrap();
         write(&mut tax, 1);
         write(&mut tax, 2);
         assert_eq!(made_by(), Ok(Principal::agency("TAX").to_string()));
-        // Another agency, which lacks the key, adds a file with its manifest.
+        // Another agency, which does not have the first agency's key, appends a file and its manifest.
         drop(tax);
-        let forged = Folder::open(&files, "tax", tls("BANK")).map(|mut files| write(&mut files, 3));
+        let forged = FeedDirectory::open(&files, "tax", tls("BANK")).map(|mut files| write(&mut files, 3));
         assert!(forged.is_ok() && is_whole(&files));
         assert!(made_by().unwrap_err().starts_with("manifest 3 is by "));
         fs::remove_file(signature_path(&files, 3)).unwrap();

@@ -1,11 +1,11 @@
-//! `dancu feed follow`: a feed as lines of JSON, on standard output or in files of a folder.
+//! `dancu feed follow`: writes a change feed as JSON lines, to standard output or to files in a directory.
 //!
 //! | line | meaning |
 //! |---|---|
-//! | `{"snapshot": "first"}` | a snapshot begins: after the next `complete`, delete the people that it did not contain |
-//! | `{"uid": 7, "revision": 9, "written_at": "..", "person": {..}, "changed": [..]}` | store this |
-//! | `{"uid": 7, "revision": 9, "written_at": "..", "left": true, "merged_into": 8}` | delete this |
-//! | `{"complete": 9}` | the lines so far are the register as of this revision |
+//! | `{"snapshot": "first"}` | A snapshot begins. After the next `complete`, delete the people that it did not contain. |
+//! | `{"uid": 7, "revision": 9, "written_at": "..", "person": {..}, "changed": [..]}` | Store this person. |
+//! | `{"uid": 7, "revision": 9, "written_at": "..", "left": true, "merged_into": 8}` | Delete this person. |
+//! | `{"complete": 9}` | The lines so far add up to the registry as of this revision. |
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use super::folder::Folder;
+use super::folder::FeedDirectory;
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -44,24 +44,24 @@ pub struct Follow {
 /// Follows the feed.
 ///
 /// # Errors
-/// See [`Failure`]: a refused feed, no answer in time, a file that cannot be written.
+/// See [`Failure`]: the feed is rejected, a request times out, or a file cannot be written.
 pub async fn run(args: Follow, output: &Output) -> Result<ExitCode, Failure> {
     let client = args.connect.client()?;
     match &args.to {
         Some(path) => {
-            let folder = Folder::open(path, &args.name, client.options().certificates.agency.clone())?;
+            let folder = FeedDirectory::open(path, &args.name, client.options().certificates.agency.clone())?;
             let session = client.follow(&args.name, folder.cursor());
-            into_folder(session, folder, &args, output).await
+            write_to_directory(session, folder, &args, output).await
         }
-        None => printed(client.follow(&args.name, None), args.once).await.map(|()| ExitCode::SUCCESS),
+        None => print_lines(client.follow(&args.name, None), args.once).await.map(|()| ExitCode::SUCCESS),
     }
 }
 
-/// The next message. With `patient`, it waits until a node answers.
-pub(super) async fn next(session: &mut FeedSession, patient: bool) -> Result<FollowResponse, Failure> {
+/// Receives the next message. With `keep_retrying`, retries for as long as no node is available.
+pub(super) async fn next(session: &mut FeedSession, keep_retrying: bool) -> Result<FollowResponse, Failure> {
     loop {
         match session.next().await.map_err(Failure::from) {
-            Err(Failure::Unavailable(why)) if patient => {
+            Err(Failure::Unavailable(why)) if keep_retrying => {
                 eprintln!("no node sends the feed, trying again: {why}");
             }
             answered => return answered,
@@ -69,7 +69,7 @@ pub(super) async fn next(session: &mut FeedSession, patient: bool) -> Result<Fol
     }
 }
 
-async fn printed(mut session: FeedSession, once: bool) -> Result<(), Failure> {
+async fn print_lines(mut session: FeedSession, once: bool) -> Result<(), Failure> {
     let mut complete = 0;
     loop {
         let message = next(&mut session, !once).await?;
@@ -84,9 +84,9 @@ async fn printed(mut session: FeedSession, once: bool) -> Result<(), Failure> {
     }
 }
 
-async fn into_folder(
+async fn write_to_directory(
     mut session: FeedSession,
-    mut folder: Folder,
+    mut folder: FeedDirectory,
     args: &Follow,
     output: &Output,
 ) -> Result<ExitCode, Failure> {
@@ -118,12 +118,12 @@ async fn into_folder(
     )
 }
 
-/// Whether to end: everything available was received, and the command does not wait for more.
+/// Whether the command should exit: `--once` was given, and the feed has caught up.
 fn is_done(message: &FollowResponse, once: bool) -> bool {
     once && message.complete_revision != 0 && message.behind == 0
 }
 
-/// The lines of a message; empty if nothing changed.
+/// Converts a message to lines. Returns no lines if nothing changed.
 pub(super) fn lines(message: &FollowResponse, complete: &mut u64) -> Vec<Value> {
     let mut lines = Vec::new();
     if message.snapshot != 0 {

@@ -1,11 +1,15 @@
-//! `dancu feed`: manages and follows change feeds of agencies.
+//! `dancu feed`: manages and consumes change feeds. A change feed streams changes of people's records to one agency.
 //!
 //! ```text
-//! put, list, delete   for operators            follow   for the agency: prints a feed, or stores it in a folder
-//!                                              check    verifies such a folder
-//!                                              serve    offers a feed to programs on the same machine, over HTTP
-//!                                              post     sends a feed to an HTTPS address of the agency
-//!                                              park     holds back the events of a person that the receiver cannot process
+//! For operators:
+//!   put, list, delete  manage the feed definitions
+//!
+//! For the agency:
+//!   follow  prints a feed, or stores it in a directory
+//!   check   verifies such a directory
+//!   serve   serves a feed over HTTP to programs on the same machine
+//!   post    delivers a feed to the agency's HTTPS endpoint as webhooks
+//!   park    holds back the events of a person that the webhook receiver cannot process
 //! ```
 
 mod events;
@@ -86,7 +90,7 @@ pub enum Command {
     Check(folder::Check),
 }
 
-/// A file with one feed.
+/// A TOML file that defines one feed.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -161,13 +165,13 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     }
 }
 
-/// A cursor as text for files: the message in base64.
+/// Encodes a cursor for storage in a file, as the base64 of its protobuf encoding.
 fn cursor_text(cursor: Option<&FeedCursor>) -> String {
     STANDARD.encode(cursor.map(FeedCursor::encode_to_vec).unwrap_or_default())
 }
 
-/// Parses a cursor. `None` for an empty or damaged one, so that the feed starts with a new snapshot.
-fn cursor_of(text: &str) -> Option<FeedCursor> {
+/// Parses a stored cursor. Returns `None` if it is empty or corrupt, so that the feed starts with a new snapshot.
+fn parse_cursor(text: &str) -> Option<FeedCursor> {
     let bytes = STANDARD.decode(text).ok().filter(|bytes| !bytes.is_empty())?;
     FeedCursor::decode(&bytes[..]).ok()
 }

@@ -1,13 +1,14 @@
-//! Parked people: an event that the receiver cannot process does not block the events of other people.
+//! Holds back ("parks") the events of individual people, so that an event that the webhook receiver cannot process does not block
+//! the rest of the feed.
 //!
 //! ```text
-//! parked/7.json        person 7 is parked: the last event about them, or null before the first one
-//! parked/7.released    the same, to be sent with the next message
+//! parked/7.json        person 7 is parked; contains their latest event, or null if there has been none
+//! parked/7.released    person 7 was released; the event is sent with the next message
 //! parked/LOCK          locked while one of these files changes
 //! ```
 //!
-//! `dancu feed park` creates these files while `dancu feed post` runs. An event has all fields of the feed, so the last
-//! event of a person replaces the earlier ones.
+//! `dancu feed park` creates these files while `dancu feed post` is running. Only a person's latest event is kept, because every
+//! event contains all fields of the feed.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,9 +18,9 @@ use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use serde_json::Value;
 
-use super::files::{create_folder, lock_soon, write};
+use super::files::{create_private_dir, lock_blocking, write};
 
-const FOLDER: &str = "parked";
+const DIRECTORY: &str = "parked";
 const PARKED: &str = "json";
 const RELEASED: &str = "released";
 
@@ -27,13 +28,13 @@ const RELEASED: &str = "released";
 pub struct Parked(PathBuf);
 
 impl Parked {
-    /// The parked people in the folder of `dancu feed post`.
+    /// Opens the set of parked people in the state directory of `dancu feed post`.
     ///
     /// # Errors
-    /// When the folder cannot be made.
+    /// If the directory cannot be created.
     pub fn open(state: &Path) -> Result<Self, Failure> {
-        let folder = state.join(FOLDER);
-        create_folder(&folder)?;
+        let folder = state.join(DIRECTORY);
+        create_private_dir(&folder)?;
         Ok(Self(folder))
     }
 
@@ -41,21 +42,21 @@ impl Parked {
         self.0.join(format!("{uid}.{kind}"))
     }
 
-    /// Parks a person, from the next attempt on.
+    /// Parks a person, starting with the next delivery attempt.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub fn park(&self, uid: u64) -> Result<(), Failure> {
-        let (_lock, path) = (lock_soon(&self.0)?, self.path(uid, PARKED));
+        let (_lock, path) = (lock_blocking(&self.0)?, self.path(uid, PARKED));
         if path.exists() { Ok(()) } else { write(&path, b"null") }
     }
 
-    /// Releases the last event of a person, and later ones. False if the person was not parked.
+    /// Releases a person, so that their stored event and all later ones are sent. Returns false if the person was not parked.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub fn release(&self, uid: u64) -> Result<bool, Failure> {
-        let (_lock, parked) = (lock_soon(&self.0)?, self.path(uid, PARKED));
+        let (_lock, parked) = (lock_blocking(&self.0)?, self.path(uid, PARKED));
         match fs::rename(&parked, self.path(uid, RELEASED)) {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
@@ -63,7 +64,7 @@ impl Parked {
         }
     }
 
-    /// The people with files of a kind.
+    /// Returns the uids of the files with the extension `kind`.
     fn people(&self, kind: &str) -> Result<BTreeSet<u64>, Failure> {
         let failed = |error: io::Error| file_failure("read", &self.0, &error);
         let mut people = BTreeSet::new();
@@ -76,20 +77,20 @@ impl Parked {
         Ok(people)
     }
 
-    /// The parked people.
+    /// Returns the uids of the parked people.
     ///
     /// # Errors
-    /// When the folder cannot be read.
+    /// If the directory cannot be read.
     pub fn all(&self) -> Result<BTreeSet<u64>, Failure> {
         self.people(PARKED)
     }
 
-    /// Stores an event of a parked person instead of sending it. False if the person was released meanwhile.
+    /// Stores an event of a parked person instead of sending it. Returns false if the person has been released in the meantime.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub fn hold(&self, uid: u64, event: &Value) -> Result<bool, Failure> {
-        let (_lock, path) = (lock_soon(&self.0)?, self.path(uid, PARKED));
+        let (_lock, path) = (lock_blocking(&self.0)?, self.path(uid, PARKED));
         let is_parked = path.exists();
         if is_parked {
             write(&path, event.to_string().as_bytes())?;
@@ -97,13 +98,13 @@ impl Parked {
         Ok(is_parked)
     }
 
-    /// The stored events of released people. They stay until [`Parked::sent`].
+    /// Returns the stored events of released people. They remain on disk until [`Parked::sent`] is called.
     ///
-    /// Each has an id of its own: after an interruption the feed repeats the events of the person, the older ones too, and a
-    /// receiver that knows the last one by its id would skip it there, and keep an older state.
+    /// Each event gets a distinct id. After an interruption, the feed replays the person's events, including older ones. If the
+    /// stored event had kept its id, the receiver would skip it as a duplicate in the replay and be left with an older state.
     ///
     /// # Errors
-    /// When the folder cannot be read.
+    /// If the directory cannot be read.
     pub fn released(&self) -> Result<Vec<Value>, Failure> {
         let mut released = Vec::new();
         for uid in self.people(RELEASED)? {
@@ -120,22 +121,23 @@ impl Parked {
         Ok(released)
     }
 
-    /// A snapshot begins, which has everyone again: the stored events are void. Those of people who are not in it would bring
-    /// them back.
+    /// Discards the stored events at the start of a snapshot, which supersedes them. Sending them later could bring back people
+    /// who are not in the snapshot.
     ///
     /// # Errors
-    /// When the folder cannot be written.
-    pub fn forget(&self) -> Result<(), Failure> {
+    /// If the directory is not writable.
+    pub fn discard_events(&self) -> Result<(), Failure> {
         for uid in self.all()? {
             self.hold(uid, &Value::Null)?;
         }
         self.people(RELEASED)?.into_iter().try_for_each(|uid| self.remove(uid))
     }
 
-    /// The receiver has accepted events of these people, which replace those stored of released ones.
+    /// Records that the receiver has accepted events for these people, and deletes the stored events of the released ones among
+    /// them.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub fn sent(&self, people: &BTreeSet<u64>) -> Result<(), Failure> {
         self.people(RELEASED)?.intersection(people).try_for_each(|uid| self.remove(*uid))
     }
@@ -146,7 +148,7 @@ impl Parked {
     }
 }
 
-/// The person of an event.
+/// Returns the uid of the person that an event is about, if any.
 pub fn uid_of(event: &Value) -> Option<u64> {
     event["data"]["uid"].as_u64()
 }
@@ -178,14 +180,14 @@ mod tests {
         assert_eq!(parked.released().unwrap(), [released(3)]);
         parked.sent(&[7, 8].into()).unwrap();
         assert!(parked.released().unwrap().is_empty());
-        // A snapshot makes both void.
+        // A snapshot discards the stored events of both parked and released people.
         parked.park(8).unwrap();
         assert!(parked.hold(8, &event(4)).unwrap() && parked.release(8).unwrap());
         parked.park(7).unwrap();
         assert!(parked.hold(7, &event(4)).unwrap());
-        parked.forget().unwrap();
+        parked.discard_events().unwrap();
         assert!(parked.release(7).unwrap() && parked.released().unwrap().is_empty());
-        // Released before anything happened to the person.
+        // The person is released before any event was stored.
         parked.park(9).unwrap();
         assert!(parked.release(9).unwrap() && parked.released().unwrap().is_empty());
     }

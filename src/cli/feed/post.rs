@@ -1,19 +1,21 @@
-//! `dancu feed post`: sends a feed as webhooks to an HTTPS address of the agency.
+//! `dancu feed post`: delivers a change feed to the agency's HTTPS endpoint (the receiver) as webhooks.
 //!
 //! ```text
-//! a node ─ gRPC ─> dancu feed post ─ POST, one at a time ─> the agency's address
-//!                    │ stores in its folder (`state.rs`): the cursor after the last accepted message, the signing key, and
-//!                    │ parked people (`parked.rs`)
+//! a node ─ gRPC ─> dancu feed post ─ POST, one at a time ─> the receiver
+//!                    │
+//!                    └ state directory (`state.rs`): the cursor after the last accepted message, the signing key,
+//!                      and the events that are held back (`parked.rs`)
 //! ```
 //!
-//! It runs separately from the nodes, with the certificate of the agency. So nodes open no connections to the outside,
-//! and the address cannot be set through the API.
+//! The command runs separately from the nodes, with the agency's certificate. As a result, nodes open no connections to external
+//! hosts, and the receiver's URL cannot be set through the API.
 //!
-//! Each message is a batch of CloudEvents 1.0 in JSON. It is repeated until the receiver accepts it, before the next
-//! one is sent, which preserves the order. `Retry-After` sets the time of the next attempt; 413 halves the message; 410 ends
-//! the command until it is run with `--again`. Before the first message the receiver must agree, by the handshake of the
-//! CloudEvents web hook specification. The body is signed according to Standard Webhooks 1.0, with a separate key (Ed25519,
-//! `v1a`).
+//! Before the first message, the receiver must pass the validation handshake of the CloudEvents webhook specification. Each
+//! message is a JSON batch of CloudEvents 1.0, signed according to Standard Webhooks 1.0 with a dedicated Ed25519 key (`v1a`).
+//!
+//! To preserve order, the command retries a message until the receiver accepts it, and only then sends the next one.
+//! `Retry-After` sets the time of the next attempt. Status 413 halves the message size. Status 410 stops the command until it is
+//! run with `--again`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -31,15 +33,15 @@ use tokio::time::Instant;
 use super::events::{Page, events};
 use super::follow::next;
 use super::parked::Parked;
-use super::receiver::{Receiver, Trust, address, authorization, place};
+use super::receiver::{Receiver, TlsConfig, authorization, parse_url, redacted_url};
 use super::state::State;
 
-/// Time limit for a response of the receiver.
+/// Timeout for the receiver's response.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause after the first failed attempt.
-const PAUSE: Duration = Duration::from_secs(1);
-/// Interval of messages without changes.
-const QUIET: Duration = Duration::from_secs(60);
+/// Backoff after the first failed attempt.
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+/// Interval between messages while no person changes.
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -49,7 +51,7 @@ pub struct Post {
     /// Name of the feed
     name: String,
     /// Address of the receiver, which must begin with https://
-    // Parsed later: an error here would repeat a password in the address.
+    // Parsed after clap, whose error message would echo any password in the URL.
     url: String,
     /// Authority of the receiver's certificate, PEM [default: the authorities trusted by this machine]
     #[arg(long, value_name = "FILE")]
@@ -72,18 +74,20 @@ pub struct Post {
 /// Sends the feed.
 ///
 /// # Errors
-/// See [`Failure`]: a refused feed, or an unusable file. A failing receiver does not end the command.
+/// See [`Failure`]: the feed is rejected, or a file is unusable. A failing receiver does not stop the command.
 pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
-    let url = address(&args.url).map_err(Failure::Input)?;
+    let url = parse_url(&args.url).map_err(Failure::Input)?;
     let client = args.connect.client()?;
-    let mut state = State::open(&args.state, &args.name, &place(&url))?;
+    let mut state = State::open(&args.state, &args.name, &redacted_url(&url))?;
     if state.is_gone() && !args.again {
-        let text =
-            format!("{} has answered that it takes no more (410): `--again` asks it again", place(&url));
+        let text = format!(
+            "{} has answered that it takes no more (410): `--again` asks it again",
+            redacted_url(&url)
+        );
         return Err(Failure::Negative(text));
     }
     args.token.as_deref().map(authorization).transpose()?;
-    let trust = Trust::load(args.authority, client.options().certificates.agency.clone());
+    let trust = TlsConfig::load(args.authority, client.options().certificates.agency.clone());
     let mut receiver = Receiver {
         url,
         trust: trust.map_err(|error| Failure::Input(format!("no certificate can be judged: {error}")))?,
@@ -91,8 +95,8 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
         origin: client.context().agency_id,
         token: args.token,
         max_bytes: usize::try_from(args.max_bytes).unwrap_or(usize::MAX),
-        patience: TIMEOUT,
-        pause: PAUSE,
+        timeout: TIMEOUT,
+        initial_backoff: INITIAL_BACKOFF,
         agreed: None,
     };
     if let Some(key) = receiver.keys.first() {
@@ -100,10 +104,10 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
         output.remark(format!("the receiver checks signatures with whpk_{public}"))?;
     }
     send(&client, &mut state, &mut receiver).await?;
-    Err(Failure::Negative(format!("{} takes no more (410)", place(&receiver.url))))
+    Err(Failure::Negative(format!("{} takes no more (410)", redacted_url(&receiver.url))))
 }
 
-/// Sends everything after the stored cursor, until the receiver answers 410.
+/// Sends everything after the stored cursor, until the receiver responds with 410.
 ///
 /// # Errors
 /// As [`run`].
@@ -115,14 +119,14 @@ pub(super) async fn send(client: &Client, state: &mut State, receiver: &mut Rece
         let mut page = Page::after(cursor);
         loop {
             page.take(next(&mut session, true).await?);
-            if page.has_news() || (page.is_empty() && Instant::now() >= due) {
+            if page.is_deliverable() || (page.is_empty() && Instant::now() >= due) {
                 break;
             }
         }
         let message = page.into_message();
         if message.snapshot != 0 {
             state.begin_snapshot()?;
-            parked.forget()?;
+            parked.discard_events()?;
         }
         let mut batch = parked.released()?;
         batch.extend(events(state.feed(), state.snapshot(), &message));
@@ -131,6 +135,6 @@ pub(super) async fn send(client: &Client, state: &mut State, receiver: &mut Rece
         }
         state.accepted(message.cursor.as_ref())?;
         cursor = message.cursor;
-        due = Instant::now() + QUIET;
+        due = Instant::now() + IDLE_INTERVAL;
     }
 }

@@ -1,16 +1,17 @@
-//! The receiver of web hooks: first asked for permission, then sent one message at a time until it accepts it.
+//! The webhook client of `dancu feed post`. It performs the validation handshake with the receiver, then sends one message at a
+//! time and retries each until the receiver accepts it.
 //!
-//! Messages follow three specifications: CloudEvents 1.0, its web hook specification, and Standard Webhooks 1.0. Where they
-//! leave a choice, or recommend something else:
+//! Messages follow three specifications: CloudEvents 1.0, its webhook specification, and Standard Webhooks 1.0. The table lists
+//! where dancu departs from their recommendations or makes a choice that they leave open.
 //!
-//! | recommended | here, and why |
+//! | recommendation | what dancu does, and why |
 //! |---|---|
-//! | batches only on request, with a size that the receiver chooses | the agency runs the command for its own receiver, with `--max-bytes`; a receiver may also answer 413 |
-//! | retries after up to a day, with a random part, then an end | at least once a minute and without end: later events wait for this one, and a receiver has one sender |
-//! | a token in each request | the signature and the agency's certificate prove the sender; a token is sent if one is given |
-//! | `source` as an absolute URI, `type` with a domain | the cluster's id is unique, and a register has no domain of its own; receivers depend on both |
-//! | a DNS name as `WebHook-Request-Origin` | the agency's id, which has the characters of one: the agency allows its own |
-//! | a small body, below 20 KB | a first copy has millions of people; `--max-bytes` for others |
+//! | Batch only on request, with a size that the receiver chooses. | Always batches. The agency runs the command for its own receiver and sets `--max-bytes`. The receiver can also respond with 413. |
+//! | Back off for up to a day, with jitter, and eventually give up. | Retries at least once a minute, indefinitely. Later events wait for the failed one, and a receiver has only one sender. |
+//! | Send a token with each request. | Sends a token only if one is configured. The signature and the agency's certificate authenticate the sender. |
+//! | Use an absolute URI as `source` and a domain in `type`. | Uses neither. The cluster id is unique, and a registry has no domain of its own. Receivers depend on both formats. |
+//! | Use a DNS name as `WebHook-Request-Origin`. | Uses the agency id, which has the characters of a DNS name. The agency's receiver allows its own id. |
+//! | Keep the body below 20 KB. | Sends larger bodies, because the initial snapshot has millions of people. `--max-bytes` lowers the limit. |
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -37,38 +38,38 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::files::secret;
 use super::parked::{Parked, uid_of};
 
-/// The pause after failed attempts doubles up to this limit.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Upper bound of the backoff, which doubles after each failed attempt.
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
-/// The endpoint that receives the feed.
+/// A client for the webhook endpoint that receives the feed.
 pub struct Receiver {
-    /// Its address.
+    /// The URL of the endpoint.
     pub url: Uri,
-    /// The certificates.
-    pub trust: Trust,
-    /// The keys that sign the messages, the present one first.
+    /// The certificates for connections to the endpoint.
+    pub trust: TlsConfig,
+    /// The keys that sign the messages, the current one first.
     pub keys: Vec<Ed25519KeyPair>,
     /// The agency that sends the feed.
     pub origin: String,
     /// The file with the receiver's token; see [`authorization`].
     pub token: Option<PathBuf>,
-    /// The largest body that it takes.
+    /// Maximum body size that the receiver accepts, in bytes.
     pub max_bytes: usize,
-    /// Time limit for a response.
-    pub patience: Duration,
-    /// Pause after the first failed attempt.
-    pub pause: Duration,
-    /// What it has agreed to.
-    pub agreed: Option<Agreement>,
+    /// Timeout for connecting, and for a response.
+    pub timeout: Duration,
+    /// Backoff after the first failed attempt.
+    pub initial_backoff: Duration,
+    /// The delivery limits; `None` until the validation handshake has succeeded.
+    pub agreed: Option<DeliveryLimits>,
 }
 
-/// The receiver's permission.
-pub struct Agreement {
-    /// The shortest time between two messages.
+/// The rate and size limits that apply after a successful validation handshake.
+pub struct DeliveryLimits {
+    /// Minimum interval between two messages.
     interval: Duration,
     /// When the next message may be sent.
     next: Instant,
-    /// The size of bodies that it can process in time, at present.
+    /// Current body size limit. It shrinks when the receiver times out, and grows when the receiver responds quickly.
     bytes: usize,
 }
 
@@ -79,7 +80,7 @@ enum Attempt {
     Gone,
     /// The body is too large.
     TooLarge,
-    /// The receiver got the request and did not answer in time, or closed the connection.
+    /// The request was sent, but the receiver timed out or closed the connection.
     Unanswered(String),
     Failed {
         why: String,
@@ -88,37 +89,38 @@ enum Attempt {
 }
 
 impl Receiver {
-    /// Sends events until the receiver accepts them, without those of parked people. False if the receiver answers 410.
+    /// Delivers the events, except those of parked people, and retries until the receiver has accepted them all. Returns false if
+    /// the receiver responds with 410.
     ///
     /// # Errors
-    /// When the files of parked people cannot be read or written. A failing receiver is no error.
+    /// If the files of parked people cannot be read or written. A failing receiver is not an error.
     pub async fn take(&mut self, events: &[Value], parked: &Parked) -> Result<bool, Failure> {
         let (mut unsent, mut last_id) = (Unsent::new(events), String::new());
-        let (mut pause, mut known) = (self.pause, String::new());
+        let (mut backoff, mut known) = (self.initial_backoff, String::new());
         loop {
             let limit = self.agreed.as_ref().map_or(self.max_bytes, |agreed| agreed.bytes);
             let Some(batch) = unsent.next(parked, limit)? else { return Ok(true) };
-            // The same events after the same ones have the same id, also when they are sent again after a restart. If the events
-            // before them differ, a receiver that skips known ids must not skip these.
+            // The message id is chained to the previous one. The same batch after the same predecessors gets the same id, even
+            // after a restart. After different predecessors it gets a new id, because a deduplicating receiver must not skip it.
             let id = hex(&Sha256::digest([last_id.as_str(), &batch.body].concat())[..16]);
             let is_agreed = self.agreed.is_some();
-            let attempt = if is_agreed { self.post(&id, &batch.body).await } else { self.ask().await };
+            let attempt = if is_agreed { self.post(&id, &batch.body).await } else { self.handshake().await };
             let size = batch.body.len();
             let (why, retry_after) = match attempt.unwrap_or_else(|error| Attempt::failed(reason(&*error))) {
                 Attempt::Done => {
                     if is_agreed {
                         unsent.accepted(&batch, parked)?;
-                        (last_id, pause) = (id, self.pause);
+                        (last_id, backoff) = (id, self.initial_backoff);
                     }
                     continue;
                 }
                 Attempt::Gone => return Ok(false),
                 Attempt::TooLarge if batch.is_divisible() => {
                     self.max_bytes = size / 2;
-                    self.fit(self.max_bytes);
+                    self.limit_body_size(self.max_bytes);
                     eprintln!(
                         "{} takes no {size} bytes at once: sending at most {}",
-                        place(&self.url),
+                        redacted_url(&self.url),
                         size / 2
                     );
                     continue;
@@ -131,31 +133,31 @@ impl Receiver {
                 ),
                 Attempt::Unanswered(why) => {
                     if batch.is_divisible() {
-                        self.fit(size / 2);
+                        self.limit_body_size(size / 2);
                     }
                     (why, None)
                 }
                 Attempt::Failed { why, retry_after } => (why, retry_after),
             };
             if why != known {
-                let (url, ids) = (place(&self.url), unsent.ids(&batch));
+                let (url, ids) = (redacted_url(&self.url), unsent.ids(&batch));
                 eprintln!("{url} did not take the events {ids}, trying until it does: {why}");
                 known = why;
             }
-            sleep(retry_after.unwrap_or(pause)).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            sleep(retry_after.unwrap_or(backoff)).await;
+            backoff = (backoff * 2).min(MAX_BACKOFF);
         }
     }
 
-    /// Limits the size of the next bodies.
-    fn fit(&mut self, bytes: usize) {
+    /// Sets the size limit for subsequent bodies.
+    fn limit_body_size(&mut self, bytes: usize) {
         if let Some(agreed) = &mut self.agreed {
             agreed.bytes = bytes;
         }
     }
 
-    /// Asks for permission to send.
-    async fn ask(&mut self) -> Result<Attempt, DialError> {
+    /// Performs the validation handshake: an OPTIONS request that asks for permission to send.
+    async fn handshake(&mut self) -> Result<Attempt, DialError> {
         let request = self.request(Method::OPTIONS)?.body(String::new())?;
         let answer = match self.send(request).await? {
             Ok(answer) => answer,
@@ -163,10 +165,10 @@ impl Receiver {
         };
         let header = |name: &str| answer.headers().get(name).and_then(|value| value.to_str().ok());
         if header("webhook-allowed-origin").is_some_and(|allowed| allowed == "*" || allowed == self.origin) {
-            // Requests in a minute; "*" for any number.
+            // The rate is in requests per minute; "*" means unlimited.
             let rate = header("webhook-allowed-rate").and_then(|rate| rate.trim().parse::<u32>().ok());
             let interval = rate.filter(|rate| *rate != 0).map(|rate| Duration::from_secs(60) / rate);
-            self.agreed = Some(Agreement {
+            self.agreed = Some(DeliveryLimits {
                 interval: interval.unwrap_or_default(),
                 next: Instant::now(),
                 bytes: self.max_bytes,
@@ -209,7 +211,7 @@ impl Receiver {
         let outcome = self.outcome(&answer);
         if let Some(agreed) = &mut self.agreed
             && outcome == Attempt::Done
-            && begun.elapsed() < self.patience / 4
+            && begun.elapsed() < self.timeout / 4
         {
             agreed.bytes = agreed.bytes.saturating_mul(2).min(self.max_bytes);
         }
@@ -232,24 +234,24 @@ impl Receiver {
         })
     }
 
-    /// Sends a request on a new connection, and returns the answer, or why there is none. Redirects are not followed.
+    /// Sends a request on a new connection. Returns the response, or the reason why there was none. Does not follow redirects.
     ///
-    /// Uses hyper directly: reqwest cannot use `PublicTls::connect`, which explains certificate errors, and has no deadline that begins
-    /// once the connection stands.
+    /// Uses hyper directly for two reasons: reqwest cannot use `PublicTls::connect`, which explains certificate errors, and it
+    /// has no timeout that starts once the connection is established.
     async fn send(&mut self, request: Request<String>) -> Result<Result<Response<()>, String>, DialError> {
-        let dialled = timeout(self.patience, machine::dial(&self.url)).await;
+        let dialled = timeout(self.timeout, machine::dial(&self.url)).await;
         let stream =
-            dialled.map_err(|_| format!("no connection within {} s", self.patience.as_secs_f32()))??;
+            dialled.map_err(|_| format!("no connection within {} s", self.timeout.as_secs_f32()))??;
         let tls = self.trust.tls();
         let stream = tls.connect(self.url.host().unwrap_or_default(), stream).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let connection = tokio::spawn(connection);
-        let answer = timeout(self.patience, sender.send_request(request)).await;
+        let answer = timeout(self.timeout, sender.send_request(request)).await;
         connection.abort();
         Ok(match answer {
             Ok(Ok(answer)) => Ok(answer.map(drop)),
             Ok(Err(error)) => Err(reason(&error)),
-            Err(_) => Err(format!("it did not answer within {} s", self.patience.as_secs_f32())),
+            Err(_) => Err(format!("it did not answer within {} s", self.timeout.as_secs_f32())),
         })
     }
 
@@ -261,9 +263,9 @@ impl Receiver {
             StatusCode::PAYLOAD_TOO_LARGE => Attempt::TooLarge,
             status => {
                 let moved = header(LOCATION).filter(|_| status.is_redirection());
-                let moved = moved.and_then(|target| moved_to(&self.url, target));
-                let moved = moved
-                    .map(|place| format!(": redirects are not followed, so give the new address {place}"));
+                let moved = moved.and_then(|target| redirect_target(&self.url, target));
+                let moved =
+                    moved.map(|url| format!(": redirects are not followed, so give the new address {url}"));
                 Attempt::Failed {
                     why: format!("it answered {status}{}", moved.unwrap_or_default()),
                     retry_after: header(RETRY_AFTER).and_then(|after| retry_after(after, now_ms())),
@@ -279,8 +281,8 @@ impl Attempt {
     }
 }
 
-/// The value of the `Authorization` header from a file: a token, or a scheme and its credentials. It is read for each request,
-/// because tokens expire.
+/// Reads the value of the `Authorization` header from a file, which contains either a token or a scheme with its credentials.
+/// The file is read for each request, because tokens expire.
 ///
 /// # Errors
 /// When the file cannot be read, or has several lines.
@@ -295,16 +297,16 @@ pub fn authorization(path: &Path) -> Result<HeaderValue, Failure> {
     Ok(value)
 }
 
-/// The address in a `Location` header, without its query, which may contain a token.
-fn moved_to(from: &Uri, target: &str) -> Option<String> {
+/// Resolves the URL in a `Location` header for display. Omits the query, which may contain a token.
+fn redirect_target(from: &Uri, target: &str) -> Option<String> {
     let target: Uri = target.parse().ok()?;
     let mut parts = target.into_parts();
     parts.scheme = parts.scheme.or_else(|| from.scheme().cloned());
     parts.authority = parts.authority.or_else(|| from.authority().cloned());
-    Uri::from_parts(parts).ok().map(|target| place(&target))
+    Uri::from_parts(parts).ok().map(|target| redacted_url(&target))
 }
 
-/// An error with its causes: hyper and TLS say in the cause what happened.
+/// Formats an error with its source chain, because hyper and TLS errors put the details in the source.
 fn reason(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
@@ -318,7 +320,7 @@ fn reason(error: &(dyn Error + 'static)) -> String {
     text
 }
 
-/// The time in a `Retry-After` header: seconds, or a date.
+/// Parses a `Retry-After` header, which is either a number of seconds or a date.
 fn retry_after(text: &str, now_ms: u64) -> Option<Duration> {
     if let Ok(seconds) = text.trim().parse() {
         return Some(Duration::from_secs(seconds));
@@ -326,39 +328,39 @@ fn retry_after(text: &str, now_ms: u64) -> Option<Duration> {
     time::http_date(text).map(|at_ms| Duration::from_millis(at_ms.saturating_sub(now_ms)))
 }
 
-/// Events in order, of which the first ones were accepted.
+/// Tracks how much of an ordered list of events has been delivered.
 struct Unsent<'a> {
     events: &'a [Value],
     /// Each event as JSON.
     texts: Vec<String>,
-    /// The number of accepted events, with those of parked people between them.
+    /// Index of the first undelivered event. The events before it were accepted, or held back for parked people.
     done: usize,
 }
 
 /// Events for one request.
 #[derive(Debug)]
 pub struct Batch {
-    /// Their indices, ascending; never empty.
+    /// The indexes of the events, ascending; never empty.
     events: Vec<usize>,
     /// The body of the request.
     pub body: String,
 }
 
 impl Batch {
-    /// Whether it can be divided.
+    /// Whether the batch can be split.
     pub fn is_divisible(&self) -> bool {
         self.events.len() > 1
     }
 }
 
 impl<'a> Unsent<'a> {
-    /// All of these events.
+    /// Starts with all events undelivered.
     pub fn new(events: &'a [Value]) -> Self {
         Self { events, texts: events.iter().map(Value::to_string).collect(), done: 0 }
     }
 
-    /// The next events, with a body of at most `limit` bytes unless one event alone is larger. Events of parked people are
-    /// stored instead. `None` if nothing is left.
+    /// Builds the next batch, or returns `None` if nothing is left. The body has at most `limit` bytes, unless a single event is
+    /// larger. Events of parked people are stored instead of being added to the batch.
     ///
     /// # Errors
     /// When the events of parked people cannot be stored.
@@ -387,8 +389,8 @@ impl<'a> Unsent<'a> {
         Ok(Some(Batch { body: format!("[{}]", texts.join(",")), events: picked }))
     }
 
-    /// Leaves people who changed at the same revision as the `next` event for the next batch, unless the batch has nobody else:
-    /// two people who marry arrive together.
+    /// Defers events with the same revision as the `next` event to the next batch, unless that would leave this batch empty. This
+    /// keeps the events of one write together, for example those of two people who marry.
     fn keep_together(&self, picked: &mut Vec<usize>, next: usize) {
         let revision = |index: usize| &self.events[index]["data"]["revision"];
         if let Some(last) = picked.iter().rposition(|index| revision(*index) != revision(next)) {
@@ -396,10 +398,10 @@ impl<'a> Unsent<'a> {
         }
     }
 
-    /// The receiver has accepted a batch.
+    /// Records that the receiver has accepted a batch.
     ///
     /// # Errors
-    /// When the folder of parked people cannot be written.
+    /// If the directory of parked people is not writable.
     pub fn accepted(&mut self, batch: &Batch, parked: &Parked) -> Result<(), Failure> {
         let people: BTreeSet<u64> =
             batch.events.iter().filter_map(|index| uid_of(&self.events[*index])).collect();
@@ -408,7 +410,7 @@ impl<'a> Unsent<'a> {
         Ok(())
     }
 
-    /// The ids of the first and the last event of a batch, for messages.
+    /// Formats the ids of the first and the last event of a batch, for error messages.
     pub fn ids(&self, batch: &Batch) -> String {
         let id = |index: Option<&usize>| index.and_then(|index| self.events[*index]["id"].as_str());
         let (first, last) = (id(batch.events.first()), id(batch.events.last()));
@@ -416,37 +418,44 @@ impl<'a> Unsent<'a> {
     }
 }
 
-/// The interval at which the files are read again.
-const REREAD: Duration = Duration::from_secs(5);
+/// Interval at which the certificate files are reloaded.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Verifies the receiver's certificate, and shows that of the agency. Both sides renew theirs while the command runs for months, so the
-/// files are read again.
-pub struct Trust {
-    /// The file with the authority of the receiver; the authorities of this machine if absent.
+/// TLS configuration that verifies the receiver's certificate and presents the agency's. The command runs for months, during
+/// which both sides renew their certificates, so the files are reloaded periodically.
+pub struct TlsConfig {
+    /// The file with the receiver's CA certificate; `None` for the system's trust store.
     authority: Option<PathBuf>,
     agency: Option<Arc<Tls>>,
     tls: PublicTls,
     read: Instant,
-    reread: Duration,
+    reload_interval: Duration,
     /// The last reported problem.
     reported: String,
 }
 
-impl Trust {
-    /// Reads the files.
+impl TlsConfig {
+    /// Loads the certificate files.
     ///
     /// # Errors
-    /// When a file is unusable, or this machine trusts no authority.
+    /// If a file is unusable, or the system's trust store is empty.
     pub fn load(authority: Option<PathBuf>, agency: Option<Arc<Tls>>) -> io::Result<Self> {
         let tls = PublicTls::for_servers_of(authority.as_deref(), agency.as_deref())?;
-        Ok(Self { authority, agency, tls, read: Instant::now(), reread: REREAD, reported: String::new() })
+        Ok(Self {
+            authority,
+            agency,
+            tls,
+            read: Instant::now(),
+            reload_interval: RELOAD_INTERVAL,
+            reported: String::new(),
+        })
     }
 
-    /// The configuration for the next connection. Unusable files change nothing.
+    /// Returns the configuration for the next connection. If a reload fails, the previous certificates stay in use.
     pub fn tls(&mut self) -> PublicTls {
-        if self.read.elapsed() >= self.reread {
+        if self.read.elapsed() >= self.reload_interval {
             self.read = Instant::now();
-            match self.read_again() {
+            match self.reload() {
                 Ok(tls) => self.tls = tls,
                 Err(error) if error.to_string() == self.reported => {}
                 Err(error) => {
@@ -458,25 +467,26 @@ impl Trust {
         self.tls.clone()
     }
 
-    fn read_again(&self) -> io::Result<PublicTls> {
+    fn reload(&self) -> io::Result<PublicTls> {
         if let Some(agency) = &self.agency {
             agency.reload().map_err(io::Error::other)?;
         }
         PublicTls::for_servers_of(self.authority.as_deref(), self.agency.as_deref())
     }
 
-    /// The same, reading the files before each connection.
+    /// Reloads the files before every connection.
     #[cfg(test)]
-    pub fn always_read(self) -> Self {
-        Self { reread: Duration::ZERO, ..self }
+    pub fn always_reload(self) -> Self {
+        Self { reload_interval: Duration::ZERO, ..self }
     }
 }
 
-/// Parses an address, and adds the port.
+/// Parses the receiver's URL and adds the default port.
 ///
 /// # Errors
-/// The expected form. Passwords are refused, and never repeated, because every user of the machine sees the command line.
-pub fn address(text: &str) -> Result<Uri, String> {
+/// If the URL is not an HTTPS URL, or contains credentials, which every user of the machine could read from the command line. The
+/// error never echoes the URL.
+pub fn parse_url(text: &str) -> Result<Uri, String> {
     let expected = || "the receiver needs an address like https://tax.example/changes".to_owned();
     let url: Uri = text.trim().parse().map_err(|_| expected())?;
     if url.scheme_str() != Some("https") || url.host().is_none_or(str::is_empty) {
@@ -496,8 +506,8 @@ pub fn address(text: &str) -> Result<Uri, String> {
     Uri::from_parts(parts).map_err(|_| expected())
 }
 
-/// An address for messages: without its query, which may contain a token, and without its user and usual port.
-pub fn place(url: &Uri) -> String {
+/// Formats a URL for display. Omits the query, which may contain a token, as well as the user info and the default port.
+pub fn redacted_url(url: &Uri) -> String {
     let port = url.port_u16().filter(|port| *port != 443).map(|port| format!(":{port}"));
     let (scheme, host) = (url.scheme_str().unwrap_or("https"), url.host().unwrap_or_default());
     format!("{scheme}://{host}{}{}", port.unwrap_or_default(), url.path())
@@ -512,7 +522,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pause_is_read_in_both_forms() {
+    fn retry_after_is_parsed_as_seconds_or_date() {
         assert_eq!(retry_after(" 7 ", 0), Some(Duration::from_secs(7)));
         assert_eq!(
             retry_after("Sun, 06 Nov 1994 08:49:37 GMT", 784_111_770_000),
@@ -525,12 +535,12 @@ mod tests {
     #[test]
     fn new_address_of_a_redirect_is_shown_without_secrets() {
         let from = "https://tax.example:8443/x?access_token=geheim".parse().unwrap();
-        for (target, place) in [
+        for (target, expected) in [
             ("https://tax.example:8443/x/?access_token=geheim", "https://tax.example:8443/x/"),
             ("https://user:geheim@new.example/y", "https://new.example/y"),
             ("/x/", "https://tax.example:8443/x/"),
         ] {
-            assert_eq!(moved_to(&from, target).as_deref(), Some(place));
+            assert_eq!(redirect_target(&from, target).as_deref(), Some(expected));
         }
     }
 
@@ -550,7 +560,7 @@ mod tests {
         );
     }
 
-    /// The uids of each batch, all accepted at once.
+    /// Returns the uids in each batch, for a receiver that accepts every batch on the first attempt.
     fn batches(events: &[Value], parked: &Parked, limit: usize) -> Vec<Vec<u64>> {
         let (mut unsent, mut batches) = (Unsent::new(events), Vec::new());
         while let Some(batch) = unsent.next(parked, limit).unwrap() {
@@ -601,13 +611,13 @@ mod tests {
         let issue = |days| authority.issue(&Principal::agency("TAX"), &[], days).unwrap();
         let agency = Arc::new(Tls::load(&issue(5), None).unwrap());
         let file = folder.path().join("clients/authority.pem");
-        let mut trust = Trust::load(Some(file), Some(agency.clone())).unwrap().always_read();
+        let mut trust = TlsConfig::load(Some(file), Some(agency.clone())).unwrap().always_reload();
         let before = agency.expires();
         let issued = issue(50);
         trust.tls();
         let renewed = agency.expires();
         assert!(renewed > before);
-        // A file is being replaced.
+        // Simulate a file that is in the middle of being replaced.
         std::fs::write(issued.join("holder.pem"), "").unwrap();
         trust.tls();
         assert_eq!(agency.expires(), renewed);
@@ -615,18 +625,18 @@ mod tests {
 
     #[test]
     fn only_https_addresses_are_accepted() {
-        assert_eq!(address("https://tax.example/a").unwrap().to_string(), "https://tax.example:443/a");
+        assert_eq!(parse_url("https://tax.example/a").unwrap().to_string(), "https://tax.example:443/a");
         for bad in ["http://tax.example", "tax.example", "https://", "ftp://tax.example/", ""] {
-            assert!(address(bad).is_err(), "{bad}");
+            assert!(parse_url(bad).is_err(), "{bad}");
         }
     }
 
     #[test]
-    fn passwords_and_tokens_are_not_repeated() {
+    fn passwords_and_tokens_are_not_echoed() {
         for secret in
             ["https://user:geheim@tax.example/a", "https://geheim@tax.example:8443", "http://a:geheim@b"]
         {
-            let refused = address(secret).unwrap_err();
+            let refused = parse_url(secret).unwrap_err();
             assert!(!refused.contains("geheim"), "{refused}");
         }
         for (url, shown) in [
@@ -634,7 +644,7 @@ mod tests {
             ("https://tax.example:8443", "https://tax.example:8443/"),
             ("https://[::1]:443/a/", "https://[::1]/a/"),
         ] {
-            assert_eq!(place(&address(url).unwrap()), shown);
+            assert_eq!(redacted_url(&parse_url(url).unwrap()), shown);
         }
     }
 }

@@ -1,18 +1,19 @@
-//! `dancu feed serve`: offers a feed to programs on the same machine over HTTP, for consumers without gRPC.
+//! `dancu feed serve`: serves a change feed over HTTP to programs on the same machine, for consumers that cannot use gRPC.
 //!
 //! ```text
-//! GET /                   a snapshot from its start
-//! GET /?after=CURSOR      what follows a cursor, as soon as there is something, otherwise after 25 s
+//! GET /                   starts a new snapshot
+//! GET /?after=CURSOR      long poll: returns the events after the cursor as soon as there are any, or after 25 s
 //!
 //! 200, Link: </?after=CURSOR>; rel="next"       CloudEvents, the same as those of `dancu feed post`
 //! ```
 //!
-//! A consumer stores the link in one transaction with the data, and then fetches it. Nothing is stored here, so a request
-//! can be repeated, also after a restart. The cursor in the link contains the random id of the last snapshot (`events.rs`).
+//! A consumer stores the `next` link in the same transaction as the data, and then fetches it. The server is stateless, so any
+//! request can be retried, even after a restart. The cursor in the link includes the random id of the last snapshot
+//! (`events.rs`).
 //!
-//! The certificate of the agency stays with this command. It speaks in the clear, so it listens on loopback addresses only,
-//! and each request needs a secret that only the owner of a file can read. A proxy can add TLS for other machines, below any
-//! path: the link repeats the path of the request, after that in `X-Forwarded-Prefix` if the proxy removes one.
+//! Only this command needs the agency's certificate. It serves plaintext HTTP, so it listens on loopback addresses only, and each
+//! request must present a bearer secret from a file that only its owner can read. A reverse proxy can add TLS for other machines,
+//! under any path: the link uses the path of the request, preceded by `X-Forwarded-Prefix` if the proxy strips a prefix.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -45,15 +46,15 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::Code;
 
-use super::events::{Page, SNAPSHOT, events, snapshot_id};
+use super::events::{Page, SNAPSHOT_ID_BYTES, events, snapshot_id};
 use super::files;
 
-/// The longest wait for a change. Shorter than usual time limits of HTTP clients and proxies.
-const WAIT: Duration = Duration::from_secs(25);
-/// Requests in progress. Each holds one page in memory, and a stream of the agency at a node.
-const REQUESTS: usize = 8;
-/// Random bytes of a new secret.
-const SECRET: usize = 32;
+/// Maximum duration of a long poll. It is shorter than the usual timeouts of HTTP clients and proxies.
+const LONG_POLL_TIMEOUT: Duration = Duration::from_secs(25);
+/// Maximum number of requests in flight. Each holds one page in memory and one of the agency's streams on a node.
+const MAX_REQUESTS: usize = 8;
+/// Number of random bytes in a generated secret.
+const SECRET_BYTES: usize = 32;
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -85,20 +86,20 @@ struct Source {
     feed: String,
     /// The file with the secret.
     secret: PathBuf,
-    places: Semaphore,
+    permits: Semaphore,
 }
 
 /// Serves the feed until the command is stopped.
 ///
 /// # Errors
-/// See [`Failure`]: an address in use, an unusable file. A refused feed is reported to the consumer.
+/// See [`Failure`]: the address is in use, or a file is unusable. If the feed is rejected, the consumer gets the error.
 pub async fn run(args: Serve, output: &Output) -> Result<ExitCode, Failure> {
     secret(&args.secret)?;
     let source = Source {
         client: args.connect.client()?,
         feed: args.name,
         secret: args.secret,
-        places: Semaphore::new(REQUESTS),
+        permits: Semaphore::new(MAX_REQUESTS),
     };
     let failed = |error| Failure::Input(format!("cannot listen on {}: {error}", args.listen));
     let listener = TcpListener::bind(args.listen).await.map_err(failed)?;
@@ -110,27 +111,27 @@ pub async fn run(args: Serve, output: &Output) -> Result<ExitCode, Failure> {
     ))?;
     let routes =
         Router::new().route("/", get(pull)).route("/{*path}", get(pull)).with_state(Arc::new(source));
-    // An error to listen to signals ends the command as well.
+    // A failure to install the signal handlers also stops the server.
     serve_routes(listener, routes, async { drop(stop_signal().await) }).await;
     Ok(ExitCode::SUCCESS)
 }
 
-/// The secret in a file, created at the first run. Only the owner can read it.
+/// Reads the secret. On the first run, generates it in a file that only the owner can read.
 fn secret(path: &Path) -> Result<String, Failure> {
     if !path.exists() {
-        files::write(path, format!("{}\n", files::random(SECRET)?).as_bytes())?;
+        files::write(path, format!("{}\n", files::random(SECRET_BYTES)?).as_bytes())?;
     }
     files::secret(path)
 }
 
-/// The secret in an `Authorization` header. The name of the scheme has no case.
+/// Extracts the bearer secret from the `Authorization` header. The scheme name is case-insensitive.
 fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
     let shown = headers.get(AUTHORIZATION)?.as_bytes();
     let (scheme, secret) = shown.split_at(shown.iter().position(|byte| *byte == b' ')?);
     scheme.eq_ignore_ascii_case(b"Bearer").then(|| secret.trim_ascii())
 }
 
-/// An answer without events.
+/// Builds an error response.
 fn refused(status: StatusCode, why: &str) -> Response {
     let mut response = (status, [(CONNECTION, "close")], format!("{why}\n")).into_response();
     let more = match status {
@@ -144,11 +145,11 @@ fn refused(status: StatusCode, why: &str) -> Response {
 }
 
 async fn pull(State(source): State<Arc<Source>>, uri: Uri, headers: HeaderMap) -> Response {
-    if !headers.get(HOST).and_then(|host| host.to_str().ok()).is_some_and(is_this_machine) {
-        // A page in a browser may have another name resolved to this machine.
+    if !headers.get(HOST).and_then(|host| host.to_str().ok()).is_some_and(is_loopback_host) {
+        // Prevents DNS rebinding, in which a web page makes its own host name resolve to this machine.
         return refused(StatusCode::MISDIRECTED_REQUEST, "the Host header must name this machine: localhost");
     }
-    if let Some(refused) = source.refusal(&headers) {
+    if let Some(refused) = source.check_secret(&headers) {
         return refused;
     }
     let Ok((after, snapshot)) = cursor(uri.query()) else {
@@ -157,7 +158,7 @@ async fn pull(State(source): State<Arc<Source>>, uri: Uri, headers: HeaderMap) -
             "after: not a cursor of this feed; fetch the last link again",
         );
     };
-    let Ok(_place) = source.places.try_acquire() else {
+    let Ok(_permit) = source.permits.try_acquire() else {
         return refused(StatusCode::SERVICE_UNAVAILABLE, "too many requests at the same time");
     };
     let page = match source.page(after).await {
@@ -165,7 +166,7 @@ async fn pull(State(source): State<Arc<Source>>, uri: Uri, headers: HeaderMap) -
         Err(error) => return refused(status(&error), &error.to_string()),
     };
     // The secret may have been replaced during the wait.
-    if let Some(refused) = source.refusal(&headers) {
+    if let Some(refused) = source.check_secret(&headers) {
         return refused;
     }
     let snapshot = match snapshot.filter(|_| page.snapshot == 0) {
@@ -178,33 +179,34 @@ async fn pull(State(source): State<Arc<Source>>, uri: Uri, headers: HeaderMap) -
     }
 }
 
-/// The path of the feed for the consumer, who may reach it through a proxy.
+/// Returns the path of the feed as the consumer sees it, possibly through a reverse proxy.
 fn path(uri: &Uri, headers: &HeaderMap) -> String {
     let prefix =
         headers.get("x-forwarded-prefix").and_then(|prefix| prefix.to_str().ok()).unwrap_or_default();
     let path = format!("{}{}", prefix.trim_end_matches('/'), uri.path());
     let is_plain = |byte: u8| byte.is_ascii_graphic() && !b"<>\"?#\\".contains(&byte);
-    // Two slashes would be followed by the name of another host.
+    // In a link, a leading `//` would introduce another host name.
     let is_path = path.starts_with('/') && !path.starts_with("//") && path.bytes().all(is_plain);
     if is_path { path } else { "/".to_owned() }
 }
 
-/// True for the names and addresses of this machine itself, with any port.
-fn is_this_machine(host: &str) -> bool {
+/// Whether a `Host` header is `localhost` or a loopback address, with any port.
+fn is_loopback_host(host: &str) -> bool {
     let name =
         host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name);
     let address = name.trim_start_matches('[').trim_end_matches(']').parse::<std::net::IpAddr>();
     name.eq_ignore_ascii_case("localhost") || address.is_ok_and(|address| address.is_loopback())
 }
 
-/// The cursor in a query, and the id of the last snapshot. Neither in a request from the start; no id in the links of version
-/// 0.2.0.
+/// Parses the cursor and the id of the last snapshot from a query string. The initial request has neither, and links from version
+/// 0.2.0 have no snapshot id.
 fn cursor(query: Option<&str>) -> Result<(Option<FeedCursor>, Option<String>), ()> {
     let Some(query) = query.filter(|query| !query.is_empty()) else { return Ok((None, None)) };
     let text = query.strip_prefix("after=").ok_or(())?;
     let (text, snapshot) = text.split_once('.').map_or((text, None), |(text, id)| (text, Some(id)));
-    if snapshot.is_some_and(|id| id.len() != 2 * SNAPSHOT || !id.bytes().all(|byte| byte.is_ascii_hexdigit()))
-    {
+    if snapshot.is_some_and(|id| {
+        id.len() != 2 * SNAPSHOT_ID_BYTES || !id.bytes().all(|byte| byte.is_ascii_hexdigit())
+    }) {
         return Err(());
     }
     let bytes = URL_SAFE_NO_PAD.decode(text).map_err(drop)?;
@@ -227,15 +229,16 @@ fn answer(feed: &str, path: &str, snapshot: &str, page: &FollowResponse) -> Resp
         (CONTENT_TYPE, "application/cloudevents-batch+json; charset=utf-8".to_owned()),
         (LINK, format!("<{path}?after={}.{snapshot}>; rel=\"next\"", URL_SAFE_NO_PAD.encode(cursor))),
         (CACHE_CONTROL, "no-store".to_owned()),
-        // The time of a connection is limited.
+        // Connections have a limited lifetime, so the client should not reuse this one.
         (CONNECTION, "close".to_owned()),
     ];
     (headers, Value::from(events(feed, snapshot, page)).to_string()).into_response()
 }
 
 impl Source {
-    /// The answer to a request without the secret. The file is read each time, so that a replaced secret is void at once.
-    fn refusal(&self, headers: &HeaderMap) -> Option<Response> {
+    /// Returns an error response unless the request presents the secret. The file is read on every call, so that a replaced
+    /// secret stops working immediately.
+    fn check_secret(&self, headers: &HeaderMap) -> Option<Response> {
         let Ok(secret) = files::secret(&self.secret) else {
             return Some(refused(StatusCode::SERVICE_UNAVAILABLE, "the file with the secret cannot be read"));
         };
@@ -244,13 +247,13 @@ impl Source {
         (!is_shown).then(|| refused(StatusCode::UNAUTHORIZED, why))
     }
 
-    /// The next page with news, or an empty one when there are none for a while.
+    /// Waits for the next deliverable page. Returns an empty page if the long poll times out.
     async fn page(&self, after: Option<FeedCursor>) -> Result<FollowResponse, ClientError> {
         let mut session = self.client.follow(&self.feed, after.clone());
-        let (mut page, until) = (Page::after(after), Instant::now() + WAIT);
+        let (mut page, until) = (Page::after(after), Instant::now() + LONG_POLL_TIMEOUT);
         loop {
             page.take(session.next().await?);
-            if page.has_news() || (page.is_empty() && Instant::now() >= until) {
+            if page.is_deliverable() || (page.is_empty() && Instant::now() >= until) {
                 return Ok(page.into_message());
             }
         }
@@ -288,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn link_leads_back_through_a_proxy() {
+    fn next_link_works_behind_a_proxy() {
         for (requested, prefix, expected) in [
             ("/", None, "/"),
             // The proxy passes the path on.
@@ -314,35 +317,35 @@ mod tests {
     #[test]
     fn only_this_machine_is_served() {
         for own in ["localhost", "LOCALHOST:7400", "127.0.0.1:7400", "127.0.0.2", "[::1]:7400"] {
-            assert!(is_this_machine(own), "{own}");
+            assert!(is_loopback_host(own), "{own}");
         }
         for other in ["tax.example", "tax.example:7400", "127.0.0.1.example", "10.0.0.1:7400", "", ":7400"] {
-            assert!(!is_this_machine(other), "{other}");
+            assert!(!is_loopback_host(other), "{other}");
         }
         assert!(loopback("127.0.0.1:0").is_ok() && loopback("[::1]:7400").is_ok());
         assert!(loopback("0.0.0.0:7400").is_err() && loopback("7400").is_err());
     }
 
     #[test]
-    fn secret_is_made_once() {
+    fn secret_is_generated_once() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("secret");
         let made = secret(&path).unwrap();
-        assert_eq!((made.len(), secret(&path).unwrap()), (2 * SECRET, made));
+        assert_eq!((made.len(), secret(&path).unwrap()), (2 * SECRET_BYTES, made));
         std::fs::write(&path, " \n").unwrap();
         assert!(secret(&path).is_err(), "an empty secret");
     }
 
     #[tokio::test]
-    async fn replaced_secret_is_void_at_once() {
+    async fn replaced_secret_is_rejected_immediately() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("secret");
         let old = secret(&path).unwrap();
         let client = Client::connect(vec!["127.0.0.1:1".to_owned()], ClientOptions::default()).unwrap();
-        let source = Source { client, feed: "tax".into(), secret: path.clone(), places: Semaphore::new(1) };
+        let source = Source { client, feed: "tax".into(), secret: path.clone(), permits: Semaphore::new(1) };
         let status = |shown: &str| {
             let shown = HeaderValue::from_str(shown).unwrap();
-            let Some(refused) = source.refusal(&HeaderMap::from_iter([(AUTHORIZATION, shown)])) else {
+            let Some(refused) = source.check_secret(&HeaderMap::from_iter([(AUTHORIZATION, shown)])) else {
                 return StatusCode::OK;
             };
             let asks = refused.headers().contains_key(WWW_AUTHENTICATE);

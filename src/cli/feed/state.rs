@@ -1,4 +1,4 @@
-//! The folder of `dancu feed post`, used by one command at a time.
+//! The state directory of `dancu feed post`. Only one command can use it at a time.
 //!
 //! ```text
 //! state.json    the cursor after the last accepted message
@@ -19,8 +19,8 @@ use ring::signature::Ed25519KeyPair;
 use serde::{Deserialize, Serialize};
 
 use super::events::snapshot_id;
-use super::files::{create_folder, lock, pretty, read, write};
-use super::{cursor_of, cursor_text};
+use super::files::{create_private_dir, lock, pretty, read, write};
+use super::{cursor_text, parse_cursor};
 
 const STATE: &str = "state.json";
 const KEY: &str = "key.pkcs8";
@@ -32,7 +32,7 @@ struct Stored {
     feed: String,
     /// The cursor after the last accepted message; see [`cursor_text`].
     cursor: String,
-    /// Whether the receiver has answered 410.
+    /// Whether the receiver has responded with 410.
     gone: bool,
     /// The random id of the last snapshot, which makes the ids of events unique; see `events.rs`.
     #[serde(default)]
@@ -42,7 +42,7 @@ struct Stored {
     receiver: String,
 }
 
-/// The locked folder.
+/// The state directory, locked for as long as this value lives.
 pub struct State {
     folder: PathBuf,
     stored: Stored,
@@ -50,13 +50,13 @@ pub struct State {
 }
 
 impl State {
-    /// Opens the folder for a feed and a receiver, and creates it if necessary. A receiver at another address starts with a
-    /// snapshot: it may have nothing yet.
+    /// Opens the directory for a feed and a receiver, creating it if necessary. If the receiver's URL has changed, the feed
+    /// restarts with a snapshot, because the new receiver may have no data yet.
     ///
     /// # Errors
-    /// When another command uses the folder, it belongs to another feed, or a file is unusable.
+    /// If another command uses the directory, it belongs to another feed, or a file is unusable.
     pub fn open(folder: &Path, feed: &str, receiver: &str) -> Result<Self, Failure> {
-        create_folder(folder)?;
+        create_private_dir(folder)?;
         let lock = lock(folder)?;
         let stored = read(&folder.join(STATE))?.map(|(stored, _)| stored);
         let mut stored = stored.unwrap_or_else(|| Stored { feed: feed.to_owned(), ..Stored::default() });
@@ -90,10 +90,10 @@ impl State {
 
     /// The cursor after the last accepted message.
     pub fn cursor(&self) -> Option<FeedCursor> {
-        cursor_of(&self.stored.cursor)
+        parse_cursor(&self.stored.cursor)
     }
 
-    /// Whether the receiver has answered 410.
+    /// Whether the receiver has responded with 410.
     pub fn is_gone(&self) -> bool {
         self.stored.gone
     }
@@ -103,25 +103,25 @@ impl State {
         &self.stored.snapshot
     }
 
-    /// A snapshot begins.
+    /// Generates the id for a new snapshot.
     ///
     /// # Errors
-    /// When the system has no random numbers.
+    /// If the system's random number generator fails.
     pub fn begin_snapshot(&mut self) -> Result<(), Failure> {
         self.stored.snapshot = snapshot_id()?;
         Ok(())
     }
 
-    /// Stores that the receiver has accepted everything up to a cursor.
+    /// Records that the receiver has accepted everything up to `cursor`.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub fn accepted(&mut self, cursor: Option<&FeedCursor>) -> Result<(), Failure> {
         (self.stored.cursor, self.stored.gone) = (cursor_text(cursor), false);
         self.write()
     }
 
-    /// Stores that the receiver takes no more.
+    /// Records that the receiver has responded with 410.
     ///
     /// # Errors
     /// As [`State::accepted`].
@@ -134,7 +134,8 @@ impl State {
         write(&self.folder.join(STATE), &pretty(&self.stored))
     }
 
-    /// The signing keys: the present one, created at the first run, and perhaps an old one. Only the owner can read them.
+    /// Loads the signing keys: the current one, followed by the old one if it exists. On the first run, generates the current key
+    /// in a file that only the owner can read.
     ///
     /// # Errors
     /// When one cannot be written or read.
@@ -158,25 +159,25 @@ fn key(path: &Path) -> Result<Ed25519KeyPair, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::feed::events::SNAPSHOT;
+    use crate::feed::events::SNAPSHOT_ID_BYTES;
 
-    const HERE: &str = "https://tax.example/a";
+    const RECEIVER_URL: &str = "https://tax.example/a";
 
-    /// The state of version 0.2.0, in the middle of a feed.
+    /// Starts from a state file that version 0.2.0 wrote in the middle of a feed.
     #[test]
     fn earlier_state_continues_at_its_cursor_with_new_ids() {
         let folder = tempfile::tempdir().unwrap();
         let cursor = FeedCursor { revision: 9, ..FeedCursor::default() };
         let text = format!(r#"{{"feed": "tax", "cursor": "{}", "gone": false}}"#, cursor_text(Some(&cursor)));
         std::fs::write(folder.path().join(STATE), text).unwrap();
-        let mut state = State::open(folder.path(), "tax", HERE).unwrap();
+        let mut state = State::open(folder.path(), "tax", RECEIVER_URL).unwrap();
         assert_eq!((state.cursor(), state.is_gone()), (Some(cursor.clone()), false));
-        assert_eq!(state.snapshot().len(), 2 * SNAPSHOT);
+        assert_eq!(state.snapshot().len(), 2 * SNAPSHOT_ID_BYTES);
         state.accepted(Some(&cursor)).unwrap();
         let snapshot = state.snapshot().to_owned();
-        assert!(State::open(folder.path(), "tax", HERE).is_err(), "another command sends");
+        assert!(State::open(folder.path(), "tax", RECEIVER_URL).is_err(), "another command sends");
         drop(state);
-        let mut state = State::open(folder.path(), "tax", HERE).unwrap();
+        let mut state = State::open(folder.path(), "tax", RECEIVER_URL).unwrap();
         assert_eq!(
             (state.cursor(), state.snapshot()),
             (Some(cursor), &*snapshot),
@@ -185,7 +186,7 @@ mod tests {
         state.begin_snapshot().unwrap();
         assert_ne!(state.snapshot(), snapshot);
         drop(state);
-        assert!(State::open(folder.path(), "health", HERE).is_err(), "a folder has one feed");
+        assert!(State::open(folder.path(), "health", RECEIVER_URL).is_err(), "a folder has one feed");
     }
 
     #[test]
@@ -193,11 +194,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let open = |receiver| State::open(folder.path(), "tax", receiver).unwrap();
         let cursor = FeedCursor { revision: 9, ..FeedCursor::default() };
-        let mut state = open(HERE);
+        let mut state = open(RECEIVER_URL);
         state.accepted(Some(&cursor)).unwrap();
         state.gone().unwrap();
         drop(state);
-        assert!(open(HERE).is_gone());
+        assert!(open(RECEIVER_URL).is_gone());
         let moved = open("https://new.example/a");
         assert_eq!((moved.cursor(), moved.is_gone()), (None, false));
     }

@@ -1,4 +1,4 @@
-//! Forms a cluster of waiting nodes, as an operator would. For nodes on this machine.
+//! Bootstraps a cluster from freshly started nodes on this machine, using the same calls as an operator.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ pub use dancu_ui::readiness::{add, is_waiting, local_status, only, poll, ready};
 
 use super::fleet::Fleet;
 
-/// Forms a cluster of the fleet's processes: the central nodes form it, the others are added. Returns a client for each
-/// node once all serve linearizable reads.
+/// Bootstraps a cluster from the fleet's central nodes, then adds the provincial ones. Returns a client for each node once all of
+/// them serve linearizable reads.
 ///
 /// # Errors
-/// If one of them fails to do so; each step has the time `limit`.
+/// If a step fails. `limit` is the timeout for each step.
 pub async fn form(fleet: &mut Fleet, limit: Duration) -> Result<Vec<Client>, Failure> {
     let mut clients = Vec::new();
     for node in &mut fleet.nodes {
@@ -37,18 +37,18 @@ pub async fn form(fleet: &mut Fleet, limit: Duration) -> Result<Vec<Client>, Fai
     Ok(clients)
 }
 
-/// Gives an agency every permission, because development and tests need no purposes. Does nothing without TLS, where
-/// callers are not authenticated.
+/// Grants an agency every permission, because development and tests need no purpose restrictions. Does nothing without TLS,
+/// because callers are then not authenticated.
 ///
 /// # Errors
 /// If the cluster does not accept the policy.
 pub async fn license(node: &Client, agency_id: &str) -> Result<(), Failure> {
     let everything = everything("everything", "none: for development and tests");
-    Ok(give(node, agency_id, Vec::new(), everything).await?)
+    Ok(assign_policy(node, agency_id, Vec::new(), everything).await?)
 }
 
-/// Also permits the agency what "everything" does not include: exact statistics, and telling people who has seen their data. A
-/// cluster whose nodes do not all know these permissions yet stays as it is.
+/// Also grants the permissions that the policy "everything" lacks: exact statistics, and disclosing accesses to the person
+/// concerned. Does nothing if some nodes of the cluster do not support these permissions yet.
 ///
 /// # Errors
 /// As [`license`].
@@ -59,14 +59,15 @@ pub async fn license_further(node: &Client, agency_id: &str) -> Result<(), Failu
         operations: vec![Operation::Statistics.into(), Operation::DiscloseAccesses.into()],
         ..everything.clone()
     };
-    match give(node, agency_id, vec![everything.name], further).await {
+    match assign_policy(node, agency_id, vec![everything.name], further).await {
         Err(error) if error.reason() == ErrorReason::ClusterState => Ok(()),
         given => Ok(given?),
     }
 }
 
-/// Gives an agency this policy besides those with these names. Without TLS, where it needs none, nothing happens.
-async fn give(
+/// Stores `policy` and assigns it to the agency, along with the existing policies named in `policies`. Does nothing without TLS,
+/// because the agency then needs no policy.
+async fn assign_policy(
     node: &Client,
     agency_id: &str,
     mut policies: Vec<String>,
@@ -77,10 +78,10 @@ async fn give(
     }
     policies.push(policy.name.clone());
     let agency_id = agency_id.to_owned();
-    let agency = Agency { agency_id, policies, guesses_per_person: MANY_GUESSES, ..Agency::default() };
+    let agency = Agency { agency_id, policies, guesses_per_person: GUESS_BUDGET, ..Agency::default() };
     node.put_policy(policy).await?;
     node.put_agency(agency).await.map(drop)
 }
 
-/// The budget of wrong claims about one person for such an agency.
-const MANY_GUESSES: u32 = 1000;
+/// The guess budget of a development agency: how many failed verification attempts it may make per person.
+const GUESS_BUDGET: u32 = 1000;

@@ -1,8 +1,8 @@
-//! `dancu dev`: a whole cluster in one process on loopback, for developers of services.
+//! `dancu dev`: runs a whole cluster in one process on loopback, for developers of client services.
 //!
-//! Three central nodes and a provincial one, each with its own folder, listeners, stores and certificates, exactly as
-//! on four machines. The data stays in the folder, and the next start continues with it. The ports must stay the same,
-//! because the nodes store each other's addresses.
+//! The cluster has three central nodes and one provincial node. Each has its own data directory, listeners, stores and
+//! certificates, exactly as on four machines. The data persists across restarts. The ports must stay the same, because the nodes
+//! store each other's addresses.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -30,22 +30,22 @@ const NODES: [(&str, Role); 4] = [
     ("province-1", Role::Provincial),
 ];
 
-/// Distance from a node's client port to its peer port, and from that to its HTTP port.
+/// Offset from a node's client port to its peer port, and from its peer port to its HTTP port.
 const PORT_STEP: u16 = 100;
 
 /// Default client port of the first node.
 const BASE_PORT: u16 = 7001;
 
-/// The file in the data folder with the base port of the cluster.
+/// The file in the data directory that stores the cluster's base port.
 const PORT_FILE: &str = "base-port";
 
-/// The folder in the data folder with the authorities and all certificates.
+/// The subdirectory of the data directory that holds the CAs and all certificates.
 const CERTIFICATES: &str = "certs";
 
-/// The agency with a certificate. More can be made: `dancu certs issue --folder DATA/certs agency ID`.
+/// The agency that gets a certificate by default. To add others, run `dancu certs issue --folder DATA/certs agency ID`.
 const AGENCY: &str = "dancu-dev";
 
-/// Time limit for the cluster to be ready.
+/// Timeout for the cluster to become ready.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Options of the cluster.
@@ -66,7 +66,7 @@ pub struct Args {
 /// Runs the cluster until Ctrl-C.
 ///
 /// # Errors
-/// A fault if a port is in use or the folder cannot be used; unavailable if no leader is found.
+/// A fault if a port is in use or the directory cannot be used; unavailable if no leader is found.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let log = LogConfig { level: args.log.clone(), ..LogConfig::default() };
     telemetry::init(&log).map_err(Failure::input)?;
@@ -74,18 +74,18 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     tokio::pin!(stopping);
     let begun = Instant::now();
     let base_port = base_port(&args)?;
-    // The printed paths must work in other folders too.
+    // The printed paths must also work from other working directories.
     let data = std::path::absolute(&args.data).map_err(|e| file_failure("use", &args.data, &e))?;
     let issuer = Issuer::of(&data.join(CERTIFICATES), AGENCY).map_err(Failure::fault)?;
     let configs = (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, base_port + i, node));
     let dev = Dev { configs: configs.collect::<Result<_, _>>()?, issuer, data: &data };
-    have_their_ports(&dev.configs)?;
+    check_ports_are_free(&dev.configs)?;
     let mut nodes = try_join_all(dev.configs.iter().cloned().map(Serving::start)).await?;
     let outcome = tokio::select! {
         outcome = dev.serve(&mut nodes, (begun, output)) => outcome,
         signalled = &mut stopping => signalled,
     };
-    join_all(nodes.into_iter().map(Serving::stop_with_all)).await;
+    join_all(nodes.into_iter().map(Serving::stop_without_transfer)).await;
     outcome?;
     let remark = format!("stopped; the data stays in {}", data.display());
     output.remark(remark).map(|()| ExitCode::SUCCESS)
@@ -116,7 +116,8 @@ impl Dev<'_> {
             },
             || self.welcome(seconds),
         )?;
-        let (failure, _, _) = select_all(nodes.iter_mut().map(|node| Box::pin(node.broken()))).await;
+        let (failure, _, _) =
+            select_all(nodes.iter_mut().map(|node| Box::pin(node.wait_for_failure()))).await;
         Err(failure)
     }
 
@@ -125,7 +126,7 @@ impl Dev<'_> {
         let client = |config: &NodeConfig| bootstrap::only(&address(config), &self.issuer.certificates);
         let clients = self.configs.iter().map(client).collect::<Result<Vec<_>, _>>()?;
         if bootstrap::is_waiting(&clients[0]).await? {
-            keep_base_port(self.data, self.configs[0].client_listen.port())?;
+            save_base_port(self.data, self.configs[0].client_listen.port())?;
             let central = self.configs.iter().filter(|config| config.role == Role::Central);
             clients[0].init(central.map(|config| config.peer_listen.to_string()).collect()).await?;
         }
@@ -172,8 +173,8 @@ impl Dev<'_> {
     }
 }
 
-/// Checks that the ports are free: a second cluster needs other ports and another folder.
-fn have_their_ports(configs: &[NodeConfig]) -> Result<(), Failure> {
+/// Checks that the ports are free. If they are not, the error explains how to start a second cluster.
+fn check_ports_are_free(configs: &[NodeConfig]) -> Result<(), Failure> {
     let listen =
         |config: &NodeConfig| [Some(config.client_listen), Some(config.peer_listen), config.http_listen];
     for address in configs.iter().flat_map(listen).flatten() {
@@ -188,7 +189,7 @@ fn have_their_ports(configs: &[NodeConfig]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The base port: the one of the existing cluster, or the requested one.
+/// Returns the base port of the existing cluster, or the requested port for a new cluster.
 fn base_port(args: &Args) -> Result<u16, Failure> {
     let Ok(text) = std::fs::read_to_string(args.data.join(PORT_FILE)) else {
         return Ok(args.base_port.unwrap_or(BASE_PORT));
@@ -208,12 +209,12 @@ fn base_port(args: &Args) -> Result<u16, Failure> {
     }
 }
 
-fn keep_base_port(data: &Path, port: u16) -> Result<(), Failure> {
+fn save_base_port(data: &Path, port: u16) -> Result<(), Failure> {
     let file = data.join(PORT_FILE);
     std::fs::write(&file, format!("{port}\n")).map_err(|e| file_failure("write", &file, &e))
 }
 
-/// A node's configuration; `port` is its client port.
+/// Builds a node's configuration. `port` is its client port.
 fn config(
     data: &Path,
     issuer: &Issuer,

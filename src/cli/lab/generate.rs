@@ -1,5 +1,6 @@
-//! `dancu generate`: a synthetic population as NDJSON, one person per line. As in real files, some of them are in NFD.
-//! Only one line is in memory at a time.
+//! `dancu generate`: writes a synthetic population as NDJSON, one person per line.
+//!
+//! As in real files, some records are in Unicode NFD. The output is streamed, so only one line is in memory at a time.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};

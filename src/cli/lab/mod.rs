@@ -1,10 +1,13 @@
-//! Test clusters and synthetic people. Nodes do not use this code, but it is part of every build, because developers
-//! use `dancu dev` from the package.
+//! Local test clusters and synthetic data. Nodes do not use this code, but every build includes it, because developers run
+//! `dancu dev` from the released package.
 //!
 //! ```text
-//! dev        a whole cluster in this process          fleet       node processes, for the demo, the benchmarks and the tests
-//! demo       demonstrates fault tolerance            bootstrap   forms a cluster of them
-//! bench      load and resource usage                 generate    a synthetic population as NDJSON
+//! dev        runs a whole cluster in this process
+//! demo       demonstrates features and fault tolerance
+//! bench      measures throughput, latency and resource usage
+//! generate   writes a synthetic population as NDJSON
+//! fleet      manages node processes for the demo, the benchmarks and the tests
+//! bootstrap  forms a cluster from such processes
 //! ```
 
 pub mod bench;
@@ -20,8 +23,8 @@ use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use tempfile::TempDir;
 
-/// The folder for the files of node processes, made if it is missing; without a given one a temporary one, which is deleted when
-/// its owner is dropped.
+/// Returns the directory for the files of node processes, creating it if necessary. If none is given, creates a temporary
+/// directory, which is deleted when the returned `TempDir` is dropped.
 fn folder(given: Option<&Path>) -> Result<(PathBuf, Option<TempDir>), Failure> {
     if let Some(given) = given {
         std::fs::create_dir_all(given).map_err(|error| file_failure("make", given, &error))?;

@@ -1,16 +1,18 @@
-//! `dancu load`: makes the first node of a cluster from files of people, without a running cluster.
+//! `dancu load`: an offline bulk load. It builds the first node of a new cluster from files of people, without a running cluster.
 //!
 //! ```text
-//! plan      the inputs: an interrupted load only continues with the same files
-//! reading   files -> rows -> parts of the register, on all processors
-//! contest   people who may conflict: the rules decide in the order of the files
+//! plan       records the inputs, so that an interrupted load resumes only with the same files
+//! reading    converts the rows to parts (batches of records on disk), on all CPUs
+//! conflicts  applies the registry's rules, in input order, to rows that may conflict
 //! ```
 //!
-//! Files are read, people checked and rejects listed by the same code as in `dancu import`. Until the node is complete,
-//! the work is in the subfolder `unfinished` of the data folder, on which no node starts. If the command is killed, the
-//! next run continues after the last complete part, or rebuilds the state from complete parts.
+//! Reading files, validating people and reporting rejected rows use the same code as `dancu import`.
+//!
+//! Until the node is complete, the intermediate files are in the subdirectory `unfinished` of the data directory, and a node
+//! refuses to start on that data directory. If the command is killed, the next run resumes after the last complete part, or
+//! rebuilds the state from the complete parts.
 
-mod contest;
+mod conflicts;
 mod plan;
 mod reading;
 #[cfg(test)]
@@ -37,7 +39,7 @@ use dancu_ui::json::joined;
 use dancu_ui::output::{Output, grouped, paragraphs, yes_or_no};
 use serde_json::json;
 
-use self::contest::Contest;
+use self::conflicts::ConflictResolver;
 use self::plan::Plan;
 use super::recover::next_steps;
 
@@ -73,7 +75,7 @@ struct Load {
     agency: String,
 }
 
-/// The configuration of the first node of a new cluster, with another data folder if one is given.
+/// Loads the configuration of the first node of a new cluster. `folder` overrides its data directory.
 ///
 /// # Errors
 /// When it cannot be read, or the node is not central.
@@ -86,10 +88,10 @@ pub fn first_node(file: &Path, folder: Option<PathBuf>) -> Result<NodeConfig, Fa
     Ok(NodeConfig { data_dir: folder.unwrap_or(config.data_dir), ..config })
 }
 
-/// Loads the people; 0 if all are in the register, 1 if some were rejected.
+/// Loads the people; exit code 0 if all are in the registry, 1 if some were rejected.
 ///
 /// # Errors
-/// See [`Failure`]. The same command continues.
+/// See [`Failure`]. Rerunning the command resumes the load.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { files, config, into, mapping, rejects, agency } = args;
     let config = first_node(&config, into)?;
@@ -119,7 +121,7 @@ impl Load {
         let building = machine::blocking(move || self.build()).await;
         let (tally, folder) = building.map_err(Failure::fault)??;
         let incomplete =
-            |why: StorageError| format!("{why}\nThe load is not complete. Mend that, and {AGAIN}");
+            |why: StorageError| format!("{why}\nThe load is not complete. Mend that, and {RESUME_HINT}");
         let node = recovery::found(&config, folder).await.map_err(|why| Failure::Fault(incomplete(why)))?;
         Ok((tally, node))
     }
@@ -157,7 +159,7 @@ impl Load {
         let merged = loader.merge(&parts).map_err(failure)?;
         tally.does("making the state");
         let building = loader.build(data, &parts, merged).map_err(failure)?;
-        Contest::new(building, &loader, &parts, &files).decide(&mut tally)?;
+        ConflictResolver::new(building, &loader, &parts, &files).decide(&mut tally)?;
         tally.finish(&sources)?;
         Ok((tally, folder))
     }
@@ -170,35 +172,36 @@ impl Load {
     }
 }
 
-/// The advice after a disk fault.
-const AGAIN: &str = "run the same command again to continue";
+/// The hint that is shown after a disk error.
+const RESUME_HINT: &str = "run the same command again to continue";
 
-/// The failure for a disk fault, with the advice to continue.
+/// Converts a storage error to a failure. For disk errors, the message explains how to resume.
 fn failure(error: StorageError) -> Failure {
     match error {
         StorageError::Folder { .. } | StorageError::Keys { .. } => Failure::Input(error.to_string()),
         StorageError::Full { action, path } => Failure::Fault(format!(
-            "the disk is full: cannot {action} {}. Make room, and {AGAIN}",
+            "the disk is full: cannot {action} {}. Make room, and {RESUME_HINT}",
             path.display()
         )),
-        StorageError::Io { action, path, source } => {
-            Failure::Fault(format!("cannot {action} {}: {source}. Mend that, and {AGAIN}", path.display()))
-        }
+        StorageError::Io { action, path, source } => Failure::Fault(format!(
+            "cannot {action} {}: {source}. Mend that, and {RESUME_HINT}",
+            path.display()
+        )),
         StorageError::Rocks { action, path, source } => Failure::Fault(format!(
-            "RocksDB cannot {action} {}: {source}. Check the disk, and {AGAIN}",
+            "RocksDB cannot {action} {}: {source}. Check the disk, and {RESUME_HINT}",
             path.display()
         )),
         error => Failure::Fault(error.to_string()),
     }
 }
 
-/// A file, for lists of rejects.
+/// What is needed to report the rejected rows of an input file.
 struct LoadedFile {
-    /// Its name; empty if it is the only one.
+    /// The file name; empty if there is only one input.
     name: String,
     /// The converter for its rows.
     reader: Arc<Reader>,
-    /// The way to read it again; only for a table that can be.
+    /// The job with which to re-read the file; `None` unless the file is a table that can be read twice.
     table: Option<Job>,
 }
 

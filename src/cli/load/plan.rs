@@ -1,4 +1,4 @@
-//! Stores the inputs of a load, so that an interrupted one only continues with the same inputs.
+//! Records the inputs of a bulk load, so that an interrupted load resumes only with the same inputs.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -17,10 +17,10 @@ use serde::{Deserialize, Serialize};
 
 use super::failure;
 
-/// The versions of the format of parts and of the rules. Parts of other versions are built again.
-const MAKING: (u32, u32) = (1, HIGHEST);
+/// The version of the part file format and the cluster version of the rules. Parts from other versions are rebuilt.
+const VERSIONS: (u32, u32) = (1, HIGHEST);
 
-/// The file in the folder of the load.
+/// Name of the plan file in the load's working directory.
 const PLAN: &str = "plan.json";
 
 /// The inputs of a load.
@@ -32,27 +32,27 @@ pub struct Plan {
     agency: String,
 }
 
-/// A file at the start of the load.
+/// An input file, as it was when the load started.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Input {
     path: PathBuf,
-    /// Length in bytes and time of the last change; `None` for input that can be read only once.
+    /// Length in bytes and modification time (seconds, nanoseconds); `None` for input that can be read only once.
     state: Option<(u64, i64, i64)>,
 }
 
 /// The plan as stored by the first run.
 #[derive(Serialize, Deserialize)]
-struct Kept {
+struct StoredPlan {
     plan: Plan,
     time_ms: u64,
     request_id: String,
 }
 
 impl Plan {
-    /// The plan for these files.
+    /// Creates the plan for these files.
     ///
     /// # Errors
-    /// If the metadata of one cannot be read.
+    /// If the metadata of a file cannot be read.
     pub fn of(files: &[PathBuf], mapping: Option<&Path>, agency: &str) -> Result<Self, Failure> {
         let input = |path: &PathBuf| {
             if path == Path::new("-") {
@@ -63,20 +63,21 @@ impl Plan {
             Ok(Input { path: fs::canonicalize(path).unwrap_or_else(|_| path.clone()), state })
         };
         Ok(Self {
-            making: MAKING,
+            making: VERSIONS,
             files: files.iter().map(input).collect::<Result<_, Failure>>()?,
             mapping: mapping.map(read_text).transpose()?.unwrap_or_default(),
             agency: agency.to_owned(),
         })
     }
 
-    /// The agency and the time for the records, as in the first run. `folder` has its parts.
+    /// Returns the agency and the timestamp for the new records. A resumed load gets the values of the first run, and a new load
+    /// stores its own. `folder` is the directory with the parts.
     ///
     /// # Errors
-    /// If the interrupted load had another plan, or no write can name the agency.
+    /// If the interrupted load had a different plan, or the agency id is not valid for a write.
     pub fn author(self, folder: &Path) -> Result<Author, Failure> {
         let path = folder.join(PLAN);
-        let kept = fs::read(&path).ok().and_then(|text| serde_json::from_slice::<Kept>(&text).ok());
+        let stored = fs::read(&path).ok().and_then(|text| serde_json::from_slice::<StoredPlan>(&text).ok());
         let context = |agency_id: &str, request_id: &str| RequestContext {
             agency_id: agency_id.to_owned(),
             request_id: request_id.to_owned(),
@@ -85,23 +86,23 @@ impl Plan {
         validate::context_for_write(&context(&self.agency, "load"))
             .map_err(|why| Failure::Input(format!("--agency: {}", why.detail)))?;
         let is_whole = self.files.iter().all(|file| file.state.is_some());
-        let kept = match kept.filter(|kept| is_whole && kept.plan.making == self.making) {
-            Some(kept) => {
-                self.goes_on(&kept.plan, folder)?;
-                kept
+        let stored = match stored.filter(|stored| is_whole && stored.plan.making == self.making) {
+            Some(stored) => {
+                self.check_resumable(&stored.plan, folder)?;
+                stored
             }
             None => {
-                begin_anew(folder)?;
-                let kept = Kept { plan: self, time_ms: now_ms(), request_id: request_id() };
-                let text = serde_json::to_vec(&kept).map_err(Failure::fault)?;
+                clear_directory(folder)?;
+                let stored = StoredPlan { plan: self, time_ms: now_ms(), request_id: request_id() };
+                let text = serde_json::to_vec(&stored).map_err(Failure::fault)?;
                 write_atomically(&path, &text).map_err(failure)?;
-                kept
+                stored
             }
         };
-        Ok(Author { context: context(&kept.plan.agency, &kept.request_id), time_ms: kept.time_ms })
+        Ok(Author { context: context(&stored.plan.agency, &stored.request_id), time_ms: stored.time_ms })
     }
 
-    fn goes_on(&self, before: &Self, folder: &Path) -> Result<(), Failure> {
+    fn check_resumable(&self, before: &Self, folder: &Path) -> Result<(), Failure> {
         let changed =
             self.files.iter().zip(&before.files).find(|(now, then)| now.path == then.path && now != then);
         let what = match changed {
@@ -117,8 +118,8 @@ impl Plan {
     }
 }
 
-/// Removes the files of another load.
-fn begin_anew(folder: &Path) -> Result<(), Failure> {
+/// Removes the files of an earlier load.
+fn clear_directory(folder: &Path) -> Result<(), Failure> {
     let failed = |e: std::io::Error| file_failure("empty", folder, &e);
     for file in fs::read_dir(folder).map_err(failed)? {
         fs::remove_file(file.map_err(failed)?.path()).map_err(failed)?;

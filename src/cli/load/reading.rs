@@ -1,4 +1,5 @@
-//! Reads the files on all processors: one thread reads the rows, the others convert them to parts of the register.
+//! Reads the input files of a bulk load. One thread reads the rows, and one worker per CPU converts batches of rows to parts:
+//! sets of files from which the state is built later.
 
 use std::io::{BufRead as _, BufReader, ErrorKind};
 use std::sync::Arc;
@@ -15,12 +16,12 @@ use parking_lot::Mutex;
 
 use super::{LoadedFile, failure};
 
-/// The most rows of a part.
-const ROWS: usize = if cfg!(test) { 7 } else { 50_000 };
-/// The most text of a part, in bytes. Each thread holds one part in memory, and two more are queued.
-const BYTES: usize = 64 << 20;
+/// Maximum number of rows in a part.
+const MAX_PART_ROWS: usize = if cfg!(test) { 7 } else { 50_000 };
+/// Maximum input size of a part, in bytes. Each worker holds one part in memory, and two more are queued.
+const MAX_PART_BYTES: usize = 64 << 20;
 
-/// The file with the rejects of a part, one JSON object per line.
+/// Extension of the file with a part's rejected rows, one JSON object per line.
 const REJECTS: &str = "rejects";
 
 /// The rows of a part.
@@ -69,7 +70,7 @@ pub fn read(loader: &Loader, sources: &mut [Source], tally: &Tally) -> Result<Ve
     Ok(parts)
 }
 
-/// Sends the rows of all files, and returns the existing parts.
+/// Sends the rows of all files to the workers. Skips and returns the parts that an earlier run completed.
 fn send(
     work: &Work<'_>,
     sources: &mut [Source],
@@ -100,7 +101,7 @@ fn send(
                     if count == 0 {
                         break;
                     }
-                    // Fails only if no thread is left, and then a thread reports the reason.
+                    // Fails only if all workers have exited, in which case one of them reports the reason.
                     let _sent = sender.send(Batch { number, first, input, rows });
                     count
                 }
@@ -113,10 +114,10 @@ fn send(
     Ok(there)
 }
 
-/// The next rows of a file for one part; empty at the end.
+/// Reads the rows for the next part. Returns no rows at the end of the file.
 fn batch(source: &mut Source) -> Result<Vec<Row>, Failure> {
     let (mut rows, mut bytes) = (Vec::new(), 0);
-    while rows.len() < ROWS && bytes < BYTES {
+    while rows.len() < MAX_PART_ROWS && bytes < MAX_PART_BYTES {
         let Some(row) = source.next_row()? else { break };
         bytes += row.bytes();
         rows.push(row);

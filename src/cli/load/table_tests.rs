@@ -1,4 +1,4 @@
-//! Loads of tables, and loads on a full disk.
+//! Tests bulk loads from CSV files and workbooks, and bulk loads on a full disk.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -12,7 +12,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
 use super::plan::Plan;
-use super::tests::{load_and_import, load_mapped, open, rivals};
+use super::tests::{conflicting_people, load_and_import, load_mapped, open};
 
 /// The columns of the table, with the path of each field in the JSON form.
 const COLUMNS: [(&str, &str); 10] = [
@@ -45,7 +45,7 @@ const MAPPING: &str = r#"
 "relations[0].kind" = "father"
 "#;
 
-/// The people as rows of a table, below its titles.
+/// Converts people to table rows, preceded by the column headers.
 fn rows(people: &[Value]) -> Vec<Vec<String>> {
     let cell =
         |person: &Value, path| person.pointer(path).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -56,7 +56,7 @@ fn rows(people: &[Value]) -> Vec<Vec<String>> {
 
 #[tokio::test]
 async fn tables_load_as_they_are_imported() {
-    let rows = rows(&rivals(&mut ChaCha8Rng::seed_from_u64(5), 150));
+    let rows = rows(&conflicting_people(&mut ChaCha8Rng::seed_from_u64(5), 150));
     let csv: String = rows.iter().map(|row| row.join(",") + "\n").collect();
     for (name, bytes) in [("people.csv", csv.into_bytes()), ("people.xlsx", workbook_of(&rows))] {
         let folder = tempfile::tempdir().unwrap();
@@ -64,7 +64,7 @@ async fn tables_load_as_they_are_imported() {
         fs::write(&file, bytes).unwrap();
         fs::write(&mapping, MAPPING).unwrap();
         let rejects = load_and_import(&file, Some(mapping), folder.path()).await;
-        // Also people who are rejected because of others are listed by column, with the format of the value.
+        // A row that is rejected because of another row is also reported with its column and the format of the value.
         let taken = rejects
             .iter()
             .find(|reject| reject.reason == "IDENTIFIER_TAKEN" && reject.field == "Số định danh");
@@ -72,7 +72,7 @@ async fn tables_load_as_they_are_imported() {
     }
 }
 
-/// Makes each write of a part's file of this kind fail because the disk is full, or ends that.
+/// With `is_full`, makes every write to a part file of this kind fail with a full disk. Otherwise removes the fault.
 fn fill(folder: &Path, kind: &str, is_full: bool) {
     for part in 0..20 {
         let file = |kind| folder.join(format!("{part:06}.{kind}"));
@@ -80,17 +80,17 @@ fn fill(folder: &Path, kind: &str, is_full: bool) {
         if is_full {
             symlink("/dev/full", file(kind)).unwrap();
         } else {
-            // A part that had nothing to write there is complete, and lacks the file now.
+            // A part that wrote nothing to this file was marked as complete, but now lacks the file.
             let _ = fs::remove_file(file("done"));
         }
     }
 }
 
 #[tokio::test]
-async fn load_on_a_full_disk_continues_when_there_is_room() {
+async fn load_resumes_after_disk_space_is_freed() {
     let folder = tempfile::tempdir().unwrap();
     let (file, data) = (folder.path().join("people.ndjson"), folder.path().join("data"));
-    let people = rivals(&mut ChaCha8Rng::seed_from_u64(9), 100);
+    let people = conflicting_people(&mut ChaCha8Rng::seed_from_u64(9), 100);
     fs::write(&file, people.iter().map(|person| format!("{person}\n")).collect::<String>()).unwrap();
     drop(DataDir::make(&data, "central-1").unwrap());
     let unfinished = data.join(UNFINISHED);

@@ -1,4 +1,5 @@
-//! Compares loads with imports of the same people, and kills loads. Tables and full disks: `table_tests.rs`.
+//! Tests that a bulk load gives the same result as an import, and that a killed load resumes. See `table_tests.rs` for tables and
+//! full disks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,14 +23,14 @@ use serde_json::{Value, json};
 
 use super::*;
 
-/// People who conflict: they share a few names, numbers and households, and some rows contain no person.
-pub(super) fn rivals(random: &mut ChaCha8Rng, count: usize) -> Vec<Value> {
+/// Generates people who conflict, because they share a few names, numbers and households. Some rows are invalid.
+pub(super) fn conflicting_people(random: &mut ChaCha8Rng, count: usize) -> Vec<Value> {
     let mut people: Vec<Value> = Vec::new();
     while people.len() < count {
         if random.random_ratio(1, 12) && !people.is_empty() {
             // The same person again, sometimes with fewer fields.
             let mut again = people[random.random_range(0..people.len())].clone();
-            // An import finds duplicates before it finds birth dates in the future.
+            // Skip birth dates in the future: an import would report the duplicate before the invalid date.
             if again["birth_date"].as_str().is_some_and(|date| date.starts_with('2')) {
                 continue;
             }
@@ -86,7 +87,7 @@ async fn load(files: Vec<PathBuf>, folder: &Path) -> Result<(Tally, Recovered), 
     load_mapped(files, None, folder).await
 }
 
-/// The same with the mapping of tables.
+/// Like `load`, but with an optional column mapping for tables.
 pub(super) async fn load_mapped(
     files: Vec<PathBuf>,
     mapping: Option<PathBuf>,
@@ -100,8 +101,8 @@ pub(super) fn open(data: &Path) -> StateStore {
     StateStore::open(data, &StateOptions::default(), Arc::new(())).unwrap()
 }
 
-/// Imports a file, with its chunks as the commands of a log. Returns the people, and the rejection for each line that
-/// added none; `None` for an existing person.
+/// Imports a file by applying each chunk as a log entry. Returns the resulting state, and the rejection for each line that added
+/// no person. The rejection is `None` if the person already existed.
 fn imported(
     file: &Path,
     mapping: Option<PathBuf>,
@@ -145,8 +146,8 @@ fn imported(
     (listing(&state), refused)
 }
 
-/// Loads and imports a file into a folder, and checks that both make the same register and reject the same people. Returns the
-/// rejects.
+/// Both loads and imports a file, and checks that the two produce the same registry and reject the same rows. Returns the
+/// rejected rows.
 pub(super) async fn load_and_import(file: &Path, mapping: Option<PathBuf>, folder: &Path) -> Vec<Reject> {
     let (expected, refused) = imported(file, mapping.clone(), &folder.join("imported"));
     let (tally, node) = load_mapped(vec![file.to_owned()], mapping, folder).await.unwrap();
@@ -177,7 +178,7 @@ async fn load_equals_import() {
     for seed in 0..8 {
         println!("seed {seed}");
         let folder = tempfile::tempdir().unwrap();
-        let people = rivals(&mut ChaCha8Rng::seed_from_u64(seed), 150);
+        let people = conflicting_people(&mut ChaCha8Rng::seed_from_u64(seed), 150);
         let file = folder.path().join("people.ndjson");
         std::fs::write(&file, people.iter().map(|person| format!("{person}\n")).collect::<String>()).unwrap();
         load_and_import(&file, None, folder.path()).await;
@@ -187,7 +188,7 @@ async fn load_equals_import() {
 #[tokio::test]
 async fn several_files_make_one_register_and_rejects_name_their_file() {
     let folder = tempfile::tempdir().unwrap();
-    let people = rivals(&mut ChaCha8Rng::seed_from_u64(1), 90);
+    let people = conflicting_people(&mut ChaCha8Rng::seed_from_u64(1), 90);
     let files = people.chunks(31).enumerate().map(|(number, people)| {
         let file = folder.path().join(format!("{number}.ndjson"));
         std::fs::write(&file, people.iter().map(|person| format!("{person}\n")).collect::<String>()).unwrap();
@@ -207,10 +208,10 @@ async fn several_files_make_one_register_and_rejects_name_their_file() {
     }
 }
 
-/// The variable with the folder of a load that is killed.
+/// The environment variable that passes the directory to the child process.
 const FOLDER: &str = "DANCU_LOAD_FOLDER";
 
-/// Does nothing, unless the test that kills loads started it.
+/// The child process of `load_killed_at_any_point_completes_when_run_again`. Does nothing when run on its own.
 #[tokio::test]
 async fn loads_a_file() {
     let Ok(folder) = std::env::var(FOLDER) else { return };
@@ -228,7 +229,7 @@ async fn load_killed_at_any_point_completes_when_run_again() {
         Failpoint::FolderDoomed,
     ];
     let folder = tempfile::tempdir().unwrap();
-    let people = rivals(&mut ChaCha8Rng::seed_from_u64(3), 20);
+    let people = conflicting_people(&mut ChaCha8Rng::seed_from_u64(3), 20);
     let text: String = people.iter().map(|person| format!("{person}\n")).collect();
     let mut expected = None;
     let mut kills = 0;

@@ -1,5 +1,7 @@
-//! `dancu policy apply` and `delete`: shows the changes in files, and applies them atomically. The words of the files are the enum names
-//! of protobuf in lower case, without prefix.
+//! `dancu policy apply` and `delete`: shows how the requested policies differ from the cluster's, and applies the changes
+//! atomically.
+//!
+//! Policy files spell enum values as the protobuf names in lower case, without the prefix.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -45,19 +47,19 @@ pub struct Delete {
     check: bool,
 }
 
-/// Applies the items in files.
+/// Applies the procedures, policies and agencies in the files.
 ///
 /// # Errors
-/// See [`Failure`]; nothing is changed then.
+/// See [`Failure`]. Nothing is changed in that case.
 pub async fn apply(args: Apply, output: &Output) -> Result<ExitCode, Failure> {
-    let mut asked = ApplyPoliciesRequest::default();
+    let mut request = ApplyPoliciesRequest::default();
     for file in &args.files {
         let (procedures, policies, agencies) = read_toml::<File>(file)?.parts()?;
-        asked.procedures.extend(procedures);
-        asked.policies.extend(policies);
-        asked.agencies.extend(agencies);
+        request.procedures.extend(procedures);
+        request.policies.extend(policies);
+        request.agencies.extend(agencies);
     }
-    make(&args.connect.client()?, asked, args.check, output).await
+    diff_and_apply(&args.connect.client()?, request, args.check, output).await
 }
 
 /// Deletes policies.
@@ -66,27 +68,27 @@ pub async fn apply(args: Apply, output: &Output) -> Result<ExitCode, Failure> {
 /// As [`apply`], and if a policy does not exist.
 pub async fn delete(args: Delete, output: &Output) -> Result<ExitCode, Failure> {
     let client = args.connect.client()?;
-    let held = client.read_policies().await?;
-    let is_held = |name: &&String| held.policies.iter().any(|policy| policy.name == **name);
-    if let Some(name) = args.policies.iter().find(|name| !is_held(name)) {
+    let current = client.read_policies().await?;
+    let exists = |name: &&String| current.policies.iter().any(|policy| policy.name == **name);
+    if let Some(name) = args.policies.iter().find(|name| !exists(name)) {
         return Err(Failure::Input(format!("there is no policy {name}: `dancu policy show` lists them")));
     }
-    let asked = ApplyPoliciesRequest { deleted_policies: args.policies, ..ApplyPoliciesRequest::default() };
-    make(&client, asked, args.check, output).await
+    let request = ApplyPoliciesRequest { deleted_policies: args.policies, ..ApplyPoliciesRequest::default() };
+    diff_and_apply(&client, request, args.check, output).await
 }
 
-async fn make(
+async fn diff_and_apply(
     client: &Client,
-    asked: ApplyPoliciesRequest,
+    request: ApplyPoliciesRequest,
     only_check: bool,
     output: &Output,
 ) -> Result<ExitCode, Failure> {
-    let held = client.read_policies().await?;
-    let rows = change::all(&policies_of(&held), &asked)
+    let current = client.read_policies().await?;
+    let rows = change::all(&policies_of(&current), &request)
         .map_err(|why| Failure::Input(format!("{}. Nothing was changed ({})", why.detail, why.field)))?;
-    let changes = changes(&held, &rows);
+    let changes = changes(&current, &rows);
     if !only_check {
-        send(client, asked).await?;
+        send(client, request).await?;
     }
     let (put, changed) = (rows.len(), changes.len());
     let json = |(what, how): &(String, String)| json!({ "what": what, "change": how });
@@ -107,46 +109,47 @@ async fn make(
     )
 }
 
-/// Applies all changes atomically. A cluster during an upgrade may not support that: then they are applied one by one.
-async fn send(client: &Client, asked: ApplyPoliciesRequest) -> Result<(), ClientError> {
-    let outcome = client.apply_policies(asked.clone()).await;
+/// Applies all changes atomically. Falls back to applying them one by one if the cluster is being upgraded and does not support
+/// atomic changes yet.
+async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), ClientError> {
+    let outcome = client.apply_policies(request.clone()).await;
     let is_unknown = |error: &ClientError| {
         error.code() == tonic::Code::Unimplemented || error.reason() == ErrorReason::ClusterState
     };
     match outcome {
-        Err(error) if is_unknown(&error) && asked.deleted_policies.is_empty() => {}
+        Err(error) if is_unknown(&error) && request.deleted_policies.is_empty() => {}
         outcome => return outcome.map(drop),
     }
-    for procedure in asked.procedures {
+    for procedure in request.procedures {
         client.put_procedure(procedure).await?;
     }
-    for policy in asked.policies {
+    for policy in request.policies {
         client.put_policy(policy).await?;
     }
-    for agency in asked.agencies {
+    for agency in request.agencies {
         client.put_agency(agency).await?;
     }
     Ok(())
 }
 
 /// The existing items, as rows.
-fn rows_of(held: &ReadPoliciesResponse) -> impl Iterator<Item = Row> {
-    let procedures = held.procedures.iter().cloned().map(Row::Procedure);
-    let policies = held.policies.iter().cloned().map(Row::Policy);
-    procedures.chain(policies).chain(held.agencies.iter().cloned().map(Row::Agency))
+fn rows_of(current: &ReadPoliciesResponse) -> impl Iterator<Item = Row> {
+    let procedures = current.procedures.iter().cloned().map(Row::Procedure);
+    let policies = current.policies.iter().cloned().map(Row::Policy);
+    procedures.chain(policies).chain(current.agencies.iter().cloned().map(Row::Agency))
 }
 
-/// The existing items, in the form that the rules use.
-fn policies_of(held: &ReadPoliciesResponse) -> Policies {
-    rows_of(held).fold(Policies::default(), |all, row| all.with(&PolicyRow { row: Some(row) }))
+/// Converts the existing items to the form that the domain rules use.
+fn policies_of(current: &ReadPoliciesResponse) -> Policies {
+    rows_of(current).fold(Policies::default(), |all, row| all.with(&PolicyRow { row: Some(row) }))
 }
 
-/// The rows that differ from the existing ones, with the differences.
-fn changes(held: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> Vec<(String, String)> {
-    let held: BTreeMap<String, Value> = rows_of(held).filter_map(|row| told(&row)).collect();
+/// Returns the name of each row that differs from the existing one, with a description of the difference.
+fn changes(current: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> Vec<(String, String)> {
+    let current: BTreeMap<String, Value> = rows_of(current).filter_map(|row| describe(&row)).collect();
     let change = |row: &Row| {
-        let (what, after) = told(row)?;
-        let how = match held.get(&what) {
+        let (what, after) = describe(row)?;
+        let how = match current.get(&what) {
             _ if matches!(row, Row::Policy(policy) if is_deleted(policy)) => "deleted".to_owned(),
             None => "new".to_owned(),
             Some(before) => Some(difference(before, &after)).filter(|how| !how.is_empty())?,
@@ -156,8 +159,8 @@ fn changes(held: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> Vec<
     rows.values().filter_map(change).collect()
 }
 
-/// The name and the content of a row.
-fn told(row: &Row) -> Option<(String, Value)> {
+/// Returns the display name and the JSON content of a row.
+fn describe(row: &Row) -> Option<(String, Value)> {
     match row {
         Row::Agency(agency) => Some((format!("agency {}", agency.agency_id), agency_json(agency))),
         Row::Policy(policy) => Some((format!("policy {}", policy.name), policy_json(policy))),
@@ -212,22 +215,23 @@ mod tests {
             policies: policies.iter().map(|name| (*name).to_owned()).collect(),
             ..Agency::default()
         };
-        let held = ReadPoliciesResponse {
+        let current = ReadPoliciesResponse {
             policies: vec![everything("a", "law"), everything("b", "law")],
             agencies: vec![bank(&["a"])],
             ..ReadPoliciesResponse::default()
         };
-        let asked = ApplyPoliciesRequest {
+        let request = ApplyPoliciesRequest {
             policies: vec![everything("a", "law"), everything("c", "law")],
             agencies: vec![bank(&["a", "c"])],
             deleted_policies: vec!["b".into()],
             ..ApplyPoliciesRequest::default()
         };
-        let rows = change::all(&policies_of(&held), &asked).unwrap();
-        let told = changes(&held, &rows);
-        let told: Vec<(&str, &str)> = told.iter().map(|(what, how)| (what.as_str(), how.as_str())).collect();
+        let rows = change::all(&policies_of(&current), &request).unwrap();
+        let changed = changes(&current, &rows);
+        let changed: Vec<(&str, &str)> =
+            changed.iter().map(|(what, how)| (what.as_str(), how.as_str())).collect();
         let expected =
             [("agency BANK01", "policies: a → a, c"), ("policy b", "deleted"), ("policy c", "new")];
-        assert_eq!(told, expected);
+        assert_eq!(changed, expected);
     }
 }

@@ -1,10 +1,12 @@
 //! `dancu policy`: manages access control.
 //!
 //! ```text
-//! apply     applies files              show      all items, or one agency in words
-//! delete    unused policies
-//! explain   an access decision         suspend, resume   an agency
-//! lift      resets an agency's wrong claims about a person
+//! apply            applies the procedures, policies and agencies in TOML files
+//! delete           deletes unused policies
+//! show             shows all items, or describes one agency's permissions
+//! explain          explains an access decision
+//! suspend, resume  suspends an agency, or ends the suspension
+//! lift             resets an agency's failed verification attempts for a person
 //! ```
 
 mod file;
@@ -149,33 +151,33 @@ async fn explain(asked: Explain, output: &Output) -> Result<ExitCode, Failure> {
         write: fields(&asked.write, "--write", true)?,
         operations: operations(&asked.operations, "--do")?,
     };
-    let told = match asked.of {
+    let explanation = match asked.of {
         Some(_) => client.explain_of(request).await?,
         None => client.explain(request).await?,
     };
-    output.result(|| told_json(&told), || told_text(&told))?;
-    Ok(yes_or_no(told.permitted))
+    output.result(|| explanation_json(&explanation), || explanation_text(&explanation))?;
+    Ok(yes_or_no(explanation.permitted))
 }
 
-fn reason(told: &ExplainResponse) -> &'static str {
-    dancu_proto::error::reason_name(told.reason())
+fn reason(explanation: &ExplainResponse) -> &'static str {
+    dancu_proto::error::reason_name(explanation.reason())
 }
 
-fn told_json(told: &ExplainResponse) -> Value {
-    let reason = if told.permitted { "" } else { reason(told) };
-    let steps: Vec<Value> = told.steps.iter().map(whole).collect();
-    json!({ "permitted": told.permitted, "reason": reason, "steps": steps })
+fn explanation_json(explanation: &ExplainResponse) -> Value {
+    let reason = if explanation.permitted { "" } else { reason(explanation) };
+    let steps: Vec<Value> = explanation.steps.iter().map(whole).collect();
+    json!({ "permitted": explanation.permitted, "reason": reason, "steps": steps })
 }
 
-/// The checks as a table, and the result.
-pub fn told_text(told: &ExplainResponse) -> String {
-    let rows = told.steps.iter().map(|step| {
+/// Formats the checks as a table, followed by the decision.
+pub fn explanation_text(explanation: &ExplainResponse) -> String {
+    let rows = explanation.steps.iter().map(|step| {
         let passes = if step.passes { "yes" } else { "no" };
         vec![step.what.clone(), passes.to_owned(), step.because.clone()]
     });
-    let verdict = match told.permitted {
+    let verdict = match explanation.permitted {
         true => "the call would pass; checks that depend on the person are not included".to_owned(),
-        false => format!("the call would be refused: {}", reason(told)),
+        false => format!("the call would be refused: {}", reason(explanation)),
     };
     format!("{}\n{verdict}", table(&["what", "passes", "because"], rows.collect()))
 }

@@ -1,5 +1,5 @@
-//! Reads the state of stopped nodes: from configurations and data folders on this machine, and from the output of `look
-//! --json` on others.
+//! Reads the state of stopped nodes for `dancu recover`. Local nodes are read from their configuration or data directory, and
+//! remote ones from the saved output of `dancu recover look --json`.
 
 use std::path::{Path, PathBuf};
 
@@ -36,7 +36,7 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// The configuration, or the part of it that follows from the folder.
+    /// Loads the node's configuration. If only a data directory is given, derives a minimal configuration from it.
     ///
     /// # Errors
     /// If neither is given, or one cannot be read.
@@ -60,7 +60,7 @@ impl Folder {
 /// A file written by `look --json`.
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Written {
+enum LookOutput {
     Several { nodes: Vec<Found> },
     One(Box<Found>),
 }
@@ -76,13 +76,13 @@ impl Nodes {
             found.push(read_state(self.folder.settings()?).await?.found());
         }
         for place in &self.places {
-            found.extend(at(place).await?);
+            found.extend(read_path(place).await?);
         }
         Ok(found)
     }
 }
 
-async fn at(place: &Path) -> Result<Vec<Found>, Failure> {
+async fn read_path(place: &Path) -> Result<Vec<Found>, Failure> {
     let (path, none) = (Some(place.to_owned()), None);
     if place.is_dir() {
         return Ok(vec![read_state(Folder { data_dir: path, config: none }.settings()?).await?.found()]);
@@ -92,8 +92,8 @@ async fn at(place: &Path) -> Result<Vec<Found>, Failure> {
         return Ok(vec![read_state(Folder { data_dir: none, config: path }.settings()?).await?.found()]);
     }
     match serde_json::from_str(&text) {
-        Ok(Written::Several { nodes }) => Ok(nodes),
-        Ok(Written::One(node)) => Ok(vec![*node]),
+        Ok(LookOutput::Several { nodes }) => Ok(nodes),
+        Ok(LookOutput::One(node)) => Ok(vec![*node]),
         Err(_) => Err(Failure::Input(format!(
             "{} is not what `dancu recover look --json` writes. Name a configuration, a data folder or such a file",
             place.display()
@@ -101,12 +101,12 @@ async fn at(place: &Path) -> Result<Vec<Found>, Failure> {
     }
 }
 
-/// An entry, as text.
+/// Formats a log position as its index and term.
 pub fn place(place: Option<Place>) -> String {
     place.map_or("none".to_owned(), |place| format!("{} of term {}", grouped(place.index), place.term))
 }
 
-/// One node in detail.
+/// Formats the state of one node in detail.
 pub fn one(node: &Found) -> String {
     let uncertain = match node.uncertain_entries {
         0 => "all were committed".to_owned(),
@@ -138,7 +138,8 @@ pub fn one(node: &Found) -> String {
     table(&["", ""], rows)
 }
 
-/// Several nodes, with a last column. The tables on disk are behind the log, which has the later writes.
+/// Formats several nodes as a table, with an extra column whose header is `last`. The number of people comes from the state on
+/// disk, which may lag behind the log.
 pub fn several<'a>(last: &str, nodes: impl Iterator<Item = (&'a Found, String)>) -> String {
     let row = |(node, text): (&Found, String)| {
         vec![

@@ -1,4 +1,5 @@
-//! Prints the plan of a recovery: the first node, the nodes that join, and the commands in order.
+//! Formats the plan of a recovery: the node that starts the new cluster, the nodes that join it, and the commands to run, in
+//! order.
 
 use dancu_node::raft::recovery::{Fate, Found, Plan};
 use dancu_ui::output::grouped;
@@ -9,7 +10,7 @@ use super::nodes::several;
 /// The path of a node's configuration in the packages.
 const CONFIG: &str = "/etc/dancu/node.toml";
 
-/// Runs a command as the user of the node, who must be able to read the files afterwards.
+/// Prefix that runs a command as the node's system user, who must be able to read the files afterwards.
 const AS_NODE: &str = "runuser -u dancu --";
 
 /// A command, and the machine on which to run it.
@@ -20,7 +21,7 @@ struct Step {
 }
 
 /// Describes what happens to a replica.
-fn told(fate: Fate) -> String {
+fn describe_fate(fate: Fate) -> String {
     match fate {
         Fate::Joins { lacks: 0, drops: 0 } => "joins with its data".to_owned(),
         Fate::Joins { lacks, drops: 0 } => {
@@ -87,7 +88,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
 pub fn text(plan: &Plan<'_>) -> String {
     let first = plan.survivor;
     let begins = if plan.has_begun { "began the new cluster: start it" } else { "begins the new cluster" };
-    let others = plan.others.iter().map(|(node, fate)| (*node, told(*fate)));
+    let others = plan.others.iter().map(|(node, fate)| (*node, describe_fate(*fate)));
     let nodes = several("then", std::iter::once((first, begins.to_owned())).chain(others));
     let unseen: Vec<&str> = plan.unseen.iter().map(|member| member.name.as_str()).collect();
     let mut text = String::new();
@@ -120,7 +121,7 @@ pub fn text(plan: &Plan<'_>) -> String {
     text
 }
 
-/// As JSON.
+/// Formats the plan as JSON.
 pub fn value(plan: &Plan<'_>) -> Value {
     let other = |(node, fate): &(&Found, Fate)| {
         let (lacks, drops) = match fate {

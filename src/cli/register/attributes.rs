@@ -1,5 +1,5 @@
-//! `dancu attributes`: reads only the necessary fields of a record. `dancu procedures`: lists the fields that each
-//! procedure may read.
+//! `dancu attributes` reads selected fields of a record. `dancu procedures` lists the fields that each administrative procedure
+//! may read.
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use dancu_ui::connect::Connect;
 use dancu_ui::json::{whole, word};
 use dancu_ui::output::{Output, table};
 
-use super::person::shown;
+use super::person::print_person;
 use super::{Ask, field};
 
 /// Selects the person and the fields.
@@ -49,7 +49,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             (answer.person, answer.resolution, answer.meta)
         }
     };
-    shown(output, person, resolution, meta)
+    print_person(output, person, resolution, meta)
 }
 
 /// Lists the procedures.

@@ -1,4 +1,4 @@
-//! `dancu credential`: manages credentials, such as cards, licences and certificates.
+//! `dancu credential`: manages a person's credentials, such as identity cards, licenses and certificates.
 
 use std::process::ExitCode;
 

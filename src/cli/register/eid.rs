@@ -57,7 +57,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Unlock(edit) => edit.run(output, Client::unlock_eid).await,
         Command::Show(ask) => {
             let (client, key, options) = ask.parts()?;
-            shown(output, client.eid(key, options).await?)
+            print_account(output, client.eid(key, options).await?)
         }
         Command::Use(ask) => {
             let (client, key, options) = ask.parts()?;
@@ -66,12 +66,12 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 ErrorReason::EidLocked | ErrorReason::CredentialNotFound => Failure::from(error),
                 _ => Failure::from(error).unanswered(),
             })?;
-            shown(output, answer)
+            print_account(output, answer)
         }
     }
 }
 
-fn shown(output: &Output, answer: ReadEidResponse) -> Result<ExitCode, Failure> {
+fn print_account(output: &Output, answer: ReadEidResponse) -> Result<ExitCode, Failure> {
     let account = answer.account.unwrap_or_default();
     let level = match account.level() {
         EidLevel::EidLevel2 => 2,

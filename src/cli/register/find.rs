@@ -1,4 +1,4 @@
-//! `dancu person find`: searches people by name, in pages.
+//! `dancu person find`: searches for people by name, with pagination.
 
 use std::process::ExitCode;
 
@@ -36,7 +36,7 @@ pub struct Args {
     page: Bytes,
 }
 
-/// Searches; 0 if there are results, 1 if there are none. Only a first page without results counts as none.
+/// Runs the search. The exit code is 1 only if the first page is empty and there is no next page.
 ///
 /// # Errors
 /// See [`Failure`].
@@ -60,13 +60,13 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     Ok(yes_or_no(further || !answer.persons.is_empty() || !answer.next_page.is_empty()))
 }
 
-/// A unit with the edition of its code, as in 79@v63.
+/// Parses an administrative unit code with its edition, such as `79@v63`.
 fn unit(text: &str) -> Result<Address, String> {
     let (code, edition) = words::code_and_edition(text).ok_or("expected CODE@v63 or CODE@v34")?;
     Ok(Address { unit_code: code.to_owned(), unit_edition: edition.into(), ..Address::default() })
 }
 
-/// The token of a page, from hexadecimal digits.
+/// Parses a hexadecimal page token.
 fn page(text: &str) -> Result<Bytes, String> {
     let expected = || "expected the page token from the previous answer".to_owned();
     unhex(text).map(Bytes::from).ok_or_else(expected)

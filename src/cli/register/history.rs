@@ -1,4 +1,4 @@
-//! `dancu person history`: the changes of a record, with time and author.
+//! `dancu person history`: lists the changes to a record, with their time and author.
 
 use std::process::ExitCode;
 
@@ -20,17 +20,17 @@ pub struct Args {
     limit: u32,
 }
 
-/// The most versions in one answer.
-const MOST: u32 = 1000;
+/// Maximum number of versions in one response.
+const MAX_VERSIONS: u32 = 1000;
 
-/// Lists them.
+/// Lists the versions of the record.
 ///
 /// # Errors
 /// See [`Failure`].
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let (client, key, options) = args.ask.parts()?;
-    // One additional version, to describe the changes of the last one shown.
-    let wanted = if args.limit < MOST { args.limit + 1 } else { args.limit };
+    // Fetch one extra version, so that the oldest version shown can be compared with its predecessor.
+    let wanted = if args.limit < MAX_VERSIONS { args.limit + 1 } else { args.limit };
     let answer = client.history(key, options, wanted, 0).await?;
     let (versions, before) = answer.versions.split_at(answer.versions.len().min(args.limit as usize));
     let more = answer.more || !before.is_empty();

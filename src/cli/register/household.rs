@@ -91,7 +91,7 @@ fn member_row(member: &HouseholdMember) -> Vec<String> {
     vec![uid, language::word(word(member.role())), name, member.personal_id.clone(), old_ids]
 }
 
-/// The requested checks and their verdicts.
+/// Formats the requested checks and their verdicts.
 fn verified_text(answer: &VerifyHouseholdResponse) -> String {
     let all = [
         ("same household", answer.same_household()),

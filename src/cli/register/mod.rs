@@ -1,18 +1,20 @@
-//! Commands for the register: one file for each topic, and shared options.
+//! The commands that read and write people's records, with one module for each topic, and the options that they share.
 //!
 //! ```text
-//! person      records: get, create, patch, status, merge; find: people by name; history: changes
-//! event       births, deaths, marriages and the like, by options or as JSON
-//! history     what changed in a record, in words
-//! uin         personal ids: generate, cancel, reissue, check, resolve; links to CMND numbers
-//! credential  cards, licences, certificates
+//! person      get, create, patch, status and merge
+//! find        search by name
+//! history     the changes to a record
+//! event       life events such as births, deaths and marriages, from options or JSON
+//! uin         personal ids: generate, cancel, reissue, check, resolve; links to CMND (old identity card) numbers
+//! credential  identity cards, licenses and certificates
 //! eid         electronic identity accounts
 //! household   members of households
 //! attributes  selected fields of a record
 //! ```
 //!
-//! [`Ask`] has the options of reads, [`Submit`] those of writes. JSON input is an argument, `@FILE` or `-`, in the form
-//! of `src/ui/json`. Yes/no questions end with exit code 0 or 1, and with 2 or more if there is no answer.
+//! [`Ask`] holds the options for reads, and [`Submit`] those for writes. JSON input is given inline, as `@FILE`, or as `-` for
+//! standard input, in the format of `src/ui/json`. Commands that answer a yes/no question exit with 0 or 1, or with 2 or higher
+//! if there is no answer.
 
 mod attributes;
 mod credential;
@@ -142,7 +144,7 @@ impl Submit {
         context.confirmed = self.confirm.into_iter().map(Into::into).collect();
         context.seen_revision = self.seen;
         let request_id = context.request_id.clone();
-        // The request id may be generated, so the message names it.
+        // The request id may have been generated, so the retry hint must include it.
         let again = || fill("repeat the command with --request-id {}", &[&request_id]);
         written(output, write(&client, context).await.map_err(|error| Failure::of_write(error, again))?)
     }
@@ -174,12 +176,12 @@ pub fn claim(attribute: Attribute, value: ClaimValue) -> Claim {
     Claim { attribute: attribute.into(), value: Some(value), ..Claim::default() }
 }
 
-/// The field of a person with this name.
+/// Parses the name of a person field.
 pub fn field(text: &str) -> Result<PersonField, String> {
     json::named(text).ok_or_else(|| "a person has no such field".to_owned())
 }
 
-/// An argument with JSON, or with its location.
+/// Resolves a JSON argument: reads standard input for `-` and the file for `@FILE`, and returns anything else unchanged.
 fn argument(argument: &str) -> Result<String, Failure> {
     if argument == "-" {
         let mut text = String::new();
@@ -192,7 +194,7 @@ fn argument(argument: &str) -> Result<String, Failure> {
     }
 }
 
-/// A message in an argument, with its texts in NFC.
+/// Parses a protobuf message from a JSON argument, and normalizes its strings to NFC.
 fn message<M: DeserializeOwned + Texts>(from: &str) -> Result<M, Failure> {
     let mut message = json::read(argument(from)?.as_bytes()).map_err(|why| malformed(&why))?;
     json::normalise(&mut message);

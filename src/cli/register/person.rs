@@ -94,14 +94,14 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
 async fn get(ask: &Ask, output: &Output) -> Result<ExitCode, Failure> {
     let (client, key, options) = ask.parts()?;
     let answer = client.read(key, options).await?;
-    shown(output, answer.person, answer.resolution, answer.meta)
+    print_person(output, answer.person, answer.resolution, answer.meta)
 }
 
 /// Prints a record or a part of it, and how it was found.
 ///
 /// # Errors
 /// As [`Output::answer`].
-pub fn shown(
+pub fn print_person(
     output: &Output,
     person: Option<Person>,
     how: Option<KeyResolution>,
@@ -109,12 +109,12 @@ pub fn shown(
 ) -> Result<ExitCode, Failure> {
     let (person, how) = (person.unwrap_or_default(), how.unwrap_or_default());
     let json = || json!({ "person": person, "resolution": json::whole(&how) });
-    // Not by way of a value, which has no order: its fields are in that of the API.
+    // Serialize the person directly, to keep the API's field order. A `Value` would lose it.
     let text = || serde_json::to_string_pretty(&person).expect("a person is plain data");
     answer::print(output, meta, &resolution_text(&how), json, text)
 }
 
-/// The person in JSON, and the mask paths of its fields.
+/// Parses a person from JSON, and returns it with the field mask paths of the fields that are present.
 fn parse(text: &str) -> Result<(Person, Vec<String>), Failure> {
     let mut person: Person = json::read(text.as_bytes()).map_err(|e| malformed(&e))?;
     json::normalise(&mut person);

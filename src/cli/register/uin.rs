@@ -1,5 +1,5 @@
-//! `dancu uin`: generates, cancels, reissues, checks and resolves personal ids. `dancu link`: checks whether a CMND
-//! number and a personal id belong to one person.
+//! `dancu uin` generates, cancels, reissues, checks and resolves personal ids (unique identification numbers). `dancu link`
+//! checks whether a CMND number (the old 9-digit identity card number) and a personal id belong to the same person.
 
 use std::process::ExitCode;
 
@@ -93,15 +93,16 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             };
             let answer = connect.client()?.check_uin(request).await.map_err(Failure::from);
             let answer = answer.map_err(Failure::unanswered)?;
-            checked(output, &answer)
+            print_check(output, &answer)
         }
-        Command::Resolve { connect, freshness, personal_id } => {
-            resolved(output, connect.client()?.resolve_identifier(personal_id, freshness.options()).await?)
-        }
+        Command::Resolve { connect, freshness, personal_id } => print_resolution(
+            output,
+            connect.client()?.resolve_identifier(personal_id, freshness.options()).await?,
+        ),
     }
 }
 
-fn checked(output: &Output, answer: &CheckUinStructureResponse) -> Result<ExitCode, Failure> {
+fn print_check(output: &Output, answer: &CheckUinStructureResponse) -> Result<ExitCode, Failure> {
     let gender = word(answer.gender());
     output.result(
         || whole(answer),
@@ -122,7 +123,7 @@ fn checked(output: &Output, answer: &CheckUinStructureResponse) -> Result<ExitCo
     Ok(yes_or_no(answer.valid))
 }
 
-fn resolved(output: &Output, answer: ResolveIdentifierResponse) -> Result<ExitCode, Failure> {
+fn print_resolution(output: &Output, answer: ResolveIdentifierResponse) -> Result<ExitCode, Failure> {
     let status = word(answer.status());
     answer::print(
         output,

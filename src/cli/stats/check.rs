@@ -1,7 +1,7 @@
-//! `dancu stats --check`: reads every record, and holds all of them against the list of what must hold between records.
+//! `dancu stats --check`: reads every record and checks the invariants between records (`dancu_domain::consistency`).
 //!
-//! The findings name people by their uid alone. The records are read as of one revision, so that writes do not disturb the check.
-//! About half a kilobyte of each stays in memory until the end.
+//! Findings identify people only by uid. All records are read as of one revision, so that concurrent writes do not affect the
+//! check. About half a kilobyte per record stays in memory until the check ends.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -11,23 +11,23 @@ use dancu_domain::command::SKIPPED_UIDS;
 use dancu_domain::consistency::{Finding, Records, Rule};
 use dancu_lists::import::progress_bar;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::{Consistency, PersonKey, ReadOptions};
 use dancu_ui::language::{fill, tr};
 use dancu_ui::output::{Output, grouped, table, yes_or_no};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
-use super::show;
+use super::show_progress;
 
-/// People in one request.
-const PAGE: u64 = 500;
-/// So many missing uids in a row are the end: an agency may not see everybody.
-const MISSING: u64 = 10_000;
-/// Examples of each finding.
+/// Number of people per request.
+const PAGE_SIZE: u64 = 500;
+/// The scan ends after this many consecutive missing uids. Shorter gaps are expected, because an agency may not see everybody.
+const MAX_UID_GAP: u64 = 10_000;
+/// Maximum number of example uids per rule.
 const EXAMPLES: usize = 5;
 
-/// Prints what is found. Exit code 1 if a rule without exceptions is broken.
+/// Prints the findings. The exit code is 1 if a rule that allows no exceptions is violated.
 ///
 /// # Errors
 /// See [`Failure`].
@@ -57,15 +57,15 @@ pub async fn run(client: &Client, output: &Output) -> Result<ExitCode, Failure> 
     Ok(yes_or_no(is_consistent))
 }
 
-/// Reads all records that the caller may see, and gives their revision.
+/// Reads all records that the caller may see, and returns the revision at which they were read.
 async fn read(client: &Client, records: &mut Records) -> Result<u64, Failure> {
     let today = time::today();
     let (mut options, bar) = (ReadOptions::default(), progress_bar(None));
-    // The next uid, the last one with a record, and where the present row of missing ones began.
+    // The next uid to read, the last uid that had a record, and the start of the current gap.
     let (mut next, mut last, mut since) = (1, 0, 0);
     loop {
         let key = |uid| PersonKey { key: Some(Key::PersonUid(uid)) };
-        let answer = client.batch_read((next..next + PAGE).map(key).collect(), options).await?;
+        let answer = client.batch_read((next..next + PAGE_SIZE).map(key).collect(), options).await?;
         if options.revision == 0 {
             let revision = answer.meta.unwrap_or_default().revision;
             options = ReadOptions { consistency: Consistency::AsOf.into(), revision, ..options };
@@ -74,21 +74,21 @@ async fn read(client: &Client, records: &mut Records) -> Result<u64, Failure> {
             return Ok(0);
         }
         for (uid, result) in (next..).zip(answer.results) {
-            // The uid of a merged record leads to another one, which has its own turn.
-            if let Some(Found::Person(person)) = result.result
+            // The uid of a merged record resolves to the surviving record, which is read under its own uid.
+            if let Some(LookupResult::Person(person)) = result.result
                 && person.uid == uid
             {
                 records.put(&person, &today);
                 (last, since) = (uid, uid);
             }
         }
-        show(&bar, records.len() as u64);
-        next += PAGE;
-        if next > since + MISSING {
+        show_progress(&bar, records.len() as u64);
+        next += PAGE_SIZE;
+        if next > since + MAX_UID_GAP {
             if since > last || last == 0 {
                 return Ok(options.revision);
             }
-            // A recovered cluster goes on with higher uids.
+            // A recovered cluster skips a range of uids, so look for more records after that range.
             next = last + SKIPPED_UIDS;
             since = next;
         }

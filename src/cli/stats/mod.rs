@@ -1,8 +1,7 @@
-//! `dancu stats`: numbers of people and events, as a table, CSV or JSON.
+//! `dancu stats`: prints population and event statistics as a table, CSV or JSON.
 //!
-//! * `mod.rs`: the options, what does not go together in them, and the requests.
-//! * `check.rs`: contradictions between the records, instead of figures.
-//! * `figures.rs`: the figures in all three forms, and ages as bars.
+//! This file validates the options and sends the requests, and `dancu_ui::figures` formats the results. `check.rs` implements
+//! `--check`, which looks for inconsistencies between records instead.
 
 mod check;
 use std::process::ExitCode;
@@ -34,7 +33,7 @@ pub struct Args {
     #[arg(long, value_delimiter = ',', value_parser = group)]
     by: Vec<StatisticsGroup>,
     /// The first day of the month to count [default: of the present month]; with --exact any day, time or revision
-    #[arg(long, value_name = "DAY", value_parser = state)]
+    #[arg(long, value_name = "DAY", value_parser = parse_as_of)]
     as_of: Option<ReadOptions>,
     /// Count births, deaths, marriages and moves between provinces, by the month in which they were recorded
     #[arg(long, requires = "from", conflicts_with_all = ["as_of", "ages_on"])]
@@ -73,7 +72,7 @@ const EXAMPLES: &str = "Examples:
 Published figures are rounded, and a group of less than ten people of one province, gender and age counts as none. So they add up, \
 and no comparison of them tells anything about a single person.";
 
-/// Prints the figures.
+/// Prints the statistics.
 ///
 /// # Errors
 /// See [`Failure`].
@@ -87,12 +86,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let (counts, ages_on, meta) = if args.events {
         let request = events(&args);
         let ask = async || client.count_events(request.clone()).await;
-        let answer = counted(ask, |answer| answer.still_counting).await?;
+        let answer = poll_until_counted(ask, |answer| answer.still_counting).await?;
         (answer.counts, None, answer.meta)
     } else {
         let request = population(&args);
         let ask = async || client.count_population(request.clone()).await;
-        let answer = counted(ask, |answer| answer.still_counting).await?;
+        let answer = poll_until_counted(ask, |answer| answer.still_counting).await?;
         (answer.counts, answer.ages_on, answer.meta)
     };
     let (figures, meta) = (Figures { columns, counts, ages_on }, meta.unwrap_or_default());
@@ -141,8 +140,8 @@ fn events(args: &Args) -> CountEventsRequest {
     }
 }
 
-/// Asks until a node has counted. Before that an answer has the number of records read so far.
-async fn counted<A>(
+/// Repeats the request until the node has finished counting. Until then, each response reports the number of records read so far.
+async fn poll_until_counted<A>(
     ask: impl AsyncFn() -> Result<A, ClientError>,
     records: fn(&A) -> u64,
 ) -> Result<A, Failure> {
@@ -151,13 +150,13 @@ async fn counted<A>(
         let answer = ask().await?;
         match records(&answer) {
             0 => return Ok(answer),
-            records => show(&bar, records),
+            records => show_progress(&bar, records),
         }
     }
 }
 
-/// Shows how far a long count is. Nodes answer after a second, which sets the pace.
-fn show(bar: &ProgressBar, records: u64) {
+/// Shows the progress of a long count. A node responds after one second, which paces the updates.
+fn show_progress(bar: &ProgressBar, records: u64) {
     bar.set_message(fill("counting: {} records read", &[&grouped(records)]));
 }
 
@@ -172,8 +171,8 @@ fn group(text: &str) -> Result<StatisticsGroup, String> {
     })
 }
 
-/// A day, a month for its first day, a time or a revision.
-fn state(text: &str) -> Result<ReadOptions, String> {
+/// Parses `--as-of`: a day, a month (meaning its first day), a time or a revision.
+fn parse_as_of(text: &str) -> Result<ReadOptions, String> {
     let as_of = ReadOptions { consistency: Consistency::AsOf.into(), ..ReadOptions::default() };
     if let Ok(revision) = text.parse() {
         return Ok(ReadOptions { revision, ..as_of });
@@ -183,10 +182,11 @@ fn state(text: &str) -> Result<ReadOptions, String> {
     Ok(ReadOptions { as_of_ms: time::since(&day)?, ..as_of })
 }
 
-/// Checks the options together, in their words and the reader's language: the registry would refuse the same in the words of its API; each one alone was parsed.
+/// Validates the combination of options; clap has already parsed each one. The server would reject the same requests, but these
+/// messages refer to the options instead of the API fields, and are translated.
 ///
 /// # Errors
-/// The first mistake, and what to write instead.
+/// The first problem found, with a suggested correction.
 pub fn check(args: &Args, now_ms: u64) -> Result<(), Failure> {
     let mistake = groups(args).or_else(|| day(args, now_ms)).or_else(|| months(args, now_ms));
     mistake.map_or(Ok(()), |text| Err(Failure::Input(text)))
@@ -252,11 +252,11 @@ mod tests {
 
     #[test]
     fn month_stands_for_its_first_day() {
-        assert_eq!(state("2026-12"), state("2026-12-01"));
-        assert_eq!(state("2026-12").map(|options| options.as_of_ms), time::since("2026-12-01"));
-        assert_eq!(state("17").map(|options| (options.revision, options.as_of_ms)), Ok((17, 0)));
+        assert_eq!(parse_as_of("2026-12"), parse_as_of("2026-12-01"));
+        assert_eq!(parse_as_of("2026-12").map(|options| options.as_of_ms), time::since("2026-12-01"));
+        assert_eq!(parse_as_of("17").map(|options| (options.revision, options.as_of_ms)), Ok((17, 0)));
         for bad in ["2026-13", "2026-1", "december", "2026-12-32", ""] {
-            assert!(state(bad).is_err(), "accepted {bad:?}");
+            assert!(parse_as_of(bad).is_err(), "accepted {bad:?}");
         }
     }
 
@@ -266,7 +266,7 @@ mod tests {
         args: Args,
     }
 
-    /// The mistake in a command line on 21 December 2026.
+    /// Returns the validation error for a command line that is run on 21 December 2026, or an empty string.
     fn mistake(line: &str) -> String {
         let line = Line::try_parse_from(format!("stats {line}").split_whitespace())
             .unwrap_or_else(|e| panic!("{e}"));
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named_in_the_words_of_options() {
+    fn errors_refer_to_the_options() {
         let cases = [
             ("--events --from 2026-01 --by age", "events have no ages"),
             ("--by month", "--by month goes with --events"),
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_lines_have_none() {
+    fn valid_command_lines_are_accepted() {
         for line in [
             "",
             "--by province,gender,age --as-of 2026-12",

@@ -1,4 +1,4 @@
-//! What each answer of a receiver leads to.
+//! Tests how `dancu feed post` handles each kind of response from the webhook receiver.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,30 +12,30 @@ use ring::signature::{ED25519, KeyPair as _, UnparsedPublicKey};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::endpoint::{Answer, Certificates, Sent, allowed, status};
+use super::endpoint::{Answer, Certificates, RecordedRequest, allowed, status};
 use crate::feed::parked::Parked;
 use crate::feed::receiver::Receiver;
 use crate::feed::state::State;
 
-/// A receiver that gives these answers, and the requests that it got.
+/// A receiver with scripted responses, which records the requests that it gets.
 struct Scripted {
     receiver: Receiver,
     parked: Parked,
-    sent: Arc<Mutex<Vec<Sent>>>,
+    sent: Arc<Mutex<Vec<RecordedRequest>>>,
     folder: TempDir,
     _certificates: Certificates,
 }
 
 impl Scripted {
-    /// `answer` gets the number of the request, from 0.
-    async fn new(answer: impl Fn(usize, &Sent) -> Answer + Clone + Send + Sync + 'static) -> Self {
+    /// `answer` is called with the zero-based index of each request.
+    async fn new(answer: impl Fn(usize, &RecordedRequest) -> Answer + Clone + Send + Sync + 'static) -> Self {
         let (certificates, sent) = (Certificates::new(), Arc::new(Mutex::new(Vec::new())));
         let noted = sent.clone();
         let url = certificates.listen(move |request| {
             let mut noted = noted.lock();
             let given = answer(noted.len(), &request);
             noted.push(request);
-            // Status 0 stands for no answer at all.
+            // Status 0 makes the receiver hang without responding.
             async move { if matches!(given, Some((0, ..))) { std::future::pending().await } else { given } }
         });
         let (url, folder): (Uri, _) = (url.await, tempfile::tempdir().unwrap());
@@ -48,7 +48,7 @@ impl Scripted {
         self.receiver.take(events, &self.parked).await.unwrap()
     }
 
-    /// The uids of the events in each accepted or refused message.
+    /// Returns the uids of the events in each POST request, whether it was accepted or not.
     fn posted(&self) -> Vec<Vec<u64>> {
         let sent = self.sent.lock();
         let posts = sent.iter().filter(|sent| sent.method == Method::POST);
@@ -72,7 +72,7 @@ fn events(count: u64) -> Vec<Value> {
 #[tokio::test]
 async fn messages_are_taken_in_order_however_often_they_are_refused() {
     let answers = [
-        // Asked for permission.
+        // Responses to the validation handshake, then failed attempts at the first message.
         Some((200, vec![("allow", "POST")])),
         status(404),
         allowed(),
@@ -81,7 +81,7 @@ async fn messages_are_taken_in_order_however_often_they_are_refused() {
         Some((429, vec![("retry-after", "0")])),
         status(0),
         None,
-        // The first message is taken, and two others.
+        // The first message is accepted. The remaining responses are for the other two.
         status(204),
         status(503),
         status(206),
@@ -106,7 +106,7 @@ async fn messages_are_taken_in_order_however_often_they_are_refused() {
 async fn signature_is_of_the_body_as_it_was_sent() {
     let before = now_ms() / 1000;
     let mut scripted = Scripted::new(|number, _| if number == 0 { allowed() } else { status(204) }).await;
-    // The key is replaced, and the receiver knows the old one for a while.
+    // Rotate the key. Messages are also signed with the old one, which the receiver may still use.
     let file = |name| scripted.folder.path().join(name);
     std::fs::rename(file("key.pkcs8"), file("old.pkcs8")).unwrap();
     scripted.receiver.keys = State::open(scripted.folder.path(), "tax", "").unwrap().keys().unwrap();
@@ -125,7 +125,7 @@ async fn signature_is_of_the_body_as_it_was_sent() {
     assert_eq!(sent[1].header("content-type"), "application/cloudevents-batch+json; charset=utf-8");
 }
 
-/// nginx takes 1 MiB, other receivers less.
+/// nginx accepts bodies of up to 1 MiB, and other receivers accept less.
 #[tokio::test]
 async fn message_is_halved_until_the_receiver_takes_it() {
     let limit = events(3).iter().map(|event| event.to_string().len() + 1).sum::<usize>() + 1;
@@ -145,14 +145,14 @@ async fn message_is_halved_until_the_receiver_takes_it() {
 
 /// A receiver that needs some time for each person would never finish a large message in time.
 #[tokio::test]
-async fn slow_receiver_gets_less_at_once() {
+async fn slow_receiver_gets_smaller_batches() {
     let mut scripted = Scripted::new(|_, sent| match &sent.method {
         &Method::OPTIONS => allowed(),
         _ if sent.body.matches("uid").count() > 2 => status(0),
         _ => status(204),
     })
     .await;
-    scripted.receiver.patience = Duration::from_millis(100);
+    scripted.receiver.timeout = Duration::from_millis(100);
     assert!(scripted.take(&events(6)).await);
     let taken: Vec<_> = scripted.posted().into_iter().filter(|uids| uids.len() <= 2).flatten().collect();
     assert_eq!(taken, [1, 2, 3, 4, 5, 6]);
@@ -161,7 +161,7 @@ async fn slow_receiver_gets_less_at_once() {
 #[tokio::test]
 async fn receiver_chooses_the_rate() {
     let mut scripted = Scripted::new(|_, sent| match &sent.method {
-        // In a minute.
+        // The rate is in requests per minute.
         &Method::OPTIONS => {
             Some((200, vec![("webhook-allowed-origin", "*"), ("webhook-allowed-rate", "1200")]))
         }
@@ -193,10 +193,10 @@ async fn token_is_read_for_each_message() {
     assert_eq!(shown, ["Bearer first", "Bearer first", "Bearer second", "Basic dXNlcjpwYXNz"]);
 }
 
-/// A restart sends the unfinished message again. A receiver that skips known ids must not skip a part that follows other
-/// events than before.
+/// After a restart, the unfinished message is sent again. A deduplicating receiver must not skip a batch that now follows
+/// different events.
 #[tokio::test]
-async fn message_has_its_id_only_after_the_same_ones() {
+async fn message_id_depends_on_the_preceding_messages() {
     let mut scripted = Scripted::new(|_, sent| match &sent.method {
         &Method::OPTIONS => allowed(),
         _ => status(204),

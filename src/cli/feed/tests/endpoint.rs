@@ -1,4 +1,4 @@
-//! An HTTPS endpoint on loopback, whose answers a test decides.
+//! An HTTPS endpoint on loopback whose responses the test controls.
 
 use std::future::Future;
 use std::io;
@@ -19,33 +19,33 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tonic::transport::server::TcpIncoming;
 
-use crate::feed::receiver::{Receiver, Trust, address};
+use crate::feed::receiver::{Receiver, TlsConfig, parse_url};
 use crate::feed::state::State;
 
 /// A received request.
-pub struct Sent {
+pub struct RecordedRequest {
     pub method: Method,
     pub path: String,
     pub headers: HeaderMap,
     pub body: String,
 }
 
-impl Sent {
+impl RecordedRequest {
     /// A header as text; empty if absent.
     pub fn header(&self, name: &str) -> &str {
         self.headers.get(name).map_or("", |value| value.to_str().unwrap())
     }
 }
 
-/// A status, and headers. `None` closes the connection without an answer.
+/// A response status and headers. `None` closes the connection without a response.
 pub type Answer = Option<(u16, Vec<(&'static str, &'static str)>)>;
 
-/// The answer that permits the agency to send.
+/// Returns the handshake response that permits the agency to send.
 pub fn allowed() -> Answer {
     Some((200, vec![("webhook-allowed-origin", "TAX")]))
 }
 
-/// An answer without headers.
+/// Returns a response without headers.
 pub fn status(status: u16) -> Answer {
     Some((status, Vec::new()))
 }
@@ -63,7 +63,7 @@ impl Certificates {
         Self { folder, authority }
     }
 
-    /// The file of the authority.
+    /// The path of the CA certificate.
     pub fn file(&self) -> PathBuf {
         self.folder.path().join("clients/authority.pem")
     }
@@ -74,8 +74,8 @@ impl Certificates {
         Arc::new(Tls::load(&issued, None).unwrap())
     }
 
-    /// Answers requests on a free port until the test ends.
-    pub async fn listen<F>(&self, answer: impl Fn(Sent) -> F + Clone + Send + 'static) -> Uri
+    /// Serves requests on a free port until the test ends.
+    pub async fn listen<F>(&self, answer: impl Fn(RecordedRequest) -> F + Clone + Send + 'static) -> Uri
     where
         F: Future<Output = Answer> + Send + 'static,
     {
@@ -95,7 +95,7 @@ impl Certificates {
                     async move {
                         let (head, body) = request.into_parts();
                         let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
-                        let sent = Sent {
+                        let sent = RecordedRequest {
                             method: head.method,
                             path: head.uri.to_string(),
                             headers: head.headers,
@@ -113,20 +113,20 @@ impl Certificates {
                 tokio::spawn(http.serve_connection(TokioIo::new(stream), service));
             }
         });
-        address(&format!("https://localhost:{port}/changes?of=1")).unwrap()
+        parse_url(&format!("https://localhost:{port}/changes?of=1")).unwrap()
     }
 
-    /// What `dancu feed post` makes of its options, with short times.
+    /// Builds the webhook client as `dancu feed post` does, but with a short timeout and backoff.
     pub fn receiver(&self, url: Uri, state: &State) -> Receiver {
         Receiver {
             url,
-            trust: Trust::load(Some(self.file()), Some(self.agency())).unwrap(),
+            trust: TlsConfig::load(Some(self.file()), Some(self.agency())).unwrap(),
             keys: state.keys().unwrap(),
             origin: "TAX".to_owned(),
             token: None,
             max_bytes: 1_000_000,
-            patience: Duration::from_millis(500),
-            pause: Duration::from_millis(1),
+            timeout: Duration::from_millis(500),
+            initial_backoff: Duration::from_millis(1),
             agreed: None,
         }
     }

@@ -1,5 +1,7 @@
-//! A receiver with a copy of the register. As the specifications allow, it skips messages and events whose ids it knows. It is
-//! small, refuses and hangs, and its answers get lost.
+//! An unreliable webhook receiver that maintains a copy of the registry.
+//!
+//! It deduplicates messages and events by id, as the specifications allow. It accepts only small bodies, and it randomly rejects
+//! requests, hangs, or loses its response.
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,23 +12,23 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
-use super::endpoint::{Answer, Sent, allowed, status};
+use super::endpoint::{Answer, RecordedRequest, allowed, status};
 
 /// The receiver. Clones share its data.
 #[derive(Clone)]
 pub struct Inbox {
-    held: Arc<Mutex<Held>>,
-    /// The largest body that it takes.
+    state: Arc<Mutex<InboxState>>,
+    /// Maximum body size that it accepts, in bytes.
     max_bytes: usize,
 }
 
-struct Held {
+struct InboxState {
     random: ChaCha8Rng,
-    /// Each person, and the snapshot that contained them last.
+    /// Each person, with the number of the last snapshot that contained them.
     people: BTreeMap<u64, (Value, u32)>,
     snapshots: u32,
     is_complete: bool,
-    /// The known ids, if it skips them. Receivers skip messages, events or both.
+    /// The ids seen so far; `None` disables deduplication. A receiver may deduplicate messages, events or both.
     messages: Option<BTreeSet<String>>,
     events: Option<BTreeSet<String>>,
     requests: usize,
@@ -34,20 +36,20 @@ struct Held {
 
 /// What happens to a request.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum Outcome {
     Refused,
     Dropped,
-    /// Processed, but the answer is lost.
+    /// The request is processed, but the response is lost.
     Unanswered,
-    /// Processed, but the answer comes too late.
+    /// The request is processed, but the response does not arrive in time.
     Late,
     Answered,
 }
 
 impl Inbox {
-    /// An empty one.
+    /// Creates an empty receiver with random settings.
     pub fn new(random: &mut ChaCha8Rng) -> Self {
-        let held = Held {
+        let state = InboxState {
             random: ChaCha8Rng::seed_from_u64(random.random()),
             people: BTreeMap::new(),
             snapshots: 0,
@@ -56,12 +58,12 @@ impl Inbox {
             events: random.random_ratio(2, 3).then(BTreeSet::new),
             requests: 0,
         };
-        Self { held: Arc::new(Mutex::new(held)), max_bytes: random.random_range(2_000..50_000) }
+        Self { state: Arc::new(Mutex::new(state)), max_bytes: random.random_range(2_000..50_000) }
     }
 
-    /// Answers a request.
-    pub async fn answer(self, sent: Sent) -> Answer {
-        let fate = self.held.lock().fate();
+    /// Handles a request.
+    pub async fn answer(self, sent: RecordedRequest) -> Answer {
+        let fate = self.state.lock().fate();
         if sent.method == Method::OPTIONS {
             return allowed();
         }
@@ -69,48 +71,48 @@ impl Inbox {
             return status(413);
         }
         match fate {
-            Fate::Refused => return status(503),
-            Fate::Dropped => return None,
-            Fate::Unanswered | Fate::Late | Fate::Answered => self.held.lock().take(&sent),
+            Outcome::Refused => return status(503),
+            Outcome::Dropped => return None,
+            Outcome::Unanswered | Outcome::Late | Outcome::Answered => self.state.lock().take(&sent),
         }
         match fate {
-            Fate::Unanswered => None,
-            Fate::Late => std::future::pending().await,
+            Outcome::Unanswered => None,
+            Outcome::Late => std::future::pending().await,
             _ => status(204),
         }
     }
 
     /// The number of requests so far.
     pub fn requests(&self) -> usize {
-        self.held.lock().requests
+        self.state.lock().requests
     }
 
-    /// Its people; `None` during a snapshot.
+    /// Returns the people in the receiver's copy, or `None` during a snapshot.
     pub fn people(&self) -> Option<BTreeMap<u64, Value>> {
-        let held = self.held.lock();
-        let people = held.people.iter().map(|(uid, (person, _))| (*uid, person.clone()));
-        held.is_complete.then(|| people.collect())
+        let state = self.state.lock();
+        let people = state.people.iter().map(|(uid, (person, _))| (*uid, person.clone()));
+        state.is_complete.then(|| people.collect())
     }
 
-    /// The data are lost, but not the ids, which are often stored elsewhere.
+    /// Deletes the people but keeps the seen ids, which real receivers often store elsewhere.
     pub fn lose_data(&self) {
-        self.held.lock().people.clear();
+        self.state.lock().people.clear();
     }
 }
 
-impl Held {
-    fn fate(&mut self) -> Fate {
+impl InboxState {
+    fn fate(&mut self) -> Outcome {
         self.requests += 1;
         match self.random.random_range(0..40) {
-            0..3 => Fate::Refused,
-            3..5 => Fate::Dropped,
-            5..8 => Fate::Unanswered,
-            8 => Fate::Late,
-            _ => Fate::Answered,
+            0..3 => Outcome::Refused,
+            3..5 => Outcome::Dropped,
+            5..8 => Outcome::Unanswered,
+            8 => Outcome::Late,
+            _ => Outcome::Answered,
         }
     }
 
-    fn take(&mut self, sent: &Sent) {
+    fn take(&mut self, sent: &RecordedRequest) {
         let is_new = |known: &mut Option<BTreeSet<String>>, id: String| {
             known.as_mut().is_none_or(|known| known.insert(id))
         };

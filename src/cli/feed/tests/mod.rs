@@ -1,11 +1,11 @@
-//! The sample feed, and `dancu feed post` against receivers in this process.
+//! Tests of the sample feed definition, and of `dancu feed post` against in-process webhook receivers.
 //!
 //! | file | part |
 //! |---|---|
-//! | endpoint.rs | an HTTPS endpoint whose answers a test decides |
-//! | answers.rs | what each answer leads to |
-//! | inbox.rs | a receiver with a copy of the register, which skips what it knows and often fails |
-//! | truth.rs | that receiver has the register's truth in the end, whatever happens to it |
+//! | endpoint.rs | an HTTPS endpoint whose responses the test controls |
+//! | answers.rs | tests of how each kind of response is handled |
+//! | inbox.rs | an unreliable, deduplicating receiver that maintains a copy of the registry |
+//! | truth.rs | a randomized test that this receiver's copy converges to the registry |
 
 mod answers;
 mod endpoint;

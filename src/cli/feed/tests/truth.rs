@@ -1,5 +1,5 @@
-//! A receiver that skips what it knows has the register's truth in the end, whatever happens to it, to the feed and to the
-//! command. `scripts/try-feed` runs it with more events.
+//! A randomized test that a deduplicating webhook receiver converges to the state of the registry, despite receiver failures,
+//! changes of the feed definition, and restarts of `dancu feed post`. `scripts/try-feed` runs it with more events.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -26,7 +26,7 @@ use super::inbox::Inbox;
 use crate::feed::follow::lines;
 use crate::feed::parked::Parked;
 use crate::feed::post::send;
-use crate::feed::receiver::place;
+use crate::feed::receiver::redacted_url;
 use crate::feed::state::State;
 use crate::serving::Serving;
 
@@ -36,15 +36,15 @@ const FIELDS: [PersonField; 4] = [
     PersonField::PermanentResidence,
     PersonField::PhysicalStatus,
 ];
-/// The province of some feeds, and another one.
+/// The province to which the feed is sometimes restricted, and one other province.
 const PROVINCES: [&str; 2] = ["79", "46"];
-/// The longest wait for the truth.
+/// How long to wait for the receiver to converge.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time limit for a response of the receiver.
-const LATE: Duration = Duration::from_millis(200);
+/// Timeout for the receiver's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// A register in this process, with random life events.
-struct Register {
+/// An in-process registry with a generator of random life events.
+struct Registry {
     serving: Serving,
     operator: Client,
     agency: Client,
@@ -53,7 +53,7 @@ struct Register {
     _folder: TempDir,
 }
 
-impl Register {
+impl Registry {
     async fn start(random: &mut ChaCha8Rng) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let serving =
@@ -79,12 +79,12 @@ impl Register {
         operator.put_agency(tax).await.unwrap();
         let events = Events::new(random.random());
         let random = ChaCha8Rng::seed_from_u64(random.random());
-        let mut register = Self { serving, operator, agency, events, random, _folder: folder };
-        register.put_feed().await;
-        register
+        let mut registry = Self { serving, operator, agency, events, random, _folder: folder };
+        registry.put_feed().await;
+        registry
     }
 
-    /// Gives the feed other fields and provinces.
+    /// Redefines the feed with random fields and provinces.
     async fn put_feed(&mut self) {
         let mut fields = FIELDS.map(i32::from).to_vec();
         fields.truncate(self.random.random_range(1..=FIELDS.len()));
@@ -109,7 +109,7 @@ impl Register {
         }
     }
 
-    /// A life event, or a move between the provinces. Some are refused.
+    /// Generates a life event or a move between the provinces. The registry rejects some of them.
     fn event(&mut self) -> Write {
         let people = self.events.world().people();
         if people == 0 || self.random.random_ratio(2, 3) {
@@ -130,7 +130,7 @@ impl Register {
         Write { write: Some(Kind::Patch(patch.into())) }
     }
 
-    /// The people of the feed: a snapshot of its own.
+    /// Returns the people that the receiver should have, by reading a separate snapshot of the feed.
     async fn truth(&self) -> BTreeMap<u64, Value> {
         let (mut session, mut people) = (self.agency.follow("tax", None), BTreeMap::new());
         loop {
@@ -143,23 +143,23 @@ impl Register {
                 }
             }
             if message.complete_revision != 0 && message.behind == 0 {
-                return known(people);
+                return without_revisions(people);
             }
         }
     }
 
     /// Runs `dancu feed post`.
     fn post(&self, folder: &Path, url: &Uri, certificates: &Certificates) -> JoinHandle<()> {
-        let mut state = State::open(folder, "tax", &place(url)).unwrap();
+        let mut state = State::open(folder, "tax", &redacted_url(url)).unwrap();
         let mut receiver = certificates.receiver(url.clone(), &state);
-        receiver.patience = LATE;
+        receiver.timeout = RESPONSE_TIMEOUT;
         let client = self.agency.clone();
         tokio::spawn(async move { send(&client, &mut state, &mut receiver).await.unwrap() })
     }
 }
 
-/// People without the revision of their record, which also changes with fields that are not in the feed.
-fn known(mut people: BTreeMap<u64, Value>) -> BTreeMap<u64, Value> {
+/// Removes `record_revision`, which also changes when a field outside the feed changes.
+fn without_revisions(mut people: BTreeMap<u64, Value>) -> BTreeMap<u64, Value> {
     for person in people.values_mut().filter_map(Value::as_object_mut) {
         person.remove("record_revision");
     }
@@ -179,7 +179,7 @@ async fn eventually(what: &str, condition: impl Fn() -> bool) {
     }
 }
 
-/// The seed of `DANCU_SEED`, or a random one.
+/// Returns the seed in `DANCU_SEED`, or a random one.
 #[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
 fn seed() -> u64 {
     let given = std::env::var("DANCU_SEED");
@@ -192,7 +192,7 @@ async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
     println!("repeat: DANCU_SEED={seed} cargo test --lib receiver_that_skips -- --nocapture");
     let events = std::env::var("DANCU_EVENTS").map_or(600, |text| text.parse().expect("a number"));
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let (mut register, certificates) = (Register::start(random).await, Certificates::new());
+    let (mut registry, certificates) = (Registry::start(random).await, Certificates::new());
     let folder = tempfile::tempdir().unwrap();
     let parked = Parked::open(folder.path()).unwrap();
     let open = async |inbox: &Inbox| {
@@ -203,15 +203,15 @@ async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
     let mut url = open(&inbox).await;
     let rounds = 8;
     for round in 0..rounds {
-        register.write(events / rounds).await;
+        registry.write(events / rounds).await;
         let happens = match round % 4 {
             0 => "nothing",
             1 => {
-                register.put_feed().await;
+                registry.put_feed().await;
                 "the feed has other fields or provinces"
             }
             2 => {
-                // The documented repair.
+                // Apply the documented repair: delete the state file.
                 inbox.lose_data();
                 std::fs::remove_file(folder.path().join("state.json")).unwrap();
                 "the receiver has lost its data"
@@ -222,21 +222,21 @@ async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
                 "the receiver has moved to an empty machine"
             }
         };
-        let truth = register.truth().await;
-        let is_true = || inbox.people().map(known).as_ref() == Some(&truth);
-        // One person waits until the command was killed and started again.
+        let truth = registry.truth().await;
+        let is_true = || inbox.people().map(without_revisions).as_ref() == Some(&truth);
+        // One person stays parked until the command has been killed.
         let waiting = truth.keys().nth(random.random_range(0..truth.len().max(1))).copied();
         waiting.iter().for_each(|uid| parked.park(*uid).unwrap());
-        let posting = register.post(folder.path(), &url, &certificates);
+        let posting = registry.post(folder.path(), &url, &certificates);
         let requests = inbox.requests() + random.random_range(1..12);
         let idle = Instant::now() + Duration::from_millis(200);
         eventually("requests", || inbox.requests() >= requests || Instant::now() > idle).await;
         kill(posting).await;
         waiting.iter().for_each(|uid| assert!(parked.release(*uid).unwrap()));
-        let posting = register.post(folder.path(), &url, &certificates);
+        let posting = registry.post(folder.path(), &url, &certificates);
         eventually(&format!("the truth in round {round}: {happens}"), is_true).await;
         kill(posting).await;
         println!("round {round}: {} people, as in the register, although {happens}", truth.len());
     }
-    register.serving.stop_with_all().await;
+    registry.serving.stop_without_transfer().await;
 }

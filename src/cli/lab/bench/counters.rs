@@ -1,4 +1,4 @@
-//! Resource usage of a load, from the nodes' own counters: processor time, bytes written, memory.
+//! Measures the nodes' resource usage during a benchmark from their metrics: CPU time, bytes written and memory.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::fetch;
 pub struct Counters {
     /// Process id on its machine.
     pub process: u64,
-    /// Processor time used so far, in seconds.
+    /// CPU time used so far, in seconds.
     pub cpu_seconds: f64,
     /// Bytes written to storage so far.
     pub written_bytes: u64,
@@ -21,7 +21,7 @@ pub struct Counters {
     pub resident_bytes: u64,
 }
 
-/// Reads the counters of every node; `None` for one that has no HTTP listener or does not answer.
+/// Reads the counters of every node. The entry is `None` for a node that has no HTTP listener or does not respond.
 pub async fn read_all(nodes: &[NodeStatus]) -> Vec<Option<Counters>> {
     join_all(nodes.iter().map(|node| read(&node.http_address))).await
 }
@@ -48,36 +48,40 @@ fn parse(text: &str) -> Option<Counters> {
 
 /// Resources that one process used between two readings.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Spent {
+pub struct ResourceUsage {
     /// The nodes in this process: usually one, but `dancu dev` runs a cluster in one process.
     pub nodes: Vec<String>,
     /// The state of the first node.
     pub state: String,
-    /// Processor time, in seconds.
+    /// CPU time, in seconds.
     pub cpu_seconds: f64,
     /// Bytes written to storage.
     pub written_bytes: u64,
-    /// Memory in use afterwards, in bytes.
+    /// Memory in use at the second reading, in bytes.
     pub resident_bytes: u64,
 }
 
 /// The usage of each process between two readings, in the order of its first node. Processes without two readings are
 /// omitted.
-pub fn spent(nodes: &[NodeStatus], before: &[Option<Counters>], after: &[Option<Counters>]) -> Vec<Spent> {
+pub fn spent(
+    nodes: &[NodeStatus],
+    before: &[Option<Counters>],
+    after: &[Option<Counters>],
+) -> Vec<ResourceUsage> {
     let mut places = BTreeMap::new();
-    let mut all: Vec<Spent> = Vec::new();
+    let mut all: Vec<ResourceUsage> = Vec::new();
     for (node, (before, after)) in nodes.iter().zip(before.iter().zip(after)) {
         let (Some(before), Some(after)) = (before, after) else { continue };
         let host = node.http_address.rsplit_once(':').map_or("", |(host, _)| host);
         // Nodes started by hand on one machine may have different loopback addresses.
         let machine = if host.starts_with("127.") { "localhost" } else { host };
         if let Some(&place) = places.get(&(machine, after.process)) {
-            let shared: &mut Spent = &mut all[place];
+            let shared: &mut ResourceUsage = &mut all[place];
             shared.nodes.push(name(node));
             continue;
         }
         places.insert((machine, after.process), all.len());
-        all.push(Spent {
+        all.push(ResourceUsage {
             nodes: vec![name(node)],
             state: state_word(node.state()),
             cpu_seconds: (after.cpu_seconds - before.cpu_seconds).max(0.0),

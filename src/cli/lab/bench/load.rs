@@ -1,21 +1,23 @@
-//! A generic load generator: logical clients that send operations continuously, and their measurements.
+//! A generic load generator: logical clients send operations continuously and record latencies and errors.
 //!
 //! ```text
-//! closed loop   each client sends the next operation after an answer          measures throughput
+//! closed loop   each client sends its next operation after a response         measures throughput
 //! open loop     a fixed rate; any free client sends the next operation        measures latency at that rate
 //!
-//! warm-up            measured: all operations sent in this time, even if answered later
+//! warm-up            measured: all operations sent in this period, even if they complete later
 //! |------------------|------------------------------------------------------|
 //! begun              from                                                   ends
 //! ```
 //!
-//! **Latency is measured from the time at which an operation was due.** In a closed loop that is when it is sent. In an
-//! open loop it is the time in the schedule: if the server stalls, all operations due meanwhile count as late, not only
+//! **Latency is measured from the time at which an operation was due.** In a closed loop, that is when it is sent. In an
+//! open loop, it is due at its scheduled time, so a server stall delays all operations that become due during the stall, not only
 //! the few in flight. This avoids coordinated omission. Operations that were due but never sent are counted in
-//! [`Measured::unsent`]. The latency from sending is recorded too: if more operations are due than the clients can
-//! send, the latency by schedule measures the clients and not the server.
+//! [`Measured::unsent`].
 //!
-//! It does not depend on dancu, so that the same code can measure other systems.
+//! The latency from the actual send time is recorded too. If more operations are due than the clients can send, the latency from
+//! the scheduled time measures the clients rather than the server.
+//!
+//! This module does not depend on the rest of dancu, so that the same code can benchmark other systems.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -29,14 +31,14 @@ use hdrhistogram::Histogram;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// The longest latency that is recorded exactly, in microseconds: one hour.
-const LONGEST_US: u64 = 3_600_000_000;
-/// The shortest sleep of the scheduling thread.
-const FINEST: Duration = Duration::from_micros(50);
-/// Pause of a client after an error, so that it does not retry in a tight loop.
-const AFTER_ERROR: Duration = Duration::from_millis(10);
+/// Upper bound of the latency histograms, in microseconds: one hour.
+const MAX_LATENCY_US: u64 = 3_600_000_000;
+/// Minimum sleep time of the scheduler thread.
+const MIN_SLEEP: Duration = Duration::from_micros(50);
+/// Backoff after an error, so that a client does not retry in a tight loop.
+const ERROR_BACKOFF: Duration = Duration::from_millis(10);
 /// Interval between progress reports.
-const TICK: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Intensity and duration of a load.
 #[derive(Clone, Debug)]
@@ -45,22 +47,22 @@ pub struct Plan {
     pub clients: usize,
     /// Open loop: operations per second of all clients together. `None` means closed loop.
     pub rate: Option<f64>,
-    /// Time before the measurement.
+    /// Duration of the warm-up, which is not measured.
     pub warm_up: Duration,
-    /// Time of the measurement.
+    /// Duration of the measurement.
     pub measure: Duration,
 }
 
 /// A running load.
 pub struct Load {
-    pace: Arc<Pace>,
-    record: Arc<Record>,
+    pacer: Arc<Pacer>,
+    recorder: Arc<Recorder>,
     clients: JoinSet<()>,
-    timetable: Option<JoinHandle<()>>,
+    schedule: Option<JoinHandle<()>>,
 }
 
 impl Load {
-    /// Starts the clients. `client` creates the work of each from its number and its seat.
+    /// Starts the clients. `client` is called with each client's index and its [`Seat`], and returns the client's task.
     pub fn start<F>(plan: &Plan, mut client: impl FnMut(usize, Seat) -> F) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
@@ -68,36 +70,36 @@ impl Load {
         let begun = Instant::now();
         let from = begun + plan.warm_up;
         let ends = from + plan.measure;
-        let timetable = plan.rate.map(|rate| Timetable {
+        let schedule = plan.rate.map(|rate| Schedule {
             every: Duration::from_secs_f64(1.0 / rate),
             due: Semaphore::new(0),
             taken: AtomicU64::new(0),
         });
-        let pace = Arc::new(Pace { begun, ends, timetable });
-        let record = Arc::new(Record::new(from));
+        let pacer = Arc::new(Pacer { begun, ends, schedule });
+        let recorder = Arc::new(Recorder::new(from));
         let mut clients = JoinSet::new();
         for number in 0..plan.clients {
-            clients.spawn(client(number, Seat { pace: pace.clone(), record: record.clone() }));
+            clients.spawn(client(number, Seat { pacer: pacer.clone(), recorder: recorder.clone() }));
         }
-        let timetable = pace.timetable.is_some().then(|| {
-            let pace = pace.clone();
-            std::thread::spawn(move || pace.keep())
+        let schedule = pacer.schedule.is_some().then(|| {
+            let pacer = pacer.clone();
+            std::thread::spawn(move || pacer.run())
         });
-        Self { pace, record, clients, timetable }
+        Self { pacer, recorder, clients, schedule }
     }
 
     /// Waits for the end of the warm-up.
     pub async fn warm_up(&self, watch: &impl Fn(&Glance)) {
-        while Instant::now() < self.record.from {
-            let left = self.record.from - Instant::now();
-            tokio::time::sleep(left.min(TICK)).await;
+        while Instant::now() < self.recorder.from {
+            let left = self.recorder.from - Instant::now();
+            tokio::time::sleep(left.min(PROGRESS_INTERVAL)).await;
             watch(&self.glance());
         }
     }
 
-    /// Waits until all clients have ended, and returns the measurements.
+    /// Waits until all clients have finished, and returns the measurements.
     pub async fn finish(mut self, watch: &impl Fn(&Glance)) -> Measured {
-        let mut ticks = tokio::time::interval(TICK);
+        let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
         loop {
             tokio::select! {
                 ended = self.clients.join_next() => match ended {
@@ -107,25 +109,25 @@ impl Load {
                 _ = ticks.tick() => watch(&self.glance()),
             }
         }
-        if let Some(thread) = self.timetable {
+        if let Some(thread) = self.schedule {
             thread.join().expect("the thread of the timetable does not panic");
         }
-        let kinds = std::mem::take(&mut *self.record.kinds.lock());
-        let last = kinds.iter().map(|kind| kind.last).max().unwrap_or(self.record.from);
-        let seconds = (last - self.record.from).as_secs_f64();
-        Measured { seconds, kinds, unsent: self.pace.unsent() }
+        let kinds = std::mem::take(&mut *self.recorder.kinds.lock());
+        let last = kinds.iter().map(|kind| kind.last).max().unwrap_or(self.recorder.from);
+        let seconds = (last - self.recorder.from).as_secs_f64();
+        Measured { seconds, kinds, unsent: self.pacer.unsent() }
     }
 
     fn glance(&self) -> Glance {
         Glance {
-            elapsed: self.pace.begun.elapsed(),
-            operations: self.record.operations.load(Ordering::Relaxed),
-            errors: self.record.errors.load(Ordering::Relaxed),
+            elapsed: self.pacer.begun.elapsed(),
+            operations: self.recorder.operations.load(Ordering::Relaxed),
+            errors: self.recorder.errors.load(Ordering::Relaxed),
         }
     }
 }
 
-/// The progress of a load, including the warm-up.
+/// A progress report. The values include the warm-up.
 pub struct Glance {
     /// Time since the start.
     pub elapsed: Duration,
@@ -135,45 +137,45 @@ pub struct Glance {
     pub errors: u64,
 }
 
-/// The interface of a logical client: it gets the times of operations, and records their results.
+/// A logical client's handle to the load generator. It tells the client when the next operation is due, and records the results.
 pub struct Seat {
-    pace: Arc<Pace>,
-    record: Arc<Record>,
+    pacer: Arc<Pacer>,
+    recorder: Arc<Recorder>,
 }
 
 impl Seat {
-    /// Waits until the next operation is due; `None` at the end.
+    /// Waits until the next operation is due. Returns `None` when the run is over.
     pub async fn next(&self) -> Option<Turn> {
-        let due = match &self.pace.timetable {
+        let due = match &self.pacer.schedule {
             None => Instant::now(),
-            Some(timetable) => {
+            Some(schedule) => {
                 // The semaphore is closed at the end of the schedule.
-                timetable.due.acquire().await.ok()?.forget();
-                let place = timetable.taken.fetch_add(1, Ordering::Relaxed);
-                self.pace.begun + timetable.every.mul_f64(place as f64)
+                schedule.due.acquire().await.ok()?.forget();
+                let place = schedule.taken.fetch_add(1, Ordering::Relaxed);
+                self.pacer.begun + schedule.every.mul_f64(place as f64)
             }
         };
         let sent = Instant::now();
-        (due < self.pace.ends).then_some(Turn { due, sent, counts: sent >= self.record.from })
+        (due < self.pacer.ends).then_some(Turn { due, sent, counts: sent >= self.recorder.from })
     }
 
-    /// Records the result of a turn: the number of operations of a kind, or the reason for the failure.
+    /// Records the result of an operation under `kind`: either the number of completed operations or the reason for the failure.
     pub fn note(&self, kind: &'static str, turn: Turn, outcome: Result<u64, String>) {
         match &outcome {
-            Ok(operations) => self.record.operations.fetch_add(*operations, Ordering::Relaxed),
-            Err(_) => self.record.errors.fetch_add(1, Ordering::Relaxed),
+            Ok(operations) => self.recorder.operations.fetch_add(*operations, Ordering::Relaxed),
+            Err(_) => self.recorder.errors.fetch_add(1, Ordering::Relaxed),
         };
         if turn.counts {
-            self.record.add(kind, &turn, outcome);
+            self.recorder.add(kind, &turn, outcome);
         }
     }
 
-    /// The same, followed by a pause after a failure.
+    /// Like [`Seat::note`], but also backs off after a failure.
     pub async fn settle(&self, kind: &'static str, turn: Turn, outcome: Result<u64, String>) {
         let failed = outcome.is_err();
         self.note(kind, turn, outcome);
         if failed {
-            tokio::time::sleep(AFTER_ERROR).await;
+            tokio::time::sleep(ERROR_BACKOFF).await;
         }
     }
 }
@@ -190,55 +192,55 @@ pub struct Turn {
 }
 
 /// Determines when operations are due.
-struct Pace {
+struct Pacer {
     begun: Instant,
     ends: Instant,
-    timetable: Option<Timetable>,
+    schedule: Option<Schedule>,
 }
 
 /// The schedule of an open loop: operation n is due at n times `every`.
-struct Timetable {
+struct Schedule {
     every: Duration,
     /// One permit for each operation that is due and not started.
     due: Semaphore,
     taken: AtomicU64,
 }
 
-impl Pace {
-    /// Releases operations until the end. Runs on a separate thread, because timers of the runtime are only accurate to
-    /// a millisecond, which is as long as an answer takes.
-    fn keep(&self) {
-        let Some(timetable) = &self.timetable else { return };
-        let places = |time: Duration| time.as_secs_f64() / timetable.every.as_secs_f64();
+impl Pacer {
+    /// Releases operations on schedule until the run is over. Runs on a separate thread, because tokio's timers have a resolution
+    /// of one millisecond, which is about the latency being measured.
+    fn run(&self) {
+        let Some(schedule) = &self.schedule else { return };
+        let places = |time: Duration| time.as_secs_f64() / schedule.every.as_secs_f64();
         let all = places(self.ends - self.begun).ceil() as usize;
         let mut made = 0;
         while made < all {
             let due = all.min(places(self.begun.elapsed()) as usize + 1);
-            timetable.due.add_permits(due - made);
+            schedule.due.add_permits(due - made);
             made = due;
-            let next = self.begun + timetable.every.mul_f64(made as f64);
+            let next = self.begun + schedule.every.mul_f64(made as f64);
             let wait = next.saturating_duration_since(Instant::now());
-            std::thread::sleep(wait.max(FINEST));
+            std::thread::sleep(wait.max(MIN_SLEEP));
         }
-        timetable.due.close();
+        schedule.due.close();
     }
 
-    /// Operations that were due and that no client started.
+    /// Returns the number of operations that were due but that no client started.
     fn unsent(&self) -> u64 {
-        self.timetable.as_ref().map_or(0, |timetable| timetable.due.available_permits() as u64)
+        self.schedule.as_ref().map_or(0, |schedule| schedule.due.available_permits() as u64)
     }
 }
 
 /// The measurements of all clients.
-struct Record {
+struct Recorder {
     from: Instant,
     operations: AtomicU64,
     errors: AtomicU64,
-    /// One lock for all, held for about 50 ns per call.
+    /// All clients share this lock, which is held for about 50 ns per call.
     kinds: Mutex<Vec<Kind>>,
 }
 
-impl Record {
+impl Recorder {
     fn new(from: Instant) -> Self {
         let (operations, errors) = (AtomicU64::new(0), AtomicU64::new(0));
         Self { from, operations, errors, kinds: Mutex::new(Vec::new()) }
@@ -265,14 +267,14 @@ impl Record {
     }
 }
 
-/// One kind of operations of a load.
+/// The measurements for one kind of operation.
 pub struct Kind {
     pub name: &'static str,
     /// Completed operations. One call may contain several.
     pub operations: u64,
-    /// Latencies of answered calls, in microseconds.
+    /// Latencies of successful calls from their due time, in microseconds.
     pub latency: Histogram<u64>,
-    /// The same, measured from sending.
+    /// Latencies of successful calls from their send time, in microseconds.
     pub from_send: Histogram<u64>,
     /// Calls that failed, by reason.
     pub errors: BTreeMap<String, u64>,
@@ -294,7 +296,8 @@ impl Kind {
 }
 
 fn latencies() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, LONGEST_US, 3).expect("the bounds are in order and 3 digits are allowed")
+    Histogram::new_with_bounds(1, MAX_LATENCY_US, 3)
+        .expect("the bounds are in order and 3 digits are allowed")
 }
 
 fn sum<'a>(each: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
@@ -307,7 +310,7 @@ fn sum<'a>(each: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
 
 /// The measurements of a load, without the warm-up.
 pub struct Measured {
-    /// From the end of the warm-up to the last answer.
+    /// Time from the end of the warm-up to the last response.
     pub seconds: f64,
     /// The kinds, in order of first appearance.
     pub kinds: Vec<Kind>,
@@ -330,7 +333,7 @@ impl Measured {
         sum(self.kinds.iter().map(|kind| &kind.latency))
     }
 
-    /// The same, measured from sending.
+    /// Like [`Measured::latency`], but measured from the send time.
     pub fn from_send(&self) -> Histogram<u64> {
         sum(self.kinds.iter().map(|kind| &kind.from_send))
     }
@@ -380,13 +383,13 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn open_loop_includes_the_delay_of_late_operations() {
-        // Three clients can do 150 operations a second and 1,000 are due: after 300 ms the next one is about 250 ms
+        // Three clients can complete 150 operations per second, but 1,000 are due. After 300 ms, the next one is about 250 ms
         // late.
         let seen = measure(&plan(3, Some(1_000.0)), Duration::from_millis(20)).await;
         let latency = seen.latency();
         assert!(latency.max() > 100_000, "the latest was only {} us late", latency.max());
         assert!(seen.unsent > 100, "{} unsent", seen.unsent);
-        // Each took its 20 ms once it was sent.
+        // Measured from the send time, each operation takes about 20 ms.
         assert!(seen.from_send().min() >= 20_000 && seen.from_send().max() < latency.max());
     }
 
@@ -400,7 +403,7 @@ mod tests {
         });
         load.warm_up(&|_| {}).await;
         let seen = load.finish(&|_| {}).await;
-        // 175 are due, 150 of them after the warm-up. A busy machine delays some but loses none.
+        // 175 operations are due, 150 of them after the warm-up. A busy machine delays some but loses none.
         let all = seen.operations() + seen.unsent;
         assert!((150..=175).contains(&all), "{all}, {} of them unsent", seen.unsent);
     }

@@ -1,27 +1,27 @@
-//! `dancu bench`: generates load on a cluster, and measures rates, latencies and resource usage.
+//! `dancu bench`: generates load on a cluster, and measures throughput, latency and resource usage.
 //!
 //! ```text
-//! site       the cluster: an existing one, or node processes on this machine
-//! people     the people in the requests; imports them first
+//! site       the cluster under test: an existing one, or node processes on this machine
+//! people     the people that requests refer to, and their import
 //! skew       the distribution of requests over people
-//! operation  the operations, one call after another
-//! stream     the same on streams, with many requests in flight
-//! load       closed and open loop, warm-up, latencies, errors: independent of dancu
-//! counters   resource usage, from the nodes' own counters
-//! runner     one run: clients at work between two readings of the counters
-//! report     a table, JSON
+//! operation  operations that use unary calls
+//! stream     operations that use streams, with many requests in flight
+//! load       the generic load generator: closed and open loop, warm-up, latencies, errors
+//! counters   resource usage, from the nodes' metrics
+//! runner     executes one run, and reads the metrics before and after it
+//! report     formats the results as a table or as JSON
 //! mod        the command line
 //! ```
 //!
-//! Each call is one attempt with a deadline, by the generated gRPC clients, because the retries of [`dancu_client`]
-//! would hide errors and delays. Every answer is checked, so that fast but wrong answers fail: a verification that does
-//! not match, a write that changes nothing and a missing person are errors. Errors are counted by reason, and any error
-//! makes the exit code 1.
+//! Each call is a single attempt with a deadline. The benchmark uses the generated gRPC clients, because the retries of
+//! [`dancu_client`] would hide errors and delays. Every response is checked, so that a fast but wrong response does not count: a
+//! verification that does not match, a write that changes nothing and a missing person are all errors. Errors are counted by
+//! reason, and any error results in exit code 1.
 //!
-//! The clients share a few HTTP/2 connections. The report includes the processor time of the load generator: if both
-//! run on one machine, the nodes did not have that time.
+//! The clients share a few HTTP/2 connections. The report includes the CPU time of the load generator, because the nodes compete
+//! for that time if they run on the same machine.
 //!
-//! Deliberately absent: comparison with other systems (see `tests/benches`), and profiles of the nodes.
+//! Deliberately absent: comparison with other systems (see `tests/benches`), and profiling of the nodes.
 
 mod counters;
 pub mod load;
@@ -115,7 +115,7 @@ fn duration(text: &str) -> Result<f64, String> {
     number(text, 0.0..=86_400.0)
 }
 
-/// Runs the load; 0 if every call had the expected answer, 1 if not.
+/// Runs the benchmark; exit code 0 if every call got the expected response, 1 if not.
 ///
 /// # Errors
 /// See [`Failure`]: when the cluster cannot be reached or prepared.

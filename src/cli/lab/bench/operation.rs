@@ -1,4 +1,4 @@
-//! The operations of a load that use single calls. Those with a long-lived stream are in `stream`.
+//! Benchmark operations that use unary calls. Those that use a long-lived stream are in `stream`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub struct Job {
     pub people: Arc<People>,
     /// The distribution of requests over people.
     pub keys: Keys,
-    /// The required freshness of answers.
+    /// The consistency that reads require.
     pub options: ReadOptions,
     /// The calling agency.
     pub agency: String,
@@ -72,8 +72,8 @@ impl Job {
         RequestContext { agency_id: self.agency.clone(), ..RequestContext::default() }
     }
 
-    /// A request with the deadline, which the server sees too.
-    pub fn within<T>(&self, message: T) -> Request<T> {
+    /// Wraps a message in a request with the deadline, which is also sent to the server.
+    pub fn with_deadline<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.set_timeout(self.deadline);
         request
@@ -81,7 +81,7 @@ impl Job {
 }
 
 /// One logical client.
-pub struct Asker {
+pub struct BenchClient {
     job: Arc<Job>,
     number: usize,
     random: ChaCha8Rng,
@@ -90,8 +90,8 @@ pub struct Asker {
     registry: PopulationRegistryClient<Channel>,
 }
 
-impl Asker {
-    /// The client with this number. Other clients may share its connection.
+impl BenchClient {
+    /// Creates the client with this index. Other clients may share its connection.
     pub fn new(job: Arc<Job>, number: usize, channel: Channel) -> Self {
         let random = ChaCha8Rng::seed_from_u64(job.seed.wrapping_add(number as u64));
         let verification = VerificationClient::new(channel.clone()).max_decoding_message_size(usize::MAX);
@@ -120,11 +120,12 @@ impl Asker {
 
     async fn verify(&mut self) -> Result<u64, String> {
         let request = self.verify_request();
-        let answer = self.verification.verify(self.job.within(request)).await.map_err(|e| reason(&e))?;
+        let answer =
+            self.verification.verify(self.job.with_deadline(request)).await.map_err(|e| reason(&e))?;
         all_match(&answer.into_inner())
     }
 
-    /// The request of [`Asker::verify`], which streams use too.
+    /// Builds the request for [`BenchClient::verify`]. The stream benchmark uses it too.
     pub fn verify_request(&mut self) -> VerifyRequest {
         let subject = Some(self.subject());
         VerifyRequest {
@@ -144,7 +145,7 @@ impl Asker {
         let subjects = (0..self.job.batch).map(|_| self.subject()).collect();
         let context = Some(self.job.read_context());
         let request = BatchVerifyRequest { context, subjects, options: Some(self.job.options) };
-        let answer = self.verification.batch_verify(self.job.within(request)).await;
+        let answer = self.verification.batch_verify(self.job.with_deadline(request)).await;
         let results = answer.map_err(|e| reason(&e))?.into_inner().results;
         for result in &results {
             if let Some(missing) = &result.missing {
@@ -162,7 +163,8 @@ impl Asker {
         let key = Some(self.job.people.key(place));
         let context = Some(self.job.read_context());
         let request = ReadPersonRequest { context, key, options: Some(self.job.options) };
-        let answer = self.registry.read_person(self.job.within(request)).await.map_err(|e| reason(&e))?;
+        let answer =
+            self.registry.read_person(self.job.with_deadline(request)).await.map_err(|e| reason(&e))?;
         complete(usize::from(answer.into_inner().person.is_some()), 1)
     }
 
@@ -171,7 +173,8 @@ impl Asker {
         let (context, detail) = self.write_context();
         let request =
             PatchPersonRequest { context: Some(context), patch: Some(self.job.people.patch(place, detail)) };
-        let answer = self.registry.patch_person(self.job.within(request)).await.map_err(|e| reason(&e))?;
+        let answer =
+            self.registry.patch_person(self.job.with_deadline(request)).await.map_err(|e| reason(&e))?;
         let changed = answer.into_inner().written.is_some_and(|written| written.changed);
         complete(usize::from(changed), 1)
     }
@@ -186,7 +189,7 @@ impl Asker {
         let writes = (0..batch).map(patch).collect();
         let atomicity = Atomicity::Each.into();
         let request = CommitBatchRequest { context: Some(context), writes, atomicity };
-        let answer = self.registry.commit_batch(self.job.within(request)).await;
+        let answer = self.registry.commit_batch(self.job.with_deadline(request)).await;
         let mut changed = 0;
         for outcome in answer.map_err(|e| reason(&e))?.into_inner().outcomes {
             match outcome.outcome {
@@ -202,7 +205,7 @@ impl Asker {
         self.job.keys.pick(&mut self.random)
     }
 
-    /// The context of a new write, and a unique text.
+    /// Returns the context for a new write, and a unique address detail.
     fn write_context(&mut self) -> (RequestContext, String) {
         self.writes += 1;
         let request_id = format!("{}-{}-{}", self.job.run, self.number, self.writes);
@@ -215,7 +218,7 @@ impl Asker {
 /// The error for a verification that should have matched.
 const MISMATCH: &str = "MISMATCH";
 
-/// One operation, if everything matched.
+/// Counts one operation if all claims matched, and returns an error otherwise.
 pub fn all_match(answer: &VerifyResponse) -> Result<u64, String> {
     if answer.all_match { Ok(1) } else { Err(MISMATCH.to_owned()) }
 }
@@ -224,7 +227,7 @@ fn complete(found: usize, asked: usize) -> Result<u64, String> {
     if found == asked { Ok(found as u64) } else { Err("INCOMPLETE".to_owned()) }
 }
 
-/// The reason of a status: the registry's, or the gRPC code if the status is not from the registry.
+/// Returns dancu's error reason for a status, or the gRPC code if the status does not come from the registry.
 pub fn reason(status: &Status) -> String {
     match status.get_error_details().error_info() {
         Some(info) => info.reason.clone(),

@@ -1,4 +1,4 @@
-//! The people in the requests of a load: members of the synthetic population, who are imported first.
+//! The people that benchmark requests refer to. They come from the synthetic population and are imported before the benchmark.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use dancu_domain::population::{PEOPLE, Population};
 use dancu_lists::import::new_name;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::{
     Address, Attribute, ImportResponse, PartialDate, PatchPerson, Person, PersonKey, PhysicalStatusKind,
     ReadOptions, RequestContext, Subject, UnitEdition,
@@ -19,21 +19,21 @@ use tokio::sync::{Mutex, mpsc};
 
 use crate::register::claim;
 
-/// The most people whose attributes are kept in memory, about 100 bytes each. Of a larger population only every second,
-/// third ... person is used.
-const MOST_KNOWN: u64 = 1_000_000;
+/// Maximum number of people whose attributes are kept in memory, at about 100 bytes each. From a larger population, only every
+/// n-th person is used.
+const MAX_CACHED: u64 = 1_000_000;
 /// People per chunk of the import.
 const CHUNK: usize = 500;
 
-/// The people in the requests of a load.
+/// The people that benchmark requests refer to.
 pub struct People {
     population: Population,
     count: u64,
-    known: Vec<Known>,
+    known: Vec<ClaimedAttributes>,
 }
 
-/// The claimed attributes of a person.
-struct Known {
+/// The attributes of a person that verification requests claim.
+struct ClaimedAttributes {
     personal_id: Box<str>,
     name: Box<str>,
     birth_date: PartialDate,
@@ -45,7 +45,7 @@ impl People {
     /// operations reject them.
     pub fn new(seed: u64, count: u64) -> Self {
         let population = Population::new(seed);
-        let step = usize::try_from(count.div_ceil(MOST_KNOWN)).expect("at most 135");
+        let step = usize::try_from(count.div_ceil(MAX_CACHED)).expect("at most 135");
         let known = (0..count).step_by(step.max(1)).filter_map(|index| known(population.person(index)));
         Self { population, count, known: known.collect() }
     }
@@ -59,7 +59,7 @@ impl People {
         Key::PersonalId(self.known[place].personal_id.to_string()).into()
     }
 
-    /// A person with three claims that match: name, birth date and gender.
+    /// Returns a verification subject with three matching claims: name, birth date and gender.
     pub fn subject(&self, place: usize) -> Subject {
         let known = &self.known[place];
         let claims = vec![
@@ -70,7 +70,7 @@ impl People {
         Subject { key: Some(self.key(place)), claims }
     }
 
-    /// Moves a person to a new address: a change that keeps all claims true.
+    /// Returns a patch that changes the person's current residence, which keeps all claims true.
     pub fn patch(&self, place: usize, detail: String) -> PatchPerson {
         let residence = Address {
             unit_code: "01".to_owned(),
@@ -96,7 +96,7 @@ impl People {
         existing: bool,
         progress: &ProgressBar,
     ) -> Result<(), Failure> {
-        if self.are_there(client).await? {
+        if self.sample_is_registered(client).await? {
             return Ok(());
         }
         if existing {
@@ -122,22 +122,22 @@ impl People {
     }
 
     /// Whether the first, the last and some other people are registered.
-    async fn are_there(&self, client: &Client) -> Result<bool, Failure> {
+    async fn sample_is_registered(&self, client: &Client) -> Result<bool, Failure> {
         let places = (0..10).map(|tenth| (self.len() - 1) * tenth / 9);
-        on_record(client, places.map(|place| self.key(place)).collect()).await
+        all_registered(client, places.map(|place| self.key(place)).collect()).await
     }
 
-    /// The next `count` unregistered people of the population, in chunks. The first one is found by bisection, because
-    /// people are imported in the order of the population.
+    /// Returns the next `count` unregistered people of the population, in chunks. People are imported in population order, so a
+    /// binary search finds the first unregistered one.
     ///
     /// # Errors
     /// If the registry cannot be read.
-    pub async fn others(&self, client: &Client, count: u64, chunk: usize) -> Result<Chunks, Failure> {
+    pub async fn unregistered(&self, client: &Client, count: u64, chunk: usize) -> Result<Chunks, Failure> {
         let (mut there, mut absent) = (self.count, PEOPLE);
         while there < absent {
             let middle = there + (absent - there) / 2;
             let key = Key::PersonalId(self.population.person(middle).personal_id);
-            if on_record(client, vec![key.into()]).await? {
+            if all_registered(client, vec![key.into()]).await? {
                 there = middle + 1;
             } else {
                 absent = middle;
@@ -147,13 +147,13 @@ impl People {
     }
 }
 
-/// Whether all of them are registered.
-async fn on_record(client: &Client, keys: Vec<PersonKey>) -> Result<bool, Failure> {
+/// Whether all of these people are registered.
+async fn all_registered(client: &Client, keys: Vec<PersonKey>) -> Result<bool, Failure> {
     let results = client.batch_read(keys, ReadOptions::default()).await?.results;
-    Ok(results.iter().all(|result| matches!(result.result, Some(Found::Person(_)))))
+    Ok(results.iter().all(|result| matches!(result.result, Some(LookupResult::Person(_)))))
 }
 
-fn known(person: Person) -> Option<Known> {
+fn known(person: Person) -> Option<ClaimedAttributes> {
     use PhysicalStatusKind::{Deceased, Missing};
     let gone = person.physical_status.is_some_and(|status| matches!(status.kind(), Deceased | Missing));
     if gone || person.personal_id.is_empty() {
@@ -161,7 +161,7 @@ fn known(person: Person) -> Option<Known> {
     }
     let name = full_name(&person.birth_name?);
     let (birth_date, gender) = (person.birth_date?, person.gender);
-    Some(Known { personal_id: person.personal_id.into(), name: name.into(), birth_date, gender })
+    Some(ClaimedAttributes { personal_id: person.personal_id.into(), name: name.into(), birth_date, gender })
 }
 
 fn imported(answer: &ImportResponse, progress: &ProgressBar) -> Result<(), Failure> {
@@ -177,16 +177,16 @@ fn imported(answer: &ImportResponse, progress: &ProgressBar) -> Result<(), Failu
     )))
 }
 
-/// Chunks of people, generated by a separate thread a little ahead of the readers. Clones share the chunks.
+/// A queue of chunks of people, which a separate thread fills slightly ahead of the consumers. Clones share the queue.
 #[derive(Clone)]
 pub struct Chunks(Arc<Mutex<mpsc::Receiver<Vec<Person>>>>);
 
 impl Chunks {
-    /// `count` people of a population, from index `first` on. Ends early at the end of the population.
+    /// Generates `count` people, starting at index `first`. Stops early at the end of the population.
     fn new(population: Population, first: u64, count: u64, chunk: usize) -> Self {
         let (sender, receiver) = mpsc::channel(64);
         let end = first.saturating_add(count).min(PEOPLE);
-        // Ends after the last chunk, or when all readers are dropped.
+        // The thread exits after the last chunk, or when all consumers are dropped.
         std::thread::spawn(move || {
             let mut index = first;
             while index < end {

@@ -1,11 +1,11 @@
-//! The result of a run, as a row of a table and as JSON.
+//! Formats the results of benchmark runs as a table and as JSON.
 
 use dancu_ui::json::joined;
 use dancu_ui::output::{grouped, table};
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-use super::counters::Spent;
+use super::counters::ResourceUsage;
 use super::load::Measured;
 
 /// A completed run.
@@ -16,11 +16,11 @@ pub struct Run {
     pub operation: String,
     /// Logical clients.
     pub clients: u32,
-    /// What the clients saw.
+    /// The clients' measurements.
     pub measured: Measured,
     /// Resource usage of each node process.
-    pub spent: Vec<Spent>,
-    /// Processor time of the load generator, in seconds.
+    pub spent: Vec<ResourceUsage>,
+    /// CPU time of the load generator, in seconds.
     pub own_cpu_seconds: f64,
 }
 
@@ -30,8 +30,8 @@ impl Run {
         self.measured.errors().values().sum()
     }
 
-    /// Processor time per operation in microseconds, of the processes selected by `which`; `None` if none was read.
-    pub fn cpu_us(&self, which: impl Fn(&Spent) -> bool) -> Option<f64> {
+    /// CPU time per operation in microseconds, summed over the processes that `which` selects; `None` if there are no readings.
+    pub fn cpu_us(&self, which: impl Fn(&ResourceUsage) -> bool) -> Option<f64> {
         self.each(which, |spent| spent.cpu_seconds * 1e6)
     }
 
@@ -40,9 +40,13 @@ impl Run {
         self.each(|_| true, |spent| spent.written_bytes as f64)
     }
 
-    fn each(&self, which: impl Fn(&Spent) -> bool, amount: impl Fn(&Spent) -> f64) -> Option<f64> {
+    fn each(
+        &self,
+        which: impl Fn(&ResourceUsage) -> bool,
+        amount: impl Fn(&ResourceUsage) -> f64,
+    ) -> Option<f64> {
         let operations = self.measured.operations();
-        let chosen: Vec<&Spent> = self.spent.iter().filter(|spent| which(spent)).collect();
+        let chosen: Vec<&ResourceUsage> = self.spent.iter().filter(|spent| which(spent)).collect();
         (operations > 0 && !chosen.is_empty())
             .then(|| chosen.into_iter().map(amount).sum::<f64>() / operations as f64)
     }

@@ -1,4 +1,4 @@
-//! Executes runs on a prepared cluster.
+//! Executes benchmark runs on a prepared cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,19 +17,19 @@ use serde_json::{Value, json};
 use tonic::transport::Channel;
 
 use super::load::{Glance, Load, Plan, Seat};
-use super::operation::{Asker, Job, Operation};
+use super::operation::{BenchClient, Job, Operation};
 use super::people::{Chunks, People};
 use super::report::Run;
-use super::site::{Site, channels, chosen};
+use super::site::{Site, channels, select_nodes};
 use super::skew::Keys;
 use super::{How, counters, stream};
 
-/// Time limit of an import, which ends by itself.
-const AS_LONG_AS_IT_TAKES: Duration = Duration::from_secs(86_400);
-/// Characters of a run's name: with two more numbers, a request id may have at most 40.
+/// Measurement period for an import with `--import-count`, which stops when it runs out of people.
+const MAX_IMPORT_DURATION: Duration = Duration::from_secs(86_400);
+/// Length of a run's name. A request id consists of the name and two numbers, and may have at most 40 characters.
 const RUN_CHARS: usize = 16;
 
-/// A cluster with the people for the requests.
+/// Runs benchmarks on a cluster in which the people have been imported.
 pub struct Runner<'a> {
     site: Site,
     how: &'a How,
@@ -38,7 +38,7 @@ pub struct Runner<'a> {
 }
 
 /// The shared parameters of all clients of a run.
-struct Crew {
+struct RunContext {
     operation: Operation,
     job: Arc<Job>,
     channels: Vec<Channel>,
@@ -59,7 +59,7 @@ impl<'a> Runner<'a> {
         progress.set_style(bar_style("{msg} {bar:30} {human_pos}/{human_len}, {per_sec}"));
         let people = People::new(how.seed, how.people);
         people.prepare(&site.client, how.existing, progress).await?;
-        site.settle().await?;
+        site.wait_for_replication().await?;
         let job = Job {
             keys: Keys::new(how.skew, people.len()),
             people: Arc::new(people),
@@ -80,11 +80,11 @@ impl<'a> Runner<'a> {
     /// If the cluster cannot be reached, or has no suitable node.
     pub async fn run(&self, operation: Operation, clients: u32) -> Result<Run, Failure> {
         let nodes = self.site.nodes().await?;
-        let asked = chosen(&nodes, self.how.target)?;
+        let asked = select_nodes(&nodes, self.how.target)?;
         let mut run = request_id();
         run.truncate(RUN_CHARS);
         let certificates = &self.site.client.options().certificates;
-        let crew = Arc::new(Crew {
+        let context = Arc::new(RunContext {
             operation,
             job: Arc::new(Job { run, ..self.job.clone() }),
             channels: channels(&asked, certificates, self.how.connections as usize).await?,
@@ -93,7 +93,7 @@ impl<'a> Runner<'a> {
         let plan = self.plan(operation, clients);
         self.begin(operation, clients, &plan);
         let watch = |glance: &Glance| self.watch(glance);
-        let load = Load::start(&plan, |number, seat| crew.clone().work(number, seat));
+        let load = Load::start(&plan, |number, seat| context.clone().work(number, seat));
         load.warm_up(&watch).await;
         let (before, own_before) = (counters::read_all(&nodes).await, cpu_seconds());
         let measured = load.finish(&watch).await;
@@ -116,17 +116,17 @@ impl<'a> Runner<'a> {
             clients: clients as usize,
             rate: self.how.rate,
             warm_up: if counted { Duration::ZERO } else { seconds(self.how.warm_up) },
-            measure: if counted { AS_LONG_AS_IT_TAKES } else { seconds(self.how.seconds) },
+            measure: if counted { MAX_IMPORT_DURATION } else { seconds(self.how.seconds) },
         }
     }
 
-    /// People for an import: those who are not registered yet.
+    /// Returns the people for an import benchmark, who must not be registered yet.
     async fn chunks(&self, operation: Operation) -> Result<Option<Chunks>, Failure> {
         if operation != Operation::Import {
             return Ok(None);
         }
         let count = self.how.import_count.unwrap_or(PEOPLE);
-        Ok(Some(self.job.people.others(&self.site.client, count, self.job.batch).await?))
+        Ok(Some(self.job.people.unregistered(&self.site.client, count, self.job.batch).await?))
     }
 
     fn setting(&self, operation: Operation, clients: u32, asked: &[NodeStatus]) -> Value {
@@ -168,14 +168,14 @@ impl<'a> Runner<'a> {
     }
 }
 
-impl Crew {
-    /// The work of the client with this number.
+impl RunContext {
+    /// Runs the client with this index.
     async fn work(self: Arc<Self>, number: usize, seat: Seat) {
         let (job, channel) = (self.job.clone(), self.channels[number % self.channels.len()].clone());
         match (self.operation, &self.chunks) {
             (Operation::StreamVerify, _) => stream::verify(job, number, channel, seat).await,
             (Operation::Import, Some(chunks)) => stream::import(job, chunks.clone(), channel, seat).await,
-            (operation, _) => Asker::new(job, number, channel).ask(operation, seat).await,
+            (operation, _) => BenchClient::new(job, number, channel).ask(operation, seat).await,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The cluster under load: an existing one, or node processes that are started here and end with the load.
+//! The cluster under test: either an existing one, or node processes that the benchmark starts and stops.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,9 +21,9 @@ use tonic_health::pb::health_client::HealthClient;
 use crate::lab::fleet::{Fleet, Issuer};
 use crate::lab::{self, bootstrap};
 
-/// Time limit for nodes to start and to form a cluster.
+/// Timeout for nodes to start and form a cluster.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The agency of the load, for node processes started here.
+/// The agency that sends the requests if the benchmark started the nodes.
 const AGENCY: &str = "dancu-bench";
 /// The file system type of tmpfs.
 const TMPFS_MAGIC: u64 = 0x0102_1994;
@@ -67,12 +67,12 @@ pub struct Local {
     without_encryption: bool,
 }
 
-/// A cluster to load.
+/// The cluster under test.
 pub struct Site {
     pub client: Client,
-    /// Its node processes, if they were started here. They end when this is dropped.
+    /// The node processes, if the benchmark started them. Dropping the fleet kills them.
     _fleet: Option<Fleet>,
-    /// Their temporary folder, if they have one.
+    /// The temporary directory of the node processes, if any.
     _folder: Option<TempDir>,
 }
 
@@ -110,12 +110,12 @@ impl Site {
         Ok(Self { client, _fleet: Some(fleet), _folder: temporary })
     }
 
-    /// Waits until all answering nodes have the same state, because a stale read would not find people who were just
-    /// imported.
+    /// Waits until all responding nodes have reached the same revision. Otherwise a stale read might not find people who were
+    /// just imported.
     ///
     /// # Errors
-    /// If a node does not catch up, or none answers.
-    pub async fn settle(&self) -> Result<(), Failure> {
+    /// If a node does not catch up, or none responds.
+    pub async fn wait_for_replication(&self) -> Result<(), Failure> {
         let wanted = self.nodes().await?.iter().map(|node| node.revision).max().unwrap_or_default();
         let is_there = async || {
             let nodes = self.nodes().await?;
@@ -125,10 +125,10 @@ impl Site {
         reached.ok_or_else(|| Failure::Unavailable(format!("a node does not reach revision {wanted}")))
     }
 
-    /// The nodes that answer, the leader first.
+    /// Returns the nodes that respond, the leader first.
     ///
     /// # Errors
-    /// When none does.
+    /// If no node responds.
     pub async fn nodes(&self) -> Result<Vec<NodeStatus>, Failure> {
         let mut nodes = self.client.status(false).await?.nodes;
         nodes.retain(|node| node.state() != NodeState::Unspecified);
@@ -137,7 +137,7 @@ impl Site {
     }
 }
 
-/// Central and provincial nodes with default settings, not yet in a cluster.
+/// Starts central and provincial nodes with default settings, without forming a cluster.
 fn fleet(binary: &Path, folder: &Path, central: usize, local: &Local) -> Result<Fleet, Failure> {
     let mut fleet = Fleet::new(binary, folder);
     if local.secure {
@@ -160,11 +160,11 @@ fn is_in_memory(folder: &Path) -> bool {
     rustix::fs::statfs(folder).is_ok_and(|found| found.f_type as u64 == TMPFS_MAGIC)
 }
 
-/// The nodes that a target selects, the leader first.
+/// Returns the nodes that `target` selects, the leader first.
 ///
 /// # Errors
 /// If there is none.
-pub fn chosen(nodes: &[NodeStatus], target: Target) -> Result<Vec<NodeStatus>, Failure> {
+pub fn select_nodes(nodes: &[NodeStatus], target: Target) -> Result<Vec<NodeStatus>, Failure> {
     use NodeState::{Candidate, Follower, Leader, Learner};
     let states: &[NodeState] = match target {
         Target::Leader => &[Leader],
@@ -187,10 +187,10 @@ pub fn chosen(nodes: &[NodeStatus], target: Target) -> Result<Vec<NodeStatus>, F
     Ok(found)
 }
 
-/// This many open connections, distributed over the nodes. Each carries the calls of many clients.
+/// Opens `connections` connections, round-robin over the nodes. Each carries the calls of many clients.
 ///
 /// # Errors
-/// When a node does not answer at its address.
+/// If a node does not respond at its address.
 pub async fn channels(
     nodes: &[NodeStatus],
     certificates: &Certificates,

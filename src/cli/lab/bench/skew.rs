@@ -1,28 +1,28 @@
-//! The distribution of requests over people: uniform, or some people much more often than others.
+//! The distribution of benchmark requests over people: uniform or Zipfian.
 
 use rand::{Rng, RngExt as _};
 
 /// A distribution.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Skew {
-    /// All people equally often.
+    /// Every person is equally likely.
     Uniform,
-    /// The n-th most frequent person 1 / n^s times as often as the first; s is above 0 and below 1.
+    /// The person of rank n is chosen 1 / n^s times as often as the person of rank 1, where 0 < s < 1.
     Zipf(f64),
 }
 
 /// The default exponent of most load generators.
-const USUAL: f64 = 0.99;
+const DEFAULT_EXPONENT: f64 = 0.99;
 
 impl Skew {
-    /// Reads `uniform`, `zipf` or `zipf=S`.
+    /// Parses `uniform`, `zipf` or `zipf=S`.
     ///
     /// # Errors
-    /// The expected form.
+    /// If the string has another form, or S is out of range.
     pub fn parse(text: &str) -> Result<Self, String> {
         let exponent = match text {
             "uniform" => return Ok(Self::Uniform),
-            "zipf" => USUAL,
+            "zipf" => DEFAULT_EXPONENT,
             other => other.strip_prefix("zipf=").and_then(|s| s.parse().ok()).unwrap_or(f64::NAN),
         };
         if exponent > 0.0 && exponent < 1.0 {
@@ -32,7 +32,7 @@ impl Skew {
         }
     }
 
-    /// Its form on the command line.
+    /// Formats the distribution as on the command line.
     pub fn text(self) -> String {
         match self {
             Self::Uniform => "uniform".to_owned(),
@@ -58,7 +58,7 @@ struct Zipf {
     eta: f64,
 }
 
-/// A prime above all counts. Multiplying by it spreads the most frequent people over the population.
+/// A prime larger than any count. Multiplying a rank by it spreads the most frequent people over the population.
 const SPREAD: u64 = 2_147_483_647;
 
 impl Keys {
@@ -78,7 +78,7 @@ impl Keys {
         Self { count, zipf }
     }
 
-    /// The index of a person, from 0.
+    /// Returns the zero-based index of a random person.
     pub fn pick(&self, random: &mut impl Rng) -> usize {
         let place = match &self.zipf {
             None => random.random_range(0..self.count),
@@ -89,7 +89,7 @@ impl Keys {
 }
 
 impl Zipf {
-    /// The rank by frequency, from 0. `uniform` is in 0..1.
+    /// Maps a uniform sample in 0..1 to a zero-based frequency rank.
     fn rank(&self, uniform: f64, count: u64) -> u64 {
         let share = uniform * self.zeta;
         if share < 1.0 {

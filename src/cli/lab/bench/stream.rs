@@ -1,4 +1,4 @@
-//! Operations on long-lived streams, which send requests without waiting for earlier answers.
+//! Benchmark operations on long-lived streams. They pipeline requests instead of waiting for each response.
 
 use std::collections::VecDeque;
 use std::future::{Future, ready};
@@ -20,32 +20,32 @@ use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
 use super::load::{Seat, Turn};
-use super::operation::{Asker, Job, all_match, reason, rejected};
+use super::operation::{BenchClient, Job, all_match, reason, rejected};
 use super::people::Chunks;
 
-/// Chunks of an import in flight, the number that a server processes at once.
-const CHUNKS: usize = 4;
+/// Number of import chunks in flight. It equals the number that a server processes concurrently.
+const CHUNKS_IN_FLIGHT: usize = 4;
 
 /// An open stream.
-struct Opened<Req, Res> {
+struct OpenStream<Req, Res> {
     requests: mpsc::Sender<Req>,
     answers: Streaming<Res>,
 }
 
-/// The end of a stream.
+/// How a stream ended.
 enum End {
     /// The time was up, or there was nothing more to send.
     Done,
     Broken(Status),
 }
 
-/// Sends requests and receives answers until the time is up, with at most `window` unanswered requests.
+/// Sends requests and receives responses until the time is up, with at most `window` requests in flight.
 async fn exchange<Req, Res, Next>(
     seat: &Seat,
-    (kind, window, patience): (&'static str, usize, Duration),
-    mut stream: Opened<Req, Res>,
+    (kind, window, response_timeout): (&'static str, usize, Duration),
+    mut stream: OpenStream<Req, Res>,
     mut next: impl FnMut() -> Next,
-    judge: impl Fn(Res) -> Result<u64, String>,
+    check: impl Fn(Res) -> Result<u64, String>,
 ) -> End
 where
     Next: Future<Output = Option<Req>>,
@@ -63,17 +63,17 @@ where
                 match (turn, request) {
                     (Some(turn), Some(request)) => {
                         unanswered.push_back(turn);
-                        // The channel has room for a whole window, so this fails only if the stream broke, which is
-                        // detected below.
+                        // The channel has capacity for a whole window, so this fails only if the stream broke, which the
+                        // other branch detects.
                         let _ = stream.requests.try_send(request);
                     }
                     _ => asking = false,
                 }
             }
-            answer = timeout(patience, stream.answers.message()), if !unanswered.is_empty() => match answer {
+            answer = timeout(response_timeout, stream.answers.message()), if !unanswered.is_empty() => match answer {
                 Ok(Ok(Some(answer))) => {
                     let turn = unanswered.pop_front().expect("there is one, see above");
-                    seat.note(kind, turn, judge(answer));
+                    seat.note(kind, turn, check(answer));
                 }
                 Ok(Ok(None)) => break Status::unavailable("the node ended the stream"),
                 Ok(Err(status)) => break status,
@@ -87,9 +87,9 @@ where
     End::Broken(broken)
 }
 
-/// A client with a verification stream. It opens another one if the stream breaks.
+/// Runs a client that verifies over a stream, and reopens the stream if it breaks.
 pub async fn verify(job: Arc<Job>, number: usize, channel: Channel, seat: Seat) {
-    let mut asker = Asker::new(job.clone(), number, channel.clone());
+    let mut client = BenchClient::new(job.clone(), number, channel.clone());
     let mut sequence = 0;
     loop {
         let (requests, waiting) = mpsc::channel(job.batch);
@@ -98,14 +98,14 @@ pub async fn verify(job: Arc<Job>, number: usize, channel: Channel, seat: Seat) 
             Ok(answers) => {
                 let next = || {
                     sequence += 1;
-                    ready(Some(VerifyStreamRequest { sequence, request: Some(asker.verify_request()) }))
+                    ready(Some(VerifyStreamRequest { sequence, request: Some(client.verify_request()) }))
                 };
-                let stream = Opened { requests, answers: answers.into_inner() };
+                let stream = OpenStream { requests, answers: answers.into_inner() };
                 exchange(&seat, ("read", job.batch, job.deadline), stream, next, verified).await
             }
             Err(status) => End::Broken(status),
         };
-        if over(&seat, "read", ended).await {
+        if is_finished(&seat, "read", ended).await {
             return;
         }
     }
@@ -119,10 +119,10 @@ fn verified(answer: VerifyStreamResponse) -> Result<u64, String> {
     }
 }
 
-/// A client with an import stream. All clients share the chunks.
+/// Runs a client that imports over a stream. All clients take their chunks from the same queue.
 pub async fn import(job: Arc<Job>, chunks: Chunks, channel: Channel, seat: Seat) {
     loop {
-        let (requests, waiting) = mpsc::channel(CHUNKS);
+        let (requests, waiting) = mpsc::channel(CHUNKS_IN_FLIGHT);
         let mut stub = PopulationRegistryClient::new(channel.clone());
         let context = RequestContext { request_id: new_name(), ..job.read_context() };
         let ended = match stub.import(ReceiverStream::new(waiting)).await {
@@ -133,12 +133,12 @@ pub async fn import(job: Arc<Job>, chunks: Chunks, channel: Channel, seat: Seat)
                     let (context, chunks) = (Some(context.clone()), chunks.clone());
                     async move { Some(ImportRequest { context, chunk, persons: chunks.next().await? }) }
                 };
-                let stream = Opened { requests, answers: answers.into_inner() };
-                exchange(&seat, ("import", CHUNKS, job.deadline), stream, next, added).await
+                let stream = OpenStream { requests, answers: answers.into_inner() };
+                exchange(&seat, ("import", CHUNKS_IN_FLIGHT, job.deadline), stream, next, added).await
             }
             Err(status) => End::Broken(status),
         };
-        if over(&seat, "import", ended).await {
+        if is_finished(&seat, "import", ended).await {
             return;
         }
     }
@@ -152,8 +152,8 @@ fn added(answer: ImportResponse) -> Result<u64, String> {
     }
 }
 
-/// Whether the client is done. After a broken stream it continues if there is time left.
-async fn over(seat: &Seat, kind: &'static str, ended: End) -> bool {
+/// Whether the client is done. If the stream broke and there is time left, records the error and returns false.
+async fn is_finished(seat: &Seat, kind: &'static str, ended: End) -> bool {
     let End::Broken(status) = ended else { return true };
     let Some(turn) = seat.next().await else { return true };
     seat.settle(kind, turn, Err(reason(&status))).await;

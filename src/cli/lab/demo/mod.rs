@@ -1,10 +1,10 @@
-//! `dancu demo`: demonstrates the functions and the fault tolerance of a cluster in about three minutes, with real node
-//! processes on loopback.
+//! `dancu demo`: demonstrates the features and the fault tolerance of a cluster in about three minutes, with real node processes
+//! on loopback.
 //!
 //! ```text
-//! mod       the node processes, the order of the steps, the story and the report
+//! mod       starts the nodes, runs the steps in order, and prints the narration and the report
 //! steps     one function for each step
-//! uses      the step on the uses of a register
+//! uses      the step that demonstrates the use cases of a population registry
 //! ```
 
 mod steps;
@@ -55,7 +55,7 @@ pub struct Args {
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let (folder, temporary) = super::folder(args.keep.as_deref())?;
     tokio::select! {
-        outcome = tell(&args, &folder, output) => {
+        outcome = run_steps(&args, &folder, output) => {
             if outcome.is_err() && let Some(temporary) = temporary {
                 eprintln!("dancu: the nodes' logs are kept in {}", temporary.keep().display());
             }
@@ -65,26 +65,26 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     }
 }
 
-async fn tell(args: &Args, folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
+async fn run_steps(args: &Args, folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
     let begun = Instant::now();
     let mut narrator = Narrator::new(output.is_json());
-    let mut stage = Stage::set(folder)?;
-    stage.form(&mut narrator).await?;
-    stage.import(&mut narrator, args.count, args.seed).await?;
-    stage.verify(&mut narrator).await?;
-    stage.write_here_read_there(&mut narrator).await?;
-    stage.trail(&mut narrator).await?;
-    stage.receipt(&mut narrator, args.receipt_check.as_deref()).await?;
-    stage.uses(&mut narrator).await?;
-    let load = stage.load()?;
-    stage.kill_leader(&mut narrator, &load).await?;
-    stage.add_province(&mut narrator, &load).await?;
+    let mut demo = Demo::start(folder)?;
+    demo.form(&mut narrator).await?;
+    demo.import(&mut narrator, args.count, args.seed).await?;
+    demo.verify(&mut narrator).await?;
+    demo.write_here_read_there(&mut narrator).await?;
+    demo.audit_trail(&mut narrator).await?;
+    demo.receipt(&mut narrator, args.receipt_check.as_deref()).await?;
+    demo.uses(&mut narrator).await?;
+    let load = demo.load()?;
+    demo.kill_leader(&mut narrator, &load).await?;
+    demo.add_province(&mut narrator, &load).await?;
     let acks = load.stop().await?;
-    stage.read_back(&mut narrator, &acks).await?;
-    stage.stop(&mut narrator)?;
+    demo.read_back(&mut narrator, &acks).await?;
+    demo.stop(&mut narrator)?;
 
     let seconds = begun.elapsed().as_secs_f64();
-    let report = stage.report();
+    let report = demo.report();
     let broken = narrator.broken();
     output.result(
         || serde_json::json!({ "held": broken.is_empty(), "broken": broken, "seconds": seconds, "figures": report }),
@@ -96,7 +96,7 @@ async fn tell(args: &Args, folder: &Path, output: &Output) -> Result<ExitCode, F
     Ok(yes_or_no(broken.is_empty()))
 }
 
-/// Prints the demo's story and records failed expectations.
+/// Prints the demo's narration and records failed expectations.
 pub struct Narrator {
     quiet: bool,
     colours: bool,
@@ -105,7 +105,7 @@ pub struct Narrator {
 }
 
 impl Narrator {
-    /// A narrator; a quiet one only records.
+    /// Creates a narrator. With `quiet`, it prints nothing and only records failures.
     pub fn new(quiet: bool) -> Self {
         let colours = io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
         Self { quiet, colours, step: 0, broken: Vec::new() }
@@ -121,7 +121,7 @@ impl Narrator {
         self.say(&format!("\n{}", self.paint(Style::new().bold(), &heading)))
     }
 
-    /// Prints a text.
+    /// Prints a message.
     ///
     /// # Errors
     /// When standard output cannot be written.
@@ -133,9 +133,9 @@ impl Narrator {
     ///
     /// # Errors
     /// When standard output cannot be written.
-    pub fn holds(&mut self, holds: bool, text: &str) -> Result<(), Failure> {
-        let (mark, colour) = if holds { ("✓", AnsiColor::Green) } else { ("✗", AnsiColor::Red) };
-        if !holds {
+    pub fn check(&mut self, passed: bool, text: &str) -> Result<(), Failure> {
+        let (mark, colour) = if passed { ("✓", AnsiColor::Green) } else { ("✗", AnsiColor::Red) };
+        if !passed {
             self.broken.push(text.to_owned());
         }
         self.say(&format!("   {} {text}", self.paint(colour.on_default().bold(), mark)))
@@ -151,30 +151,30 @@ impl Narrator {
     }
 }
 
-/// Time limit for a step that waits for a node.
+/// Timeout for a step that waits for a node.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The nodes, and the results so far.
-pub struct Stage {
+/// The demo's nodes and the results so far.
+pub struct Demo {
     /// The node processes.
     fleet: Fleet,
-    /// The folder of their files.
+    /// The directory with the nodes' files.
     folder: PathBuf,
-    /// A client for each of them.
+    /// A client for each node.
     clients: Vec<Client>,
     /// Issues the certificates.
     issuer: Arc<Issuer>,
-    /// The imported people: their population, and their number.
+    /// The synthetic population and the number of people imported from it.
     population: Option<(Population, u64)>,
     /// People whom the two provinces wrote and verified, with their current records.
     written: Vec<(PersonKey, Person)>,
-    /// The figures of the steps so far.
+    /// The measurements of the steps so far.
     report: Map<String, Value>,
 }
 
-impl Stage {
-    /// Starts five waiting node processes.
-    pub fn set(folder: &Path) -> Result<Self, Failure> {
+impl Demo {
+    /// Starts five node processes, without forming a cluster.
+    pub fn start(folder: &Path) -> Result<Self, Failure> {
         let binary = std::env::current_exe().map_err(Failure::fault)?;
         let mut fleet = Fleet::new(&binary, folder);
         let issuer = Issuer::of(&folder.join("certs"), "demo").map_err(Failure::fault)?;
@@ -198,7 +198,7 @@ impl Stage {
         })
     }
 
-    /// The figures of the steps so far.
+    /// The measurements of the steps so far.
     pub fn report(&self) -> &Map<String, Value> {
         &self.report
     }
@@ -223,7 +223,7 @@ impl Stage {
         for node in self.fleet.nodes.iter_mut().rev() {
             clean &= node.stop(TIMEOUT).map_err(Failure::fault)?.success();
         }
-        if clean { Ok(()) } else { narrator.holds(false, "all nodes stop in good order when asked") }
+        if clean { Ok(()) } else { narrator.check(false, "all nodes stop in good order when asked") }
     }
 
     /// The index of the leader.

@@ -1,4 +1,4 @@
-//! The steps of the demo, in order: one function for each.
+//! The steps of `dancu demo`, in order, with one function for each.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ use dancu_ui::{Failure, failure};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use super::{Narrator, Stage, TIMEOUT};
+use super::{Demo, Narrator, TIMEOUT};
 use crate::lab::fleet::load::{Ack, Load, ReadBack, read_back};
 use crate::lab::{bootstrap, generate};
 use crate::register::claim;
@@ -35,12 +35,12 @@ use crate::{audit, fetch, policy, receipt};
 pub(super) const ROUNDS: u32 = 100;
 /// Indexes of the provincial nodes in the fleet.
 pub(super) const PROVINCES: [usize; 2] = [3, 4];
-/// The number of accesses that are shown.
+/// Number of accesses to display.
 const SHOWN: usize = 5;
-/// A limit above the number of all accesses.
+/// A query limit that is high enough to return all accesses.
 const ALL: u32 = 500;
 
-impl Stage {
+impl Demo {
     /// Forms a cluster of the nodes.
     pub async fn form(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
         narrator.step("Three central nodes form a cluster, two provincial nodes join it")?;
@@ -48,7 +48,7 @@ impl Stage {
         let status = self.clients[0].status(false).await?;
         narrator.say(&status_text(&status.cluster_id, &status.nodes))?;
         let leaders = status.nodes.iter().filter(|node| node.state() == NodeState::Leader).count();
-        narrator.holds(leaders == 1 && status.nodes.len() == 5, "five nodes, one leader")
+        narrator.check(leaders == 1 && status.nodes.len() == 5, "five nodes, one leader")
     }
 
     /// Generates a population and imports it at a province.
@@ -64,7 +64,7 @@ impl Stage {
         self.population = Some((Population::new(seed), count));
         narrator.say(&format!("   {}", tally.text()))?;
         self.report.insert("import".to_owned(), tally.json(&name));
-        narrator.holds(tally.counts.created == count, &format!("all {} are in the registry", grouped(count)))
+        narrator.check(tally.counts.created == count, &format!("all {} are in the registry", grouped(count)))
     }
 
     /// Verifies a person at a province, linearizably.
@@ -93,7 +93,7 @@ impl Stage {
         let linearizable = meta.consistency_served() == Consistency::Linearizable;
         let verdicts: Vec<&str> = answer.verdicts.iter().map(|v| word(v.verdict())).collect();
         let right = verdicts == ["match", "match", "match", "no_match"];
-        narrator.holds(
+        narrator.check(
             linearizable && right,
             "true claims match, false ones do not, and the answer is up to date",
         )
@@ -114,7 +114,7 @@ impl Stage {
             ..normalised(population.person(0))
         };
         let create = CreatePerson { person: Some(person.clone()), accept_existing: false };
-        // The person has the name of an imported one.
+        // An imported person has the same name, so confirm the plausibility warning.
         let context = RequestContext { confirmed: vec![Doubt::RecordedAlready.into()], ..here.context() };
         let uid = here.create(context, create).await?.written.unwrap_or_default().person_uid;
         let key: PersonKey = Key::PersonUid(uid).into();
@@ -133,14 +133,14 @@ impl Stage {
         }
         self.written.push((key, person));
         self.report.insert("writes_seen_at_the_other_province".to_owned(), json!(seen));
-        narrator.holds(
+        narrator.check(
             seen == ROUNDS,
             &format!("{ROUNDS} changes written, {seen} seen by the verification after each"),
         )
     }
 
     /// An operator is denied a record, and an auditor lists the accesses to a person.
-    pub async fn trail(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
+    pub async fn audit_trail(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
         narrator.step("The audit trail: an operator is denied, and an auditor sees who asked about her")?;
         let (her, _) = self.written.first().cloned().expect("it was written before");
         let (central, province) = (&self.clients[0], &self.clients[PROVINCES[1]]);
@@ -151,7 +151,7 @@ impl Stage {
         let why = denied.as_ref().map(|error| error.message().to_owned()).unwrap_or_default();
         narrator.say(&format!("   {why}"))?;
         let is_denied = denied.is_some_and(|error| error.reason() == ErrorReason::MethodNotPermitted);
-        narrator.holds(is_denied, "an operator of the cluster cannot read records")?;
+        narrator.check(is_denied, "an operator of the cluster cannot read records")?;
 
         let history = central.access_history(her, ALL, bytes::Bytes::new(), ReadOptions::default()).await?;
         let newest = &history.accesses[..history.accesses.len().min(SHOWN)];
@@ -161,7 +161,7 @@ impl Stage {
             access.method == "Verification/Verify" && access.code == 0 && access.caller == "agency demo"
         };
         let count = history.accesses.iter().filter(verified).count();
-        narrator.holds(
+        narrator.check(
             complete && count == ROUNDS as usize,
             &format!(
                 "a central node lists the {count} verifications of her at the other province, each once"
@@ -173,25 +173,25 @@ impl Stage {
         let recorded = |access: &AccessRecord| {
             access.reason() == ErrorReason::MethodNotPermitted && access.caller.starts_with("operator")
         };
-        narrator.holds(refused.iter().any(recorded), "the denied call is recorded too")?;
+        narrator.check(refused.iter().any(recorded), "the denied call is recorded too")?;
 
-        self.explained(narrator).await?;
+        self.explain_denial(narrator).await?;
         let Some(access) = history.accesses.first() else {
-            return narrator.holds(false, "there is a record to prove");
+            return narrator.check(false, "there is a record to prove");
         };
-        let place = self.place_of(access.node_id).await?;
+        let place = self.index_of(access.node_id).await?;
         self.clients[place].checkpoint(access.node_id).await?;
         let proof = self.clients[place].prove_inclusion(access.node_id, access.position).await?;
         let hashes = proof.path.len();
         let included = audit::is_included(&proof, access.node_id, access.position);
-        narrator.holds(
+        narrator.check(
             included,
             &format!("{hashes} hashes prove that the newest of these records is in the log that its node has signed"),
         )
     }
 
-    /// A bank requests more than its licence permits, and the cluster explains the denial.
-    async fn explained(&self, narrator: &mut Narrator) -> Result<(), Failure> {
+    /// A bank requests more than its permissions allow, and the cluster explains the denial.
+    async fn explain_denial(&self, narrator: &mut Narrator) -> Result<(), Failure> {
         const BANK: &str = "BANK01";
         let (operator, province) = (&self.clients[0], PROVINCES[0]);
         let verify = |attribute: Attribute| VerifyPermission { attribute: attribute.into(), weakest: 0 };
@@ -220,7 +220,7 @@ impl Stage {
         let (her, _) = self.written.first().cloned().expect("it was written before");
         let asked = [PersonField::PermanentResidence];
         let denied = bank.read_attributes(her, &asked, ReadOptions::default()).await.err();
-        let told = bank
+        let explanation = bank
             .explain(ExplainRequest {
                 context: Some(bank.context()),
                 read: asked.map(Into::into).to_vec(),
@@ -228,15 +228,15 @@ impl Stage {
                 ..ExplainRequest::default()
             })
             .await?;
-        narrator.say(&policy::told_text(&told))?;
-        let same = denied.is_some_and(|error| error.reason() == told.reason());
-        narrator.holds(
-            same && !told.permitted && told.reason() == ErrorReason::AttributeNotPermitted,
+        narrator.say(&policy::explanation_text(&explanation))?;
+        let same = denied.is_some_and(|error| error.reason() == explanation.reason());
+        narrator.check(
+            same && !explanation.permitted && explanation.reason() == ErrorReason::AttributeNotPermitted,
             "a bank that may verify a name is denied the address, with the reason",
         )
     }
 
-    /// A client of one node that requests records with an operator's certificate.
+    /// Returns a client for one node that presents an operator's certificate in place of an agency's.
     fn as_operator(&self, place: usize) -> Result<Client, Failure> {
         let agency = self.fleet.certificates.operator.clone();
         let certificates = Certificates { agency, ..Certificates::default() };
@@ -245,7 +245,7 @@ impl Stage {
     }
 
     /// The index of the node with this id.
-    async fn place_of(&self, node_id: u64) -> Result<usize, Failure> {
+    async fn index_of(&self, node_id: u64) -> Result<usize, Failure> {
         let nodes = self.clients[0].status(false).await?.nodes;
         let members = nodes.into_iter().filter_map(|node| node.member);
         let name = members.filter(|member| member.node_id == node_id).map(|member| member.name).next();
@@ -253,7 +253,8 @@ impl Stage {
         place.ok_or_else(|| Failure::Fault(format!("node {node_id} answered but is not a member")))
     }
 
-    /// Has an answer signed, and verifies the receipt offline: with this program, and with `outside` if given.
+    /// Requests a signed receipt and verifies it offline with `dancu receipt verify`, and also with the program `outside` if
+    /// given.
     pub async fn receipt(&mut self, narrator: &mut Narrator, outside: Option<&Path>) -> Result<(), Failure> {
         narrator.step("An answer is taken away as a receipt, and checked without the cluster")?;
         let (her, record) = self.written.first().cloned().expect("it was written before");
@@ -262,7 +263,7 @@ impl Stage {
         let subject = Subject { key: Some(her), claims };
         let answer = self.clients[PROVINCES[0]].verify_with_receipt(subject, ReadOptions::default()).await?;
         let signed = answer.receipt.unwrap_or_default();
-        // The verifying programs run in another folder.
+        // Use absolute paths, because the verifiers may run in another working directory.
         let folder = std::path::absolute(&self.folder).map_err(Failure::fault)?;
         let (file, keys) = (folder.join("receipt"), folder.join("jwks.json"));
         receipt::write(&file, &signed)?;
@@ -271,10 +272,10 @@ impl Stage {
         let set = set.map_err(|e| Failure::Unavailable(format!("no keys: {e}")))?;
         std::fs::write(&keys, set).map_err(|e| failure::file_failure("write", &keys, &e))?;
 
-        let checked = own_check(&file, &keys)?;
+        let checked = verify_with_dancu(&file, &keys)?;
         narrator.say(&indented(&checked.1))?;
         let text = "the province's receipt is genuine, by the keys that a central node shows";
-        narrator.holds(checked.0, text)?;
+        narrator.check(checked.0, text)?;
 
         let edited = folder.join("receipt-edited");
         let flipped = match signed.jws.strip_suffix('A') {
@@ -282,13 +283,13 @@ impl Stage {
             None => format!("{}A", &signed.jws[..signed.jws.len().saturating_sub(1)]),
         };
         std::fs::write(&edited, flipped).map_err(|e| failure::file_failure("write", &edited, &e))?;
-        narrator.holds(!own_check(&edited, &keys)?.0, "with one letter changed it is not")?;
+        narrator.check(!verify_with_dancu(&edited, &keys)?.0, "with one letter changed it is not")?;
 
         let Some(outside) = outside else { return Ok(()) };
         let mut check = Command::new(outside);
         let (genuine, said) = run(check.arg(&file).arg(&keys))?;
         narrator.say(&indented(&said))?;
-        narrator.holds(genuine, "an independent JOSE library (Python) confirms it")
+        narrator.check(genuine, "an independent JOSE library (Python) confirms it")
     }
 
     /// Kills the leader under load, waits for the next acknowledged write, and restarts the node.
@@ -302,17 +303,17 @@ impl Stage {
         let killed = tokio::time::Instant::now();
         let Some(gap) = load.next_after(killed, TIMEOUT).await else {
             return narrator
-                .holds(false, &format!("{name} was killed and no write was acknowledged after it"));
+                .check(false, &format!("{name} was killed and no write was acknowledged after it"));
         };
         let milliseconds = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
         narrator.say(&format!("   {name} led and was killed after {} writes", grouped(before as u64)))?;
         self.report.insert("leader_loss_to_next_acknowledged_write_ms".to_owned(), json!(milliseconds));
-        narrator.holds(true, &format!("{milliseconds} ms to the next acknowledged write"))?;
+        narrator.check(true, &format!("{milliseconds} ms to the next acknowledged write"))?;
         let flowing = load.advance(500, TIMEOUT).await;
         self.fleet.nodes[victim].start().map_err(Failure::fault)?;
         self.fleet.nodes[victim].wait_serving(TIMEOUT).map_err(Failure::fault)?;
         bootstrap::ready(&self.clients[victim], TIMEOUT).await?;
-        narrator.holds(flowing, &format!("writes go on, and {name} is back in the cluster"))
+        narrator.check(flowing, &format!("writes go on, and {name} is back in the cluster"))
     }
 
     /// Adds another province to the running cluster.
@@ -334,7 +335,7 @@ impl Stage {
         let flowing = load.advance(100, TIMEOUT).await;
         let took = caught_up.as_secs_f64();
         let id = member.node_id;
-        narrator.holds(
+        narrator.check(
             same && flowing,
             &format!("gia-lai is node {id} and serves linearizable reads after {took:.1} s"),
         )
@@ -359,7 +360,7 @@ impl Stage {
                 held.doubled()
             );
             let text = format!("{:<10} {counts} · state {}", node.name(), &held.sha256[..16]);
-            narrator.holds(held.lost() == 0 && held.doubled() == 0, &text)?;
+            narrator.check(held.lost() == 0 && held.doubled() == 0, &text)?;
             all.push(held);
         }
         let equal = all.windows(2).all(|pair| pair[0] == pair[1]);
@@ -369,14 +370,14 @@ impl Stage {
         self.report.insert("lost".to_owned(), json!(all.iter().map(ReadBack::lost).max()));
         self.report.insert("doubled".to_owned(), json!(all.iter().map(ReadBack::doubled).max()));
         self.report.insert("state_sha256".to_owned(), json!(first.sha256));
-        narrator.holds(
+        narrator.check(
             equal,
             &format!("equal state hashes at all {} nodes, revision {}", all.len(), first.revision),
         )
     }
 }
 
-/// The person as the import sends them: in NFC.
+/// Normalizes a person to NFC, as the import does.
 fn normalised(mut person: Person) -> Person {
     normalise(&mut person);
     person
@@ -395,13 +396,13 @@ fn given_name_patch(key: &PersonKey, name: &PersonName) -> PatchPerson {
     }
 }
 
-/// `dancu receipt verify` in a separate process that gets only two files.
-fn own_check(file: &PathBuf, keys: &PathBuf) -> Result<(bool, String), Failure> {
+/// Runs `dancu receipt verify` in a separate process that gets only the receipt and the key set.
+fn verify_with_dancu(file: &PathBuf, keys: &PathBuf) -> Result<(bool, String), Failure> {
     let program = std::env::current_exe().map_err(Failure::fault)?;
     run(Command::new(program).args(["receipt", "verify"]).arg(file).arg("--keys").arg(keys))
 }
 
-/// Whether a program succeeded, and its output.
+/// Runs a program, and returns whether it succeeded and what it printed.
 fn run(command: &mut Command) -> Result<(bool, String), Failure> {
     let output = command.stdin(Stdio::null()).output().map_err(Failure::fault)?;
     let text = [output.stdout, output.stderr].concat();

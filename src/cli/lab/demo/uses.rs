@@ -1,4 +1,5 @@
-//! The uses of a population register in Decision 06/QD-TTg, group by group: written at one province, read at the other.
+//! The demo step that covers the use cases of a population registry, grouped as in the government's Decision 06/QD-TTg. Each case
+//! writes at one provincial node and reads at the other.
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::claim::Value as ClaimValue;
@@ -14,23 +15,23 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::steps::PROVINCES;
-use super::{Narrator, Stage};
+use super::{Demo, Narrator};
 use crate::register::claim;
 
-/// A CMND number that was issued twice.
-const TWICE: &str = "271499999";
+/// A CMND number (the old 9-digit identity card number) that was issued to two people.
+const SHARED_CMND: &str = "271499999";
 /// A CMND number with one holder.
-const ONCE: &str = "099999999";
+const UNIQUE_CMND: &str = "099999999";
 /// The procedure of the tax office.
 const TAX: &str = "1.001612";
-/// The day of all events.
+/// The date of all events.
 const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
-/// The two provinces, and the three people of these steps.
+/// Clients for the two provincial nodes, and the three people that the use cases are about.
 struct Uses {
-    /// Writes.
+    /// The client for writes.
     here: Client,
-    /// Reads.
+    /// The client for reads.
     there: Client,
     minh: PersonKey,
     hoa: PersonKey,
@@ -39,7 +40,7 @@ struct Uses {
     hoa_id: String,
 }
 
-impl Stage {
+impl Demo {
     /// Writes three people and their life events at one province, and reads them at the other.
     pub async fn uses(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
         narrator.step("The uses of a register in Decision 06, group by group")?;
@@ -60,16 +61,16 @@ impl Stage {
     }
 }
 
-/// A message from its JSON form.
+/// Parses a protobuf message from its JSON form.
 fn message<T: DeserializeOwned>(json: &Value) -> T {
     read_value(json).expect("the messages below are well-formed")
 }
 
-/// Three people, two of whom share a CMND number. The registry generates their personal ids.
+/// Creates three people, two of whom share a CMND number. The registry generates personal ids for the first two.
 async fn register(here: Client, there: Client) -> Result<Uses, Failure> {
-    let minh = create(&here, "Minh", "male", ONCE).await?;
-    let hoa = create(&here, "Hoa", "female", TWICE).await?;
-    let nam = create(&here, "Nam", "male", TWICE).await?;
+    let minh = create(&here, "Minh", "male", UNIQUE_CMND).await?;
+    let hoa = create(&here, "Hoa", "female", SHARED_CMND).await?;
+    let nam = create(&here, "Nam", "male", SHARED_CMND).await?;
     let mut ids = Vec::new();
     for key in [&minh, &hoa] {
         let made = here.generate_uin(here.context(), key.clone(), "024".to_owned()).await?;
@@ -97,16 +98,18 @@ async fn create(here: &Client, given: &str, gender: &str, cmnd: &str) -> Result<
 async fn identifiers(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     use IdentifierLink::{Ambiguous, Linked, NotLinked};
     let mut links = Vec::new();
-    for (number, id) in [(ONCE, &uses.minh_id), (ONCE, &uses.hoa_id), (TWICE, &uses.hoa_id)] {
+    for (number, id) in
+        [(UNIQUE_CMND, &uses.minh_id), (UNIQUE_CMND, &uses.hoa_id), (SHARED_CMND, &uses.hoa_id)]
+    {
         let (number, id) = (number.to_owned(), id.clone());
         links.push(uses.there.verify_identifier_link(number, id, ReadOptions::default()).await?.link());
     }
     let text =
         "procedures: a CMND number and a personal id are linked, or not, or the number was issued twice";
-    narrator.holds(links == [Linked, NotLinked, Ambiguous], text)
+    narrator.check(links == [Linked, NotLinked, Ambiguous], text)
 }
 
-/// Group 1: only the data that a procedure needs.
+/// Group 1: a procedure reads only the data that it needs.
 async fn facts(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let (minh, options) = (uses.minh.clone(), ReadOptions::default());
     let answer = uses.there.read_attribute_set(minh, TAX.to_owned(), options).await?;
@@ -116,10 +119,10 @@ async fn facts(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let kept = person.ethnicity.is_empty();
     let text =
         format!("procedures: the tax office reads the {fields} fields of its procedure, and nothing else");
-    narrator.holds(given && kept, &text)
+    narrator.check(given && kept, &text)
 }
 
-/// Group 1: a credential that no longer needs to be shown.
+/// Group 1: a credential is verified online, so its holder does not need to present it.
 async fn licence(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let here = &uses.here;
     let number = format!("24{}", &uses.minh_id[2..]);
@@ -136,13 +139,13 @@ async fn licence(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     here.suspend_credential(here.context(), named.clone(), TODAY).await?;
     let suspended = in_force(&uses.there, &named).await?;
     let held = valid == (CredentialVerdict::InForce, true) && suspended.0 == CredentialVerdict::Suspended;
-    narrator.holds(
+    narrator.check(
         held,
         "papers: a driving licence is verified by its number, its holder by name; then suspended",
     )
 }
 
-/// Whether a licence is in force today, and all claims about its holder match.
+/// Returns whether a driving license is in force today, and whether all claims about its holder match.
 async fn in_force(
     there: &Client,
     credential: &CredentialKey,
@@ -169,10 +172,10 @@ async fn account(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let refused = refused.is_err_and(|error| error.reason() == ErrorReason::EidLocked);
     let text =
         "digital citizens: an account of level 2 is used, locked at one province, refused at the other";
-    narrator.holds(used.level() == EidLevel::EidLevel2 && refused, text)
+    narrator.check(used.level() == EidLevel::EidLevel2 && refused, text)
 }
 
-/// Group 1: a household.
+/// Group 1: membership of a household.
 async fn household(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let Uses { here, there, minh, hoa, .. } = uses;
     let marriage = json!({ "one": minh, "other": hoa, "on": TODAY });
@@ -197,11 +200,11 @@ async fn household(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> 
     let apart = there.verify_household(stranger).await?;
     let held = together.all_match && !apart.all_match;
     narrator
-        .holds(held, "procedures: two people marry and found a household, and no paper is needed to prove it")
+        .check(held, "procedures: two people marry and found a household, and no paper is needed to prove it")
 }
 
-/// Group 4: units before and after the merger of 2025. 24 was Bắc Giang and is now Bắc Ninh, which includes Bắc Giang;
-/// 27 was Bắc Ninh alone. The record keeps the original code, and can be read in either edition.
+/// Group 4: administrative units before and after the provincial merger of 2025. Code 24 was Bắc Giang and is now Bắc Ninh, which
+/// absorbed Bắc Giang. Code 27 was the old Bắc Ninh. The record keeps the original code and can be read in either edition.
 async fn address(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let Uses { there, minh, .. } = uses;
     let at = |code: &str, edition: &str| {
@@ -220,5 +223,5 @@ async fn address(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let held = verdicts == [Verdict::Match, Verdict::Match, Verdict::NoMatch]
         && read == [UnitEdition::V63, UnitEdition::V34, UnitEdition::V63];
     narrator
-        .holds(held, "ecosystem: one address answers in the 63 and in the 34 provinces, reused codes apart")
+        .check(held, "ecosystem: one address answers in the 63 and in the 34 provinces, reused codes apart")
 }

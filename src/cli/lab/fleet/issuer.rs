@@ -16,24 +16,24 @@ const RENEW_WITHIN: u32 = 60;
 const OPERATOR: &str = "local";
 const AUDITOR: &str = "auditor";
 
-/// Both authorities, and the certificates of an agency, an operator and an auditor.
+/// Holds both CAs, and the certificates of an agency, an operator and an auditor.
 pub struct Issuer {
-    /// The authorities for peers and for clients. Locked, because a certificate consists of several files.
+    /// The peer CA and the client CA. The lock is needed because issuing a certificate writes several files.
     authorities: Mutex<[Authority; 2]>,
-    /// Folder of the agency's certificate.
+    /// Directory of the agency's certificate.
     pub agency_folder: PathBuf,
-    /// Folder of the operator's certificate.
+    /// Directory of the operator's certificate.
     pub operator_folder: PathBuf,
-    /// Folder of the auditor's certificate.
+    /// Directory of the auditor's certificate.
     pub auditor_folder: PathBuf,
     /// All three certificates, for clients.
     pub certificates: Certificates,
 }
 
-/// Why there are no certificates.
+/// An error while issuing or loading certificates.
 #[derive(Debug, thiserror::Error)]
 pub enum IssuerError {
-    /// They cannot be issued.
+    /// A certificate cannot be issued.
     #[error(transparent)]
     Authority(#[from] AuthorityError),
     /// The issued files cannot be used.
@@ -42,10 +42,10 @@ pub enum IssuerError {
 }
 
 impl Issuer {
-    /// The issuer of a folder. Existing files are used again; certificates that expire soon are renewed.
+    /// Opens or creates the CAs in `root`. Reuses existing files, and renews certificates that expire soon.
     ///
     /// # Errors
-    /// If a file there cannot be used, or the folder cannot be written.
+    /// If an existing file is unusable, or the directory is not writable.
     pub fn of(root: &Path, agency: &str) -> Result<Self, IssuerError> {
         let authority = |circle: Circle| match Authority::open(root, circle) {
             Ok(authority) => authority.renew(RENEW_WITHIN, DAYS).map(|_| authority),
@@ -71,21 +71,20 @@ impl Issuer {
         })
     }
 
-    /// Issues a certificate to another agency, and returns its folder.
+    /// Issues a certificate to another agency, and returns its directory.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// If the certificate cannot be issued.
     pub fn agency(&self, id: &str) -> Result<PathBuf, IssuerError> {
         let authorities = self.authorities.lock();
         let [_, clients] = &*authorities;
         Ok(clients.ensure(&Principal::agency(id), &[], DAYS)?)
     }
 
-    /// Issues the certificates of a node with this client address, and returns their folders: `client_tls` and
-    /// `peer_tls`.
+    /// Issues the certificates of a node with this client address, and returns the directories for `client_tls` and `peer_tls`.
     ///
     /// # Errors
-    /// When they cannot be made.
+    /// If the certificates cannot be issued.
     pub fn node(&self, name: &str, address: IpAddr) -> Result<(PathBuf, PathBuf), IssuerError> {
         let node = Principal::node(name);
         let mut hosts = vec![address.to_string()];

@@ -1,14 +1,14 @@
-//! Writers under faults: each adds one person after another, and repeats a write under the same request id until it is
-//! acknowledged. Acknowledged writes are recorded, to be read back later.
+//! A write workload for fault tests. Each writer creates one person after another, and retries a write with the same request id
+//! until it is acknowledged. Acknowledged writes are recorded, so that they can be read back later.
 //!
-//! The people have no personal id, so only the request table prevents a write from being applied twice.
+//! The people have no personal id, so only deduplication by request id prevents a write from being applied twice.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::person_result::Result as Found;
+use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::{
     CreatePerson, Doubt, Person, PersonKey, PersonResult, ReadOptions, RequestContext,
 };
@@ -52,7 +52,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts `writers` writers. `client` creates the client of each from its number.
+    /// Starts `writers` writers. `client` creates a writer's client from the writer's index.
     ///
     /// # Errors
     /// The error of `client`.
@@ -91,8 +91,8 @@ impl Load {
         tokio::time::timeout(limit, count.wait_for(|count| *count >= goal)).await.is_ok()
     }
 
-    /// Waits for the first acknowledgement of a write that was sent after `instant`, and returns the time between them;
-    /// `None` if it takes longer than `limit`.
+    /// Waits for the first acknowledgment of a write that was sent after `instant`, and returns the time from `instant` to that
+    /// acknowledgment. Returns `None` if the wait takes longer than `limit`.
     pub async fn next_after(&self, instant: Instant, limit: Duration) -> Option<Duration> {
         let mut count = self.count.clone();
         let deadline = Instant::now() + limit;
@@ -108,7 +108,7 @@ impl Load {
     /// Lets each writer finish its last write and returns all that were acknowledged.
     ///
     /// # Errors
-    /// The first rejection of a write: there should be none.
+    /// If a write was rejected, which should never happen.
     pub async fn stop(mut self) -> Result<Vec<Ack>, ClientError> {
         self.stop.cancel();
         while let Some(ended) = self.writers.join_next().await {
@@ -118,9 +118,9 @@ impl Load {
     }
 }
 
-/// Adds a person, however long it takes: after an unknown outcome the request is repeated under the same id.
+/// Creates a person. Retries indefinitely with the same request id while the outcome is unknown or the cluster is unavailable.
 async fn add(client: &Client, index: u64) -> Result<Ack, ClientError> {
-    // All people of the load have the same name.
+    // All people of the workload have the same name, so confirm the plausibility warning.
     let confirmed = vec![Doubt::RecordedAlready.into()];
     let context = RequestContext { confirmed, ..client.context() };
     let begun = Instant::now();
@@ -138,7 +138,7 @@ async fn add(client: &Client, index: u64) -> Result<Ack, ClientError> {
     }
 }
 
-/// The person with this index in the load, which their residence contains.
+/// Returns the person with this index. The index is stored in the address, which makes each record unique.
 fn person(index: u64) -> Person {
     let person = json!({
         "birth_name": { "family": "Nguyễn", "middle": "Thị", "given": "Thúy" },
@@ -154,14 +154,14 @@ const BATCH: usize = 500;
 /// Requests in flight.
 const IN_FLIGHT: usize = 2;
 
-/// The result at one node.
+/// The result of reading the acknowledged writes back from one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadBack {
     /// People whose creation was acknowledged.
     pub acknowledged: u64,
-    /// Those that the node returns as they were written.
+    /// Acknowledged people that the node returns as they were written.
     pub found: u64,
-    /// All people in the node's register.
+    /// All people in the node's registry.
     pub persons: u64,
     /// The revision of the read.
     pub revision: u64,
@@ -175,7 +175,7 @@ impl ReadBack {
         self.acknowledged - self.found
     }
 
-    /// People without an acknowledged write: writes that were applied twice.
+    /// People in excess of the acknowledged writes, which indicates writes that were applied twice.
     pub fn doubled(&self) -> u64 {
         self.persons.saturating_sub(self.acknowledged)
     }
@@ -185,7 +185,7 @@ impl ReadBack {
 /// progress.
 ///
 /// # Errors
-/// When the node does not answer.
+/// If the node does not respond.
 pub async fn read_back(
     node: &Client,
     expected: impl Iterator<Item = (PersonKey, Person)>,
@@ -206,18 +206,19 @@ pub async fn read_back(
     })
 }
 
-/// The number of people requested, the number of correct ones, and the revision.
+/// Reads one batch. Returns the number of people requested, the number that are correct, and the revision.
 async fn check(node: &Client, batch: Vec<(PersonKey, Person)>) -> Result<(u64, u64, u64), ClientError> {
     let (keys, wanted): (Vec<PersonKey>, Vec<Person>) = batch.into_iter().unzip();
     let answer = node.batch_read(keys, ReadOptions::default()).await?;
-    let good = wanted.iter().zip(&answer.results).filter(|(wanted, result)| same(wanted, result)).count();
+    let good =
+        wanted.iter().zip(&answer.results).filter(|(wanted, result)| matches_written(wanted, result)).count();
     let revision = answer.meta.unwrap_or_default().revision;
     Ok((wanted.len() as u64, good as u64, revision))
 }
 
 /// Whether the record is as written, ignoring fields that the registry fills in.
-fn same(wanted: &Person, result: &PersonResult) -> bool {
-    let Some(Found::Person(found)) = &result.result else { return false };
+fn matches_written(wanted: &Person, result: &PersonResult) -> bool {
+    let Some(LookupResult::Person(found)) = &result.result else { return false };
     let core = |p: &Person| {
         let ids = (p.personal_id.clone(), p.old_id_numbers.clone());
         (p.birth_name.clone(), ids, p.birth_date, p.gender, p.permanent_residence.clone())

@@ -1,16 +1,18 @@
-//! Real node processes of this program on loopback, for `dancu demo` and the integration tests.
+//! Manages a fleet: a set of real `dancu node` processes on this machine, for the demo, the benchmarks and the integration tests.
+//! All their files are in one directory:
 //!
 //! ```text
-//! folder/NAME.toml   configuration         folder/NAME.log   output of the process, over its restarts
-//! folder/NAME/       data folder               folder/NAME.key   master key
+//! NAME.toml   configuration       NAME.log   output of the process, across restarts
+//! NAME/       data directory      NAME.key   master key
 //! ```
 //!
-//! Each node has its own loopback address (127.64.0.0/10), on which the system chooses its ports. So the ports of a
-//! killed node are still free when it restarts: no other process binds to or connects from that address. Processes are
-//! only ended through their handles, and all of them when the fleet is dropped. With [`Host`]s, for example network
-//! namespaces, the nodes run there.
+//! Each node has its own loopback address in 127.64.0.0/10, on which the system chooses its ports. No other process binds to or
+//! connects from that address, so the ports of a killed node are still free when it restarts. If [`Host`]s are given, for example
+//! network namespaces, the nodes run on those instead.
 //!
-//! `load` writes to a fleet, records acknowledged writes, and reads them back at a node.
+//! Processes are killed only through their handles. Dropping the fleet kills all of them.
+//!
+//! The `load` module writes to a fleet, records the acknowledged writes, and reads them back from a node.
 
 mod issuer;
 pub mod load;
@@ -31,11 +33,11 @@ use dancu_client::Certificates;
 use dancu_node::storage::sealing::MasterKey;
 use dancu_runtime::config::{NodeConfig, Role};
 
-/// Node processes that share a folder. They start without a cluster.
+/// Node processes that share a directory. They start without belonging to a cluster.
 pub struct Fleet {
     binary: PathBuf,
     folder: PathBuf,
-    /// The settings of nodes started from now on, except for name, role, folder and ports.
+    /// The configuration template for new nodes. The name, role, data directory and ports are set for each node.
     pub settings: NodeConfig,
     /// Hosts for the next nodes, in order. When it is empty, nodes run on loopback.
     pub hosts: VecDeque<Host>,
@@ -43,10 +45,9 @@ pub struct Fleet {
     pub nodes: Vec<Process>,
     /// Whether nodes started from now on encrypt their data, each with its own key.
     pub encrypted: bool,
-    /// Determines the address that peers of new nodes use, if it is not the listening address: for example that of a
-    /// proxy.
+    /// Overrides the peer address that new nodes advertise, for example to route peer traffic through a proxy.
     pub advertise: Option<Advertise>,
-    /// The client certificates; none while the nodes serve without TLS.
+    /// The client certificates; empty if the nodes serve without TLS.
     pub certificates: Certificates,
     /// Issues the certificates of nodes, if they use TLS.
     issuer: Option<Arc<Issuer>>,
@@ -60,13 +61,13 @@ pub type Advertise = Box<dyn Fn(usize, SocketAddr) -> io::Result<String> + Send 
 pub struct Host {
     /// Its address, which no other node uses.
     pub address: IpAddr,
-    /// The node's data folder.
+    /// The node's data directory.
     pub data_dir: PathBuf,
     /// The prefix of commands that run there, such as `nsenter --net=FILE`.
     pub enter: Vec<String>,
 }
 
-/// Ports of a node that is alone on its host: for clients, for peers, for HTTP.
+/// Client, peer and HTTP ports of a node that has a host to itself.
 const HOST_PORTS: [u16; 3] = [7301, 7302, 7303];
 
 impl Host {
@@ -82,7 +83,7 @@ impl Host {
 }
 
 impl Fleet {
-    /// A fleet without nodes. `binary` is the program to run, `folder` is for configurations, logs and data.
+    /// Creates an empty fleet. `binary` is the program to run, and `folder` receives the configurations, logs and data.
     pub fn new(binary: &Path, folder: &Path) -> Self {
         let mut settings = NodeConfig::loopback("unnamed", Role::Central, folder);
         settings.storage.block_cache_mb = 32;
@@ -99,17 +100,17 @@ impl Fleet {
         }
     }
 
-    /// Nodes started from now on use mutual TLS with peers and clients, with certificates of this issuer.
+    /// Enables mutual TLS, for both peers and clients, on nodes that are added from now on.
     pub fn secure(&mut self, issuer: Arc<Issuer>) {
         self.settings.plaintext = false;
         self.certificates = issuer.certificates.clone();
         self.issuer = Some(issuer);
     }
 
-    /// Starts a new node, which waits for a cluster, and returns its index. Does not wait until it serves.
+    /// Starts a new node that belongs to no cluster yet, and returns its index. Does not wait until it serves.
     ///
     /// # Errors
-    /// When no port is free, the folder cannot be written or the program cannot be started.
+    /// If no port is free, the directory is not writable, or the program cannot be started.
     pub fn spawn(&mut self, name: &str, role: Role) -> io::Result<usize> {
         let host = self.hosts.pop_front();
         let config = self.config(name, role, host.as_ref())?;
@@ -160,7 +161,7 @@ impl Fleet {
     }
 }
 
-/// The file of a node's master key, created if it is missing.
+/// Generates a master key at `path` unless the file exists, and returns the path.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -181,7 +182,7 @@ fn own_address() -> IpAddr {
     IpAddr::V4(Ipv4Addr::new(127, 64 + process[2] % 64, process[3], node))
 }
 
-/// Three free ports on `address`. The system chooses them at the same time, so that they differ.
+/// Returns three free ports on `address`. All three are bound at the same time, so that they are distinct.
 fn free_ports(address: IpAddr) -> io::Result<[SocketAddr; 3]> {
     let bind = || TcpListener::bind((address, 0));
     let (a, b, c) = (bind()?, bind()?, bind()?);

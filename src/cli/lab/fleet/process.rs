@@ -1,4 +1,4 @@
-//! One node process: start, kill, pause, stop, and restart on the same data and ports.
+//! Controls one node process: starts, kills, pauses and stops it, and restarts it with the same data and ports.
 
 use std::ffi::OsStr;
 use std::fs::OpenOptions;
@@ -15,8 +15,8 @@ use rustix::process::{Pid, Signal, kill_process};
 /// Interval between checks of a condition.
 const POLL: Duration = Duration::from_millis(10);
 
-/// Time limit of one health check.
-const ANSWER: Duration = Duration::from_millis(500);
+/// Timeout for one health check.
+const HEALTH_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A node, and its process if it runs.
 pub struct Process {
@@ -24,7 +24,7 @@ pub struct Process {
     config: NodeConfig,
     config_file: PathBuf,
     log_file: PathBuf,
-    /// The prefix of commands that run on the node's host; empty for this one.
+    /// The prefix of commands that run on the node's host; empty for the local host.
     enter: Vec<String>,
     child: Option<Child>,
 }
@@ -44,12 +44,12 @@ impl Process {
         Ok(Self { binary: binary.to_path_buf(), config, config_file, log_file, enter, child: None })
     }
 
-    /// The program that runs it.
+    /// The binary that runs the node.
     pub fn program(&self) -> &Path {
         &self.binary
     }
 
-    /// Runs this program from the next start on.
+    /// Sets the binary to use from the next start on.
     pub fn run_next(&mut self, program: &Path) {
         self.binary = program.to_path_buf();
     }
@@ -106,7 +106,7 @@ impl Process {
     /// Waits until the process serves: its ports are bound and its stores are open.
     ///
     /// # Errors
-    /// If it ends before, or `limit` passes; with the end of its log.
+    /// If the process exits first, or `limit` elapses. The error includes the tail of the node's log.
     pub fn wait_serving(&mut self, limit: Duration) -> io::Result<()> {
         let deadline = Instant::now() + limit;
         loop {
@@ -114,20 +114,20 @@ impl Process {
                 return Ok(());
             }
             if let Some(status) = self.ended()? {
-                return Err(self.trouble(&format!("ended with {status} before it served")));
+                return Err(self.error_with_log(&format!("ended with {status} before it served")));
             }
             if Instant::now() > deadline {
-                return Err(self.trouble("does not serve"));
+                return Err(self.error_with_log("does not serve"));
             }
             thread::sleep(POLL);
         }
     }
 
-    /// Whether it answers over HTTP, which starts last. Its ports accept connections a little earlier.
+    /// Whether the node responds over HTTP. The HTTP server starts last, whereas the ports accept connections a little earlier.
     fn is_healthy(&self) -> bool {
         let ask = |address: SocketAddr| {
-            let mut stream = TcpStream::connect_timeout(&address, ANSWER)?;
-            stream.set_read_timeout(Some(ANSWER))?;
+            let mut stream = TcpStream::connect_timeout(&address, HEALTH_CHECK_TIMEOUT)?;
+            stream.set_read_timeout(Some(HEALTH_CHECK_TIMEOUT))?;
             write!(stream, "GET /healthz HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")?;
             let mut answer = String::new();
             stream.read_to_string(&mut answer)?;
@@ -136,10 +136,10 @@ impl Process {
         self.config.http_listen.is_some_and(|address| ask(address).unwrap_or(false))
     }
 
-    /// Kills the process (SIGKILL), without an orderly end.
+    /// Kills the process with SIGKILL, without a graceful shutdown.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// If the system call fails.
     pub fn kill(&mut self) -> io::Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill()?;
@@ -148,10 +148,10 @@ impl Process {
         Ok(())
     }
 
-    /// Stops the process (SIGTERM) and waits for its end.
+    /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors
-    /// If it has not ended after `limit`; then it is killed.
+    /// If the process has not exited after `limit`, in which case it is killed.
     pub fn stop(&mut self, limit: Duration) -> io::Result<ExitStatus> {
         self.signal(Signal::TERM)?;
         let deadline = Instant::now() + limit;
@@ -162,7 +162,7 @@ impl Process {
             }
             if Instant::now() > deadline {
                 self.kill()?;
-                return Err(self.trouble("did not stop when asked, and was killed"));
+                return Err(self.error_with_log("did not stop when asked, and was killed"));
             }
             thread::sleep(POLL);
         }
@@ -194,10 +194,10 @@ impl Process {
         self.child.is_some()
     }
 
-    /// The exit status of a process that ended by itself.
+    /// Returns the exit status if the process has exited on its own.
     ///
     /// # Errors
-    /// If the system does not return it.
+    /// If the system call fails.
     pub fn ended(&mut self) -> io::Result<Option<ExitStatus>> {
         self.child.as_mut().map_or(Ok(None), Child::try_wait)
     }
@@ -210,30 +210,30 @@ impl Process {
         all[all.len().saturating_sub(lines)..].join("\n")
     }
 
-    /// Deletes the data folder, as if the node's disk had been replaced. The process must not run.
+    /// Deletes the data directory, as if the node's disk had been replaced. The process must not be running.
     ///
     /// # Errors
-    /// When the folder cannot be removed.
+    /// If the directory cannot be removed.
     pub fn wipe(&self) -> io::Result<()> {
         assert!(self.child.is_none(), "{} still runs", self.name());
         std::fs::remove_dir_all(&self.config.data_dir)
     }
 
     fn signal(&self, signal: Signal) -> io::Result<()> {
-        let id = self.pid().ok_or_else(|| self.trouble("does not run"))?;
+        let id = self.pid().ok_or_else(|| self.error_with_log("does not run"))?;
         let id = i32::try_from(id).map_err(io::Error::other)?;
-        let pid = Pid::from_raw(id).ok_or_else(|| self.trouble("has no process id"))?;
+        let pid = Pid::from_raw(id).ok_or_else(|| self.error_with_log("has no process id"))?;
         kill_process(pid, signal).map_err(Into::into)
     }
 
-    fn trouble(&self, what: &str) -> io::Error {
+    fn error_with_log(&self, what: &str) -> io::Error {
         io::Error::other(format!("node {} {what}; its log ends:\n{}", self.name(), self.log_tail(20)))
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // Ignores errors: if it fails, the process has already ended.
+        // An error means that the process has already exited.
         let _ = self.kill();
     }
 }

@@ -1,10 +1,7 @@
-//! `dancu event`: records a life event, atomically for all people concerned.
+//! `dancu event`: records a life event, atomically for all the people involved.
 //!
-//! * `mod.rs`: events as JSON.
-//! * `kind.rs`, `kinds.rs`: a kind of event or another change of records, with its parts; the table of all.
-//! * `options.rs`, `form.rs`: the parts as options, and as fields of a form for the console.
-//! * `change.rs`: what they record, as a write.
-//! * `values.rs`, `names.rs`: the values of the parts.
+//! This file handles events that are given as JSON. `options.rs` provides a subcommand with options for each kind of event. The
+//! kinds and their fields are defined in `dancu-forms`, which the console also uses for its forms.
 
 mod options;
 #[cfg(test)]
@@ -73,7 +70,7 @@ pub struct Args {
 /// Records the event.
 ///
 /// # Errors
-/// See [`Failure`]; negative if the event contradicts the register.
+/// See [`Failure`]; negative if the event conflicts with the registry.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let by_options = args.kind.is_some();
     let (submit, change) = match args.kind {

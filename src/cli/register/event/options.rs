@@ -1,4 +1,4 @@
-//! The kinds of events as subcommands, with an option for each part.
+//! Builds a subcommand of `dancu event` for each kind of event in `dancu-forms`, with an option for each part (input field).
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::error::ErrorKind;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::register::Submit;
 
-/// The parts that need no name on the command line.
+/// The parts that are positional arguments.
 const COUPLE: [&str; 2] = ["one", "other"];
 
 fn subcommand(kind: &Kind) -> Command {
@@ -37,7 +37,7 @@ fn option(part: &Part) -> Arg {
         Rule::Free => arg,
         Rule::Needed => arg.required(true),
         Rule::Usual(word) => {
-            // Only the words of the API, which the parser then lists.
+            // Accept only the API's enum names, so that clap can list them in the help.
             let words = PossibleValuesParser::new((part.value.words)());
             arg.default_value(word).value_parser(words.map(Value::String))
         }
@@ -47,7 +47,7 @@ fn option(part: &Part) -> Arg {
     }
 }
 
-/// An event by options.
+/// An event that was given as a subcommand with options.
 pub struct Options {
     submit: Submit,
     kind: &'static Kind,
@@ -55,14 +55,14 @@ pub struct Options {
 }
 
 impl Options {
-    /// The options of the write, and what it changes.
+    /// Returns the write options and the change to submit.
     ///
     /// # Errors
-    /// If the options contradict each other in a way that the parser does not know.
+    /// If the options conflict in a way that clap cannot detect.
     pub fn change(mut self) -> Result<(Submit, Change), Failure> {
         let on = self.kind.parts.iter().find(|part| part.name == "on");
         if let Some(on) = on.filter(|on| self.values.iter().all(|(part, _)| part.name != on.name)) {
-            // It is said, because a forgotten date would otherwise go unnoticed.
+            // Print the default date, because a forgotten `--on` would otherwise go unnoticed.
             let today = time::today();
             eprintln!("{}", fill("on {}, because --on names no other day", &[&words::date(today)]));
             self.values.push((on, json!(today)));

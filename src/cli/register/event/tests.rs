@@ -1,4 +1,4 @@
-//! Events by options, as forms, and their rules.
+//! Tests that command-line options and console forms produce the same events, and report invalid input.
 
 use clap::{CommandFactory, Parser};
 use dancu_forms::{Change, Form};
@@ -34,7 +34,7 @@ fn event(words: &[&str]) -> Result<Life, String> {
 }
 
 #[test]
-fn options_make_the_same_events_as_json() {
+fn options_produce_the_same_events_as_json() {
     let id = "001190000001";
     let born = event(&[
         "birth",
@@ -135,7 +135,7 @@ fn everything_that_a_ward_records_has_options() {
 }
 
 #[test]
-fn the_unregistered_one_of_a_couple_may_be_the_man() {
+fn either_spouse_may_be_unregistered() {
     for words in [&["marriage", "uid=1", "uid=2"][..], &["marriage", "uid=1", "--unregistered", "john SMITH"]]
     {
         assert!(matches!(event(words), Ok(Life::Marriage(_))), "{words:?}");
@@ -156,7 +156,7 @@ fn the_unregistered_one_of_a_couple_may_be_the_man() {
 }
 
 #[test]
-fn birth_without_a_number_is_remarked() {
+fn birth_without_a_personal_id_has_a_warning() {
     let birth = |place: &[&str]| {
         let words =
             [&["event", "birth", "--name", "An", "--born", "2026", "--gender", "nam"][..], place].concat();
@@ -196,7 +196,7 @@ fn incomplete_events_are_refused_with_what_is_missing() {
     }
 }
 
-/// An entry for each option.
+/// A sample value for each option.
 const SAMPLES: [(&str, &str); 34] = [
     ("name", "Nguyễn Văn An"),
     ("born", "31/01/2026"),
@@ -234,12 +234,12 @@ const SAMPLES: [(&str, &str); 34] = [
     ("replace", "true"),
 ];
 
-/// Options that do not go together in some form.
-const APART: [&[&str]; 4] =
+/// Sets of options to omit in turn, because some options of a form are mutually exclusive.
+const EXCLUSIONS: [&[&str]; 4] =
     [&["unregistered", "stays-out"], &["other", "stays-out"], &["unregistered", "role"], &["other", "role"]];
 
-/// Options that the console has for all its calls.
-const OF_THE_CONSOLE: [&str; 14] = [
+/// Options that have no form field, because the console sets them itself.
+const SET_BY_CONSOLE: [&str; 14] = [
     "request_id",
     "confirm",
     "seen",
@@ -268,10 +268,10 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
         let command = Line::command().find_subcommand(&form.kind).unwrap().clone();
         for option in command.get_arguments().map(|arg| arg.get_id().as_str()) {
             let is_there = form.field(&option.replace('_', "-")).is_some();
-            assert_ne!(is_there, OF_THE_CONSOLE.contains(&option), "{} {option}", form.kind);
+            assert_ne!(is_there, SET_BY_CONSOLE.contains(&option), "{} {option}", form.kind);
         }
-        for excluded in APART {
-            // In a move, a household needs the role.
+        for excluded in EXCLUSIONS {
+            // In a move, a household requires a role.
             let is_excluded =
                 |name: &str| excluded.contains(&name) && !(name == "role" && form.kind == "move");
             let own = |(name, _): &&(&str, &str)| form.field(name).is_some() && !is_excluded(name);
@@ -291,7 +291,7 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
 }
 
 #[test]
-fn mistakes_stand_beside_their_fields_all_at_once() {
+fn all_form_errors_are_reported_with_their_fields() {
     for (kind, given, expected) in [
         (
             "birth",
@@ -339,7 +339,7 @@ fn mistakes_stand_beside_their_fields_all_at_once() {
 }
 
 #[test]
-fn rejections_lead_to_the_field_that_they_name() {
+fn rejection_paths_map_to_form_fields() {
     for (kind, path, field) in [
         ("birth", "birth.child.birth_name.given", Some(("name", 0))),
         ("birth", "birth.mother.personal_id", Some(("mother", 0))),
@@ -388,7 +388,7 @@ fn forms_have_no_english_for_a_vietnamese_reader() {
 #[test]
 fn examples_of_the_help_are_valid_events() {
     let mut kinds = 0;
-    // Each begins in the same column, and its further lines are indented more.
+    // Every example starts in the same column, and its continuation lines are indented further.
     for example in EXAMPLES.split("\n  {").skip(1) {
         let text = format!("{{{}", example.split("\n\n").next().unwrap());
         let event: Event = json::read(text.as_bytes()).unwrap_or_else(|e| panic!("{text}: {e:?}"));

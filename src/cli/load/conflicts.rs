@@ -1,7 +1,7 @@
-//! Decides on people in the files who may conflict: possible duplicates, and people who share a number or a household.
+//! Resolves conflicts between rows of a bulk load: possible duplicates, and people who share a number or a household.
 //!
-//! They are decided as an import decides them: in the order of their rows, each against the register at that point. An
-//! import asks a node for existing records; here they are read from the state under construction.
+//! The result is the same as that of an import: rows are decided in input order, each against the registry as it is at that
+//! point. An import fetches existing records from a node, whereas this module reads them from the state that is being built.
 
 use dancu_domain::command::{Alias, aliases_of};
 use dancu_lists::import::{Held, Origin, Reject, Source, Tally, Unnumbered, compared, is_known};
@@ -12,29 +12,29 @@ use dancu_ui::Failure;
 
 use super::{LoadedFile, failure};
 
-/// The most namesakes (same name and birth date) that are compared.
-const NAMESAKES: usize = 200;
+/// Maximum number of people with the same name and birth date that a row is compared with.
+const MAX_NAMESAKES: usize = 200;
 
-/// Decides on people who share a key.
-pub struct Contest<'a> {
+/// Accepts or rejects the people who share an index key with another row.
+pub struct ConflictResolver<'a> {
     building: Building,
     loader: &'a Loader,
     parts: &'a [Done],
     files: &'a [LoadedFile],
     unnumbered: Unnumbered,
     existing: u64,
-    /// The input of the last rejected person, read again up to their row.
-    again: Option<(usize, Source)>,
+    /// The index of the input with the last rejected row, and a reader that has re-read the input up to that row.
+    reread: Option<(usize, Source)>,
 }
 
-impl<'a> Contest<'a> {
-    /// Starts before the first decision.
+impl<'a> ConflictResolver<'a> {
+    /// Creates a resolver that has decided no row yet.
     pub fn new(building: Building, loader: &'a Loader, parts: &'a [Done], files: &'a [LoadedFile]) -> Self {
         let unnumbered = Unnumbered::default();
-        Self { building, loader, parts, files, unnumbered, existing: 0, again: None }
+        Self { building, loader, parts, files, unnumbered, existing: 0, reread: None }
     }
 
-    /// Decides on all people, lists the rejects, and completes the state.
+    /// Decides all conflicting rows, reports the rejected ones, and finishes building the state.
     pub fn decide(mut self, tally: &mut Tally) -> Result<(), Failure> {
         loop {
             let people = self.building.contested().map_err(failure)?;
@@ -51,7 +51,7 @@ impl<'a> Contest<'a> {
                     (Some((why, earlier)), _) => self.reject(person, why, earlier, tally)?,
                     (None, Decided::Added) => {}
                     (None, Decided::There) => self.existing += 1,
-                    (None, Decided::Refused(why)) => self.refused(person, why, tally)?,
+                    (None, Decided::Refused(why)) => self.reject_unless_identical(person, why, tally)?,
                 }
             }
         }
@@ -60,8 +60,13 @@ impl<'a> Contest<'a> {
         Ok(())
     }
 
-    /// Lists a rejected person, unless the row equals the existing record.
-    fn refused(&mut self, person: &Person, why: Rejection, tally: &mut Tally) -> Result<(), Failure> {
+    /// Reports a row that the rules rejected, unless it equals the existing record.
+    fn reject_unless_identical(
+        &mut self,
+        person: &Person,
+        why: Rejection,
+        tally: &mut Tally,
+    ) -> Result<(), Failure> {
         if !is_known(&why) {
             return self.reject(person, why, None, tally);
         }
@@ -79,7 +84,7 @@ impl<'a> Contest<'a> {
         }
     }
 
-    /// The existing record of a person.
+    /// Looks up the existing record of a person.
     fn held(&self, person: &Person) -> Result<Held, StorageError> {
         match self.building.by_personal_id(&person.personal_id)? {
             Some((_, true)) => return Ok(Held::cancelled()),
@@ -87,11 +92,11 @@ impl<'a> Contest<'a> {
             None => {}
         }
         let name = aliases_of(person).into_iter().find(|alias| matches!(alias, Alias::Name { .. }));
-        let held = name.map(|name| self.building.holders(&name, NAMESAKES)).transpose()?;
+        let held = name.map(|name| self.building.holders(&name, MAX_NAMESAKES)).transpose()?;
         Ok(Held::among(held.unwrap_or_default(), person))
     }
 
-    /// Lists a person by the row in the file, with the row of the conflicting person.
+    /// Reports a rejected row with its position in the file, and with the position of the row that it conflicts with.
     fn reject(
         &mut self,
         person: &Person,
@@ -115,11 +120,11 @@ impl<'a> Contest<'a> {
         tally.reject(&reject)
     }
 
-    /// The position of a row, with its cells if the input is a table. People are rejected in the order of their rows, so that an
-    /// input is read again only once.
+    /// Returns the position of a row, with its cells if the input is a table. Rows are rejected in input order, so each input is
+    /// re-read at most once.
     fn origin(&mut self, input: usize, line: u64) -> Result<Origin, Failure> {
         let Some(job) = &self.files[input].table else { return Ok(Origin::of_line(line)) };
-        let source = match &mut self.again {
+        let source = match &mut self.reread {
             Some((known, source)) if *known == input => source,
             another => &mut another.insert((input, job.source()?)).1,
         };
