@@ -1,4 +1,5 @@
-//! The services of one node, without the client's retries, so that a test sees every error of the node.
+//! Raw gRPC clients for a single node. They bypass the client library's retries, so a test sees every error that the node
+//! returns.
 
 use std::sync::Arc;
 

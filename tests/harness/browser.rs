@@ -1,4 +1,4 @@
-//! A browser that is signed in to a console of its own.
+//! A minimal HTTP browser that starts its own `dancu console` and signs in to it.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -9,16 +9,16 @@ use serde_json::Value;
 
 use super::command::dancu;
 
-/// A running `dancu console` and the session of its browser. Both end with the test.
+/// A running `dancu console` and a browser session in it. Both end with the test.
 pub struct Browser {
     console: Child,
     /// Where the console listens, as host:port.
     pub host: String,
     /// The path of the link that the console printed first.
     pub link: String,
-    /// The cookie of the session.
+    /// The session cookie.
     pub cookie: String,
-    /// The path for which a browser keeps that cookie.
+    /// The cookie's `Path` attribute.
     pub path: String,
 }
 
@@ -28,7 +28,7 @@ impl Browser {
         Self::of(&mut dancu(["--json", "console", "-e", endpoints]))
     }
 
-    /// The same with a command of one's own.
+    /// Starts a console with a custom command, and signs in.
     pub fn of(command: &mut Command) -> Self {
         let mut console = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let (mut output, mut text) = (BufReader::new(console.stdout.take().unwrap()), String::new());
@@ -54,12 +54,12 @@ impl Browser {
         browser
     }
 
-    /// The whole response to a request, which has no other headers than these and those that HTTP needs.
+    /// Sends a request with only these headers and those that HTTP requires, and returns the whole response.
     pub fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> String {
         String::from_utf8(self.exchange(method, path, headers, body.as_bytes())).unwrap()
     }
 
-    /// The same for content that need not be text.
+    /// Like `request`, but for binary content.
     pub fn exchange(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
         let given = |(name, value): &(&str, &str)| format!("{name}: {value}\r\n");
         let mut headers: String = headers.iter().map(given).collect();
@@ -87,7 +87,7 @@ impl Browser {
         page
     }
 
-    /// The page after a form with these entries.
+    /// Submits a form with these fields, and returns the resulting page.
     pub fn post(&self, path: &str, entries: &[(String, String)]) -> String {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(entries).finish();
         let origin = format!("http://{}", self.host);
@@ -100,7 +100,7 @@ impl Browser {
 }
 
 impl Browser {
-    /// Looks at pages in a real browser, if `DANCU_BROWSER` names a program that does: see `scripts/try-console`.
+    /// Opens pages in a real browser, if `DANCU_BROWSER` specifies a program that does so; see `scripts/try-console`.
     pub fn look(&self, state: &str, paths: &[&str]) {
         let Some(program) = std::env::var_os("DANCU_BROWSER") else { return };
         let mut looks = Command::new(program);
@@ -108,7 +108,7 @@ impl Browser {
         assert!(looks.status().unwrap().success(), "the browser found problems: see above");
     }
 
-    /// Sends a signal to the console, and waits until it has ended.
+    /// Sends a signal to the console, and waits for it to exit.
     pub fn end(mut self, signal: Signal) {
         super::dev::signal(&self.console, signal);
         assert!(self.console.wait().unwrap().success());

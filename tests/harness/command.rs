@@ -1,4 +1,4 @@
-//! Runs the binary like a user who has exported the certificates of the cluster.
+//! Runs the `dancu` binary as a user would, with the cluster's client certificates set in the environment.
 
 use std::collections::HashMap;
 use std::ffi::{OsStr, OsString};
@@ -12,13 +12,13 @@ use serde_json::Value;
 
 use super::certified;
 
-/// The folders of an agency's, an operator's and an auditor's certificate.
+/// The certificate directories of an agency, an operator and an auditor.
 pub type Folders = [PathBuf; 3];
 
-/// The variables for these folders.
+/// The environment variables for these directories.
 pub const VARIABLES: [&str; 3] = ["DANCU_TLS", "DANCU_OPERATOR_TLS", "DANCU_AUDITOR_TLS"];
 
-/// The certificates for these endpoints; for others, those of the harness' clusters.
+/// Certificates registered for specific endpoints. Other endpoints use the certificates of the harness's clusters.
 static EXPORTED: LazyLock<Mutex<HashMap<OsString, Folders>>> = LazyLock::new(Mutex::default);
 
 /// Sets the certificates for commands to this endpoint.
@@ -26,11 +26,11 @@ pub fn export(endpoint: &str, folders: Folders) {
     EXPORTED.lock().insert(endpoint.into(), folders);
 }
 
-/// A command of the tested binary, without the settings of the environment.
+/// A command that runs the binary under test without inheriting dancu settings from the environment.
 pub fn dancu<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> Command {
     let mut command = Command::new(crate::program());
     command.args(arguments).stdin(Stdio::null()).env_remove("DANCU_ENDPOINTS").env_remove("DANCU_AGENCY");
-    // The texts in tests are English.
+    // Tests expect English output.
     command.env("LC_ALL", "C.UTF-8");
     let exported = EXPORTED.lock();
     let of_dev = command.get_args().find_map(|argument| exported.get(argument)).cloned();
@@ -53,7 +53,7 @@ pub fn run<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> (i32, Str
     ended(dancu(arguments).output().unwrap())
 }
 
-/// The same for a command that has ended.
+/// The exit code, standard output and standard error of a finished command.
 pub fn ended(output: Output) -> (i32, String, String) {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
     (output.status.code().unwrap_or(-1), text(output.stdout), text(output.stderr))

@@ -1,24 +1,24 @@
-//! Damages the log or the tables of a stopped node, given its data folder.
+//! Corrupts the Raft log or the table files in the data directory of a stopped node.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Whether a flipped bit is damage: the newest log file has several writes. Its last write may not have been acknowledged, so that the
-/// node rightly starts without it. A node that was just restarted has none.
+/// Whether a flipped bit would count as corruption, which requires several writes in the newest log file. The last write may not
+/// have been acknowledged, so the node is right to start without it. A node that has just restarted has no writes in the file.
 #[allow(dead_code, reason = "scripts/chaos uses it")]
 pub fn is_possible(data: &Path) -> bool {
     written(data).is_some_and(|(path, written)| first_write(&fs::read(path).unwrap()) < written)
 }
 
-/// The end of the first write in a file: a record of RocksDB with its header of seven bytes, or several.
+/// The end offset of the first write in a file. A write consists of one or more RocksDB records, each with a 7-byte header.
 #[allow(dead_code, reason = "scripts/chaos uses it")]
 fn first_write(content: &[u8]) -> u64 {
     let mut end = 0;
     loop {
         let Some([_, _, _, _, low, high, kind]) = content.get(end..end + 7) else { return u64::MAX };
         end += 7 + usize::from(u16::from_le_bytes([*low, *high]));
-        // Whole, or the last part.
+        // A full record, or the last fragment of one.
         if matches!(kind, 1 | 4) {
             return end as u64;
         }
@@ -29,8 +29,8 @@ fn wal(data: &Path) -> (PathBuf, u64) {
     written(data).expect("a log file with content")
 }
 
-/// The newest write-ahead log of the Raft log with content, and the length of that. Files are preallocated, so that the last one may
-/// be empty.
+/// The Raft log's newest non-empty write-ahead log file, and the length of its content. Files are preallocated, so the last one
+/// may be empty.
 fn written(data: &Path) -> Option<(PathBuf, u64)> {
     let files = fs::read_dir(data.join("raft")).unwrap().map(|file| file.unwrap().path());
     let mut logs: Vec<_> =
@@ -43,7 +43,7 @@ fn written(data: &Path) -> Option<(PathBuf, u64)> {
     logs.into_iter().rev().find_map(content)
 }
 
-/// A torn write: the header of a record that announces more bytes than follow.
+/// Simulates a torn write: a record header that announces more bytes than follow it.
 pub fn tear(data: &Path) {
     let (path, written) = wal(data);
     let file = OpenOptions::new().write(true).open(path).unwrap();
@@ -51,8 +51,8 @@ pub fn tear(data: &Path) {
     file.set_len(written + 10).unwrap();
 }
 
-/// Cuts off the second half. Cutting off only the last record would not be damage: a node that is killed during a write
-/// has not acknowledged it, and rightly starts without it.
+/// Truncates the second half. Truncating only the last record would not be corruption: a node that is killed during a write has
+/// not acknowledged it, and is right to start without it.
 pub fn cut(data: &Path) {
     let (path, written) = wal(data);
     OpenOptions::new().write(true).open(path).unwrap().set_len(written / 2).unwrap();
@@ -68,7 +68,7 @@ pub fn delete(data: &Path) {
     fs::remove_file(wal(data).0).unwrap();
 }
 
-/// Removes the mark with the minimum end of the log.
+/// Removes the durability watermark, which records how far the log must reach.
 pub fn unmark(data: &Path) {
     fs::remove_file(data.join("raft.mark")).unwrap();
 }

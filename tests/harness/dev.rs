@@ -1,4 +1,4 @@
-//! Runs `dancu dev` like a user.
+//! Runs `dancu dev` as a user would.
 
 use std::io::{BufRead, BufReader, Read};
 use std::net::{Ipv4Addr, TcpListener};
@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::TIMEOUT;
 use super::command::{dancu, export};
 
-/// A running `dancu dev`, which is ended with the test.
+/// A running `dancu dev`, which is stopped when the test ends.
 pub struct Dev {
     child: Child,
     output: Option<BufReader<ChildStdout>>,
@@ -27,7 +27,7 @@ impl Dev {
         Self::start_at(data, base_port())
     }
 
-    /// The same with these ports.
+    /// Like `start`, with a given base port.
     pub fn start_at(data: &Path, port: u16) -> Self {
         let port = port.to_string();
         let mut command = dancu(["--json", "dev", "--base-port", &port, "--data"]);
@@ -51,12 +51,12 @@ impl Dev {
         self.ready["nodes"][node]["client"].as_str().unwrap().to_owned()
     }
 
-    /// The folder of a certificate: `tls`, `operator_tls` or `auditor_tls`.
+    /// A certificate directory: `tls`, `operator_tls` or `auditor_tls`.
     pub fn folder(&self, key: &str) -> PathBuf {
         self.ready[key].as_str().unwrap().into()
     }
 
-    /// Ctrl-C: it must end by itself, successfully.
+    /// Sends Ctrl-C, and asserts that the process exits successfully.
     pub fn interrupt(mut self) {
         signal(&self.child, Signal::INT);
         let begun = Instant::now();
@@ -87,11 +87,11 @@ pub fn signal(child: &Child, signal: Signal) {
     kill_process(Pid::from_raw(i32::try_from(child.id()).unwrap()).unwrap(), signal).unwrap();
 }
 
-/// A base port with free following ports. If another process takes one of them first, the test reports that.
+/// A base port whose following ports are free. If another process takes one of them first, the test reports that.
 pub fn base_port() -> u16 {
     let free = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
     let system = || TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap().port();
-    // The ports that the system assigns are higher, and the step below keeps the three ranges apart.
+    // Ephemeral ports are higher than these, and the step below keeps the three ranges apart.
     let candidates = std::iter::repeat_with(|| 10_000 + system() % 20_000);
     let all_free = |base: &u16| (0..4).flat_map(|n| [n, n + 100, n + 200]).all(|step| free(base + step));
     candidates.take(1000).find(all_free).expect("some ports are free")

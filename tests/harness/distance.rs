@@ -1,8 +1,8 @@
-//! Network latency between nodes on one machine: a TCP proxy in front of a node, which delays all data in both
-//! directions. The node advertises the proxy's address, so that its peers use it.
+//! Simulates network latency between nodes on one machine. A TCP proxy in front of a node delays all data in both directions. The
+//! node advertises the proxy's address, so its peers connect through it.
 //!
-//! Uses threads instead of tasks, because a runtime's timers are a millisecond late, and tests block their runtimes.
-//! The threads end with the program.
+//! The proxy uses threads instead of tasks, because the async runtime's timers fire a millisecond late and tests block their
+//! runtimes. The threads run until the program exits.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -14,19 +14,19 @@ use dancu_cli::lab::fleet::Advertise;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-/// Pieces in flight in one direction before the sender is blocked.
-const UNDER_WAY: usize = 4096;
+/// How many chunks may be in flight in one direction before the sender blocks.
+const MAX_IN_FLIGHT: usize = 4096;
 
-/// The connection to a node.
+/// The latency of the link to a node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Distance {
-    /// The least time for a message and its answer.
+    /// The minimum round-trip time.
     pub round_trip: Duration,
     /// The maximum additional delay of a message.
     pub jitter: Duration,
 }
 
-/// Makes nodes reachable through these connections; a node without one is near.
+/// Puts the nodes behind links with these latencies. Nodes beyond the end of the list have no added latency.
 pub fn apart(lines: Vec<Distance>) -> Advertise {
     Box::new(move |position, node| {
         let line = lines.get(position).copied().unwrap_or_default();
@@ -35,7 +35,7 @@ pub fn apart(lines: Vec<Distance>) -> Advertise {
 }
 
 impl Distance {
-    /// Opens a proxy: connections to the returned address lead to `node`, with this delay.
+    /// Starts a proxy. Connections to the returned address are forwarded to `node` with this latency.
     ///
     /// # Errors
     /// When no port is free.
@@ -65,7 +65,7 @@ impl Distance {
 
     /// Forwards all data from one end to the other, in order, until either is closed.
     fn carry(self, mut from: TcpStream, to: TcpStream, seed: u64) {
-        let (late, due) = sync_channel(UNDER_WAY);
+        let (late, due) = sync_channel(MAX_IN_FLIGHT);
         thread::spawn(move || deliver(due, to));
         self.delay(&mut from, &late, seed);
     }

@@ -1,19 +1,19 @@
-//! Clusters of real node processes for the tests, on ports that the system chooses.
+//! Runs test clusters of real node processes on ephemeral ports.
 //!
 //! ```text
-//! mod       Cluster: form, kill, restart, wait, read back, check logs and metrics
+//! lib       Cluster: form, kill, restart, wait, read back, check logs and metrics
 //! api       one node's services, without the client's retries
 //! command   the binary as a user runs it
 //! service   clients whose calls must not fail
-//! damage    damages the files of a log
-//! line      a slow connection that breaks
-//! browser   a browser at a running `dancu console`
+//! damage    corrupts log and table files
+//! line      a slow, unreliable link
+//! browser   a browser session in a running `dancu console`
 //! dev       a running `dancu dev`
 //! distance  network latency between nodes on one machine
 //! ```
 //!
-//! Tests never sleep for a fixed time: [`eventually`] waits for a condition, with a deadline. A failing test prints the
-//! end of every node's log. Processes end with the cluster that started them.
+//! Tests never sleep for a fixed time; [`eventually`] waits for a condition, with a deadline. A failing test prints the tail of
+//! every node's log. Processes are killed when their cluster is dropped.
 
 #![allow(clippy::unwrap_used)]
 
@@ -46,16 +46,16 @@ use dancu_runtime::config::{NodeConfig, Role};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-/// Time limit of every wait. It is far above normal durations, so that no result depends on it.
+/// The timeout for every wait. It is far above normal durations, so that no test result depends on it.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The issuer of certificates for all clusters of this process and their clients, with its folder.
+/// The certificate issuer for all clusters in this process and their clients, and its directory.
 pub struct Certified {
     pub issuer: Arc<Issuer>,
     folder: tempfile::TempDir,
 }
 
-/// The current one, which exists as long as a cluster uses it.
+/// The current issuer, which lives as long as any cluster uses it.
 static CERTIFIED: Mutex<Weak<Certified>> = Mutex::new(Weak::new());
 
 /// The certificates of the existing clusters; `None` if there is none.
@@ -63,7 +63,7 @@ pub fn certified() -> Option<Arc<Certified>> {
     CERTIFIED.lock().upgrade()
 }
 
-/// The same, created if necessary.
+/// Returns the current issuer, creating it if necessary.
 fn certify() -> Arc<Certified> {
     let mut certified = CERTIFIED.lock();
     certified.upgrade().unwrap_or_else(|| {
@@ -76,7 +76,7 @@ fn certify() -> Arc<Certified> {
 }
 
 impl Certified {
-    /// The folder of the authorities.
+    /// The directory of the CAs.
     pub fn root(&self) -> &Path {
         self.folder.path()
     }
@@ -104,7 +104,7 @@ pub fn options() -> ClientOptions {
     }
 }
 
-/// Node processes that form one cluster, in a separate folder.
+/// Node processes that form one cluster, in their own temporary directory.
 pub struct Cluster {
     /// The processes: central nodes first, then provincial ones, then those added later.
     pub fleet: Fleet,
@@ -116,11 +116,11 @@ pub struct Cluster {
 
 /// The program and the hosts of a cluster.
 pub struct Place {
-    /// The program of the nodes; by default this build.
+    /// The binary that the nodes run; by default this build.
     pub program: PathBuf,
-    /// Their hosts; when there are too few, the rest run on loopback.
+    /// The nodes' hosts. If there are too few, the remaining nodes run on loopback.
     pub hosts: Vec<Host>,
-    /// Determines the address for peers, if it is not the listening address.
+    /// Determines the address advertised to peers, if it is not the listening address.
     pub advertise: Option<Advertise>,
 }
 
@@ -136,12 +136,12 @@ impl Cluster {
         Self::start_with(central, provincial, |_| {}).await
     }
 
-    /// The same with changed settings.
+    /// Like `start`, with modified settings.
     pub async fn start_with(central: usize, provincial: usize, change: impl FnOnce(&mut NodeConfig)) -> Self {
         Self::start_on(Vec::new(), central, provincial, change).await
     }
 
-    /// The same on these hosts.
+    /// Like `start_with`, on these hosts.
     pub async fn start_on(
         hosts: Vec<Host>,
         central: usize,
@@ -151,7 +151,7 @@ impl Cluster {
         Self::start_at(Place { hosts, ..Place::default() }, central, provincial, change).await
     }
 
-    /// The same with other peer addresses too.
+    /// Like `start_with`, with the binary, hosts and advertised addresses of `place`.
     pub async fn start_at(
         place: Place,
         central: usize,
@@ -176,12 +176,12 @@ impl Cluster {
         self
     }
 
-    /// Central nodes that wait for a cluster.
+    /// Starts central nodes that wait to join a cluster.
     pub fn waiting(central: usize, change: impl FnOnce(&mut NodeConfig)) -> Self {
         Self::waiting_at(Place::default(), central, change)
     }
 
-    /// Central nodes on these hosts, which continue with the existing data.
+    /// Starts central nodes on these hosts, using their existing data.
     pub fn going_on(hosts: Vec<Host>, change: impl FnOnce(&mut NodeConfig)) -> Self {
         let central = hosts.len();
         Self::waiting_at(Place { hosts, ..Place::default() }, central, change)
@@ -191,7 +191,7 @@ impl Cluster {
         let Place { program, hosts, advertise } = place;
         let folder = tempfile::tempdir().unwrap();
         let mut fleet = Fleet::new(&program, folder.path());
-        // Quick elections, but not so quick that a busy machine causes them.
+        // Elections are fast, but not so fast that a busy machine triggers them.
         fleet.settings.raft.election_timeout_min_ms = 500;
         fleet.settings.raft.election_timeout_max_ms = 1000;
         if program == Place::default().program {
@@ -234,7 +234,7 @@ impl Cluster {
         self.fleet.nodes.iter().position(|node| node.name() == name).expect("it was started")
     }
 
-    /// A client of node `i` alone.
+    /// A client that connects only to node `i`.
     pub fn only(&self, i: usize) -> Client {
         bootstrap::only(&self.fleet.nodes[i].client_address(), &shown()).unwrap()
     }
@@ -276,7 +276,7 @@ impl Cluster {
             let mut leaders = BTreeMap::new();
             for (i, node) in self.fleet.nodes.iter().enumerate().filter(|(_, node)| node.started()) {
                 let mut admin = api::admin(&node.client_address());
-                // A paused node accepts the request but never answers.
+                // A paused node accepts the request but never responds.
                 let asked = timeout(Duration::from_secs(1), admin.status(api::local())).await;
                 let Ok(Ok(status)) = asked else { continue };
                 let status = status.into_inner().nodes.into_iter().next().unwrap_or_default();
@@ -325,7 +325,7 @@ impl Cluster {
         self.find_metric(i, name).unwrap_or_else(|| panic!("node {i} has no metric {name}"))
     }
 
-    /// The same for a metric that only exists after it was counted once.
+    /// Like `metric`, but returns 0 for a metric that does not exist until it is first incremented.
     pub fn metric_or_zero(&self, i: usize, name: &str) -> f64 {
         self.find_metric(i, name).unwrap_or_default()
     }
@@ -338,14 +338,14 @@ impl Cluster {
         Some(line.trim().parse().unwrap())
     }
 
-    /// Fails if a node logged an ERROR: that means that an operator must act, and no test should require that.
+    /// Fails if a node logged an ERROR. That level means that an operator must act, which no test should require.
     pub fn assert_no_errors(&self) {
         for (name, line) in self.log_lines() {
             assert!(!line.contains(" ERROR "), "{name} logged an error: {line}");
         }
     }
 
-    /// Fails if one of these texts is in a node's log.
+    /// Fails if any of these strings appears in a node's log.
     pub fn assert_not_logged(&self, texts: &[&str]) {
         let lines = self.log_lines();
         assert!(!lines.is_empty(), "no node wrote a log");
@@ -376,7 +376,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Waits until `probe` returns a value; fails with `what` after `limit`.
+/// Waits until `probe` returns a value. After `limit`, fails with `what` in the message.
 pub async fn eventually<T>(what: &str, limit: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + limit;
     loop {
@@ -388,7 +388,7 @@ pub async fn eventually<T>(what: &str, limit: Duration, mut probe: impl AsyncFnM
     }
 }
 
-/// The seed of a random test: from the environment, or a new one. Printed with the command that repeats the test.
+/// The seed for a randomized test: `DANCU_SEED` if set, otherwise a new one. Prints the command that reproduces the run.
 #[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
 pub fn seed(test: &str) -> u64 {
     let given = std::env::var("DANCU_SEED").ok();

@@ -1,5 +1,5 @@
-//! A slow connection that breaks: it has a limited rate, and after a number of bytes all connections are cut. It stays
-//! cut until the test mends it.
+//! A slow, unreliable link to a node. It limits bandwidth, and drops all connections after a set number of bytes. It then stays
+//! down until the test calls [`Line::mend`].
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,10 +12,10 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{OnceCell, watch};
 use tokio::time::interval;
 
-/// Bytes that are forwarded together, and that are buffered: heartbeats wait in the same queue.
-const PIECE: usize = 64 << 10;
+/// The number of bytes that are buffered and forwarded at a time. Heartbeats wait in the same queue.
+const CHUNK_BYTES: usize = 64 << 10;
 
-/// A connection to one node. Its tasks end with the runtime of the test.
+/// A link to one node. Its tasks end with the test's runtime.
 pub struct Line {
     address: SocketAddr,
     shared: Arc<Shared>,
@@ -23,25 +23,25 @@ pub struct Line {
 
 struct Shared {
     target: OnceCell<SocketAddr>,
-    /// Time for one piece.
+    /// The time it takes to forward one chunk.
     pace: Duration,
     /// Bytes between two cuts.
     span: u64,
-    /// Bytes sent to the node since the last cut was mended.
+    /// Bytes sent to the node since the link was last restored.
     sent: AtomicU64,
-    /// False once nothing cuts it any more.
+    /// False once the link should no longer be cut.
     breaks: AtomicBool,
     is_cut: watch::Sender<bool>,
 }
 
 impl Line {
-    /// A connection with this rate towards its node, which is cut after each `span` bytes.
+    /// A link with this bandwidth toward its node, which is cut after every `span` bytes.
     pub async fn new(bytes_per_second: u64, span: u64) -> io::Result<Self> {
         let socket = TcpSocket::new_v4()?;
-        socket.set_recv_buffer_size(u32::try_from(PIECE).unwrap())?;
+        socket.set_recv_buffer_size(u32::try_from(CHUNK_BYTES).unwrap())?;
         socket.bind(SocketAddr::from(([127, 0, 0, 1], 0)))?;
         let listener = socket.listen(64)?;
-        let pace = Duration::from_secs(1).mul_f64(PIECE as f64 / bytes_per_second as f64);
+        let pace = Duration::from_secs(1).mul_f64(CHUNK_BYTES as f64 / bytes_per_second as f64);
         let (target, sent, is_cut) = (OnceCell::new(), AtomicU64::new(0), watch::Sender::new(false));
         let breaks = AtomicBool::new(true);
         let shared = Arc::new(Shared { target, pace, span, sent, breaks, is_cut });
@@ -55,12 +55,12 @@ impl Line {
         self.address
     }
 
-    /// Sets the node to which the connection leads.
+    /// Sets the node that the link forwards to.
     pub fn leads_to(&self, node: SocketAddr) {
         self.shared.target.set(node).expect("it leads to one node");
     }
 
-    /// Returns when the connection is cut.
+    /// Waits until the link is cut.
     pub async fn is_cut(&self) {
         self.shared.until_cut().await;
     }
@@ -71,7 +71,7 @@ impl Line {
         self.shared.is_cut.send_replace(false);
     }
 
-    /// Ends the cuts: from the next [`Line::mend`] on, the connection stays.
+    /// Disables further cuts. After the next [`Line::mend`], the link stays up.
     pub fn stops_breaking(&self) {
         self.shared.breaks.store(false, Ordering::Relaxed);
     }
@@ -102,7 +102,7 @@ impl Shared {
         let ((mut near_in, mut near_out), (mut far_in, mut far_out)) = (near.into_split(), far.into_split());
         let there = async {
             let mut pace = interval(self.pace);
-            let mut piece = vec![0; PIECE];
+            let mut piece = vec![0; CHUNK_BYTES];
             loop {
                 let read = near_in.read(&mut piece).await?;
                 if read == 0 {
@@ -113,7 +113,7 @@ impl Shared {
                     self.is_cut.send_replace(true);
                 }
                 far_out.write_all(&piece[..read]).await?;
-                if read > PIECE / 2 {
+                if read > CHUNK_BYTES / 2 {
                     pace.tick().await;
                 }
             }

@@ -1,4 +1,5 @@
-//! Clients as in real services: they know all nodes, add people and verify each at once, and accept no failed call.
+//! Simulates production clients. Each knows all nodes, repeatedly adds a person and verifies that person immediately, and
+//! tolerates no failed call.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Cluster, api, options};
 
-/// Time limit of a call over all attempts.
+/// The deadline for a call, including all retries.
 const DEADLINE: Duration = Duration::from_secs(10);
 
 /// Running services.
@@ -20,17 +21,17 @@ pub struct Services {
     tasks: JoinSet<Result<Calls, ClientError>>,
 }
 
-/// Their results.
+/// The results of the simulated clients.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Calls {
-    /// Answered calls.
+    /// The number of successful calls.
     pub answered: u32,
     /// The longest call.
     pub longest: Duration,
 }
 
 impl Services {
-    /// Starts this many services, each with another first node.
+    /// Starts this many clients, each with a different preferred node.
     pub fn start(cluster: &Cluster, count: u32) -> Self {
         let stop = CancellationToken::new();
         let mut tasks = JoinSet::new();

@@ -1,4 +1,4 @@
-//! Records for the tests of this folder, and seeds for random tests.
+//! Sample records for tests, and seeds for randomized tests.
 
 use std::hash::{BuildHasher, RandomState};
 
@@ -10,7 +10,7 @@ use dancu_proto::registry::{
 };
 use proptest::test_runner::{Config, RngSeed};
 
-/// A valid context of a write.
+/// A valid request context for a write.
 pub fn context() -> RequestContext {
     RequestContext { request_id: "r-1".into(), agency_id: "G01.001".into(), ..Default::default() }
 }
@@ -25,8 +25,8 @@ pub fn address(unit_code: &str, detail: &str) -> Address {
     }
 }
 
-/// A valid dead person with every field set, except the registry's own (uid, record_revision, person_status,
-/// merged_into, links) and the household, which a dead person does not have.
+/// A valid deceased person with every field set, except the fields that the registry maintains (uid, record_revision,
+/// person_status, merged_into, links) and the household, which a deceased person does not have.
 pub fn full_person() -> Person {
     Person {
         uid: 0,
@@ -91,7 +91,7 @@ pub fn full_person() -> Person {
     }
 }
 
-/// A mother as a paper names her.
+/// A mother as stated in a document, not linked to a record.
 fn mother() -> RelatedPerson {
     RelatedPerson {
         kind: RelationKind::Mother.into(),
@@ -104,7 +104,7 @@ fn mother() -> RelatedPerson {
     }
 }
 
-/// The same person as missing, in a household: every field that a caller may write is set.
+/// The same person, but missing and in a household, so that every field that a caller may write is set.
 pub fn missing_person() -> Person {
     let kind = PhysicalStatusKind::Missing.into();
     Person {
@@ -115,7 +115,7 @@ pub fn missing_person() -> Person {
     }
 }
 
-/// A driving licence with every field set.
+/// A driving license with every field set.
 pub fn licence() -> Credential {
     Credential {
         r#type: CredentialType::DrivingLicence.into(),
@@ -148,7 +148,7 @@ pub fn plain_person(given: &str, personal_id: &str) -> Person {
     }
 }
 
-/// The seed of a random test: from the environment, or a new one. Printed with the command that repeats the test.
+/// The seed for a randomized test: `DANCU_SEED` if set, otherwise a new one. Prints the command that reproduces the run.
 pub fn seed(filter: &str) -> u64 {
     let given = std::env::var("DANCU_SEED").ok();
     let seed = given.map_or_else(
@@ -159,8 +159,8 @@ pub fn seed(filter: &str) -> u64 {
     seed
 }
 
-/// The configuration of property tests: the seed comes from the environment or is new. A failed test prints the command
-/// that repeats it.
+/// The configuration for property tests, seeded from the environment or at random. A failing test prints the command that
+/// reproduces it.
 pub fn random_cases(filter: &str) -> Config {
     let mut config = Config { failure_persistence: None, ..Config::default() };
     let seed = match config.rng_seed {

@@ -1,14 +1,15 @@
-//! What the tests of several crates share. It must not know a node's internals, so that the tests of `dancu-domain` need no RocksDB.
+//! Test support that several crates share. It must not depend on a node's internals, so that the tests of `dancu-domain` do not
+//! need RocksDB.
 //!
 //! ```text
-//! fixtures, people   records to write                  events     random life events, with a model of their outcomes
-//! check              the linearizability checker       image      a copy of a data directory, as after a crash
+//! fixtures, people   sample records                    events     random life events, and a model that predicts outcomes
+//! check              the linearizability checkers      image      crash images of a data directory
 //! workbooks          spreadsheets to import
 //!
 //! with the feature `network`:
-//! workload           clients whose history is checked  requests   requests of the API
-//! raw                calls with messages as bytes      s3         an S3 store in this process
-//! liveness           writes and the status during a fault
+//! workload           clients whose history is checked  requests   builders for API requests
+//! raw                calls with raw bytes as messages  s3         an in-process S3 server
+//! liveness           checks of writes and status during a fault
 //! ```
 
 #![allow(clippy::unwrap_used)]

@@ -1,4 +1,5 @@
-//! Judges a cluster while a fault lasts: writes must resume at its healthy nodes, and its status must not hide the fault.
+//! Liveness checks for a cluster during a fault: writes must resume at the healthy nodes, and the cluster status must report the
+//! fault.
 
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ pub async fn writes_resume(clients: &[Client], limit: Duration) -> Result<Durati
     try_join_all(writing).await.map(|_| begun.elapsed())
 }
 
-/// Waits until the status of the cluster, as each of these clients gets it, `is_honest`.
+/// Waits until the cluster status, as seen through each of these clients, satisfies `is_honest`.
 ///
 /// # Errors
 /// If that takes longer than `limit`.

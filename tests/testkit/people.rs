@@ -1,11 +1,11 @@
-//! People to write: each number gives a different valid person.
+//! Test people: each number maps to a distinct, valid person.
 
 use dancu_proto::registry::{Address, Gender, PartialDate, Person, PersonName, UnitEdition};
 
-/// The names that the tests write. They must never be in a log.
+/// The names that the tests write. They must never appear in a log.
 pub const NAMES: [&str; 3] = ["Nguyễn", "Quỳnh", "Thúy"];
 
-/// The personal id of citizen `n`: a woman of Hà Nội, born in 1990 or in the years after.
+/// The personal id of citizen `n`, a woman from Hà Nội born in 1990 or a later year.
 pub fn personal_id(n: u32) -> String {
     assert!(n < 9_000_000, "the years 1990 to 1998 have no more numbers");
     format!("0011{:02}{:06}", 90 + n / 1_000_000, n % 1_000_000)

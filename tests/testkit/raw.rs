@@ -1,4 +1,4 @@
-//! Calls with messages as raw bytes, for tests that take the methods from the descriptors.
+//! Makes gRPC calls with raw bytes as messages, for tests that enumerate the methods from the descriptors.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use futures::stream;
@@ -6,7 +6,7 @@ use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-/// Messages as raw bytes.
+/// A codec that passes bytes through unchanged.
 #[derive(Clone, Copy, Default)]
 struct Raw;
 
@@ -44,7 +44,7 @@ impl Decoder for Raw {
     }
 }
 
-/// The first message in the answer to a call. `path` is "/package.Service/Method".
+/// Makes a call and returns the first response message. `path` is "/package.Service/Method".
 pub async fn call(channel: &Channel, path: &str, message: Bytes) -> Result<Option<Bytes>, Status> {
     let mut client = tonic::client::Grpc::new(channel.clone());
     client.ready().await.unwrap();

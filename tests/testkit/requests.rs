@@ -1,4 +1,4 @@
-//! Requests of the API, and what its errors contain.
+//! Builds API requests and inspects API errors.
 
 use std::time::Duration;
 
@@ -33,12 +33,12 @@ pub fn read(key: PersonKey, options: ReadOptions) -> ReadPersonRequest {
     ReadPersonRequest { context: None, key: Some(key), options: Some(options) }
 }
 
-/// A person by the registry's id.
+/// The key for a person's uid.
 pub fn by_uid(uid: u64) -> PersonKey {
     PersonKey { key: Some(Key::PersonUid(uid)) }
 }
 
-/// A person by personal id.
+/// The key for a personal id.
 pub fn by_id(personal_id: &str) -> PersonKey {
     PersonKey { key: Some(Key::PersonalId(personal_id.to_owned())) }
 }
@@ -58,14 +58,14 @@ pub fn stale(max_staleness_ms: u64) -> ReadOptions {
     ReadOptions { max_staleness_ms, ..mode(Consistency::BoundedStale) }
 }
 
-/// A request with a deadline, which the server sees.
+/// A request with a deadline that is propagated to the server.
 pub fn within<T>(limit: Duration, message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(limit);
     request
 }
 
-/// The code, reason and invalid field of an error.
+/// The status code, reason and offending field of an error.
 pub fn refusal<T>(answer: Result<T, Status>) -> (Code, String, String) {
     let status = answer.err().expect("the call should have been refused");
     let details = status.get_error_details();
@@ -79,5 +79,5 @@ pub fn refusal_number(status: &Status, key: &str) -> Option<u64> {
     status.get_error_details().error_info()?.metadata.get(key)?.parse().ok()
 }
 
-/// The agency of the tests.
+/// The agency that the tests act as.
 pub const AGENCY: &str = "tests";

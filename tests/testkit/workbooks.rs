@@ -1,11 +1,11 @@
-//! Workbooks written as XML, so that tests control every cell.
+//! Builds workbooks from raw XML, so that tests control every cell.
 
 /// A workbook with one sheet.
 pub fn workbook(sheet: &str) -> Vec<u8> {
     book(&[("Tổ 1", sheet.to_owned())])
 }
 
-/// A workbook with these sheets. Style 1 is a date, and style 2 is struck through; so is a part of the shared text 1.
+/// A workbook with these sheets. Style 1 is a date and style 2 is strikethrough. Part of shared string 1 is also struck through.
 pub fn book(sheets: &[(&str, String)]) -> Vec<u8> {
     const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let relation = |id: usize, kind: &str, target: &str| {
@@ -49,7 +49,8 @@ pub fn book(sheets: &[(&str, String)]) -> Vec<u8> {
     archive.finish().unwrap().into_inner()
 }
 
-/// The rows of a sheet from 1: attributes, and cells. `33000` is a number, `@33000` a date, `~Lê` is struck through, `^1` a shared text.
+/// The XML of a sheet. Each row, starting at row 1, is given as its attributes and its cells. In a cell, `33000` is a number,
+/// `@33000` a date, `~Lê` struck-through text, and `^1` a shared string.
 pub fn sheet(rows: &[(&str, &[&str])]) -> String {
     let cell = |row: usize, (column, text): (char, &&str)| {
         let (style, text) = match text.split_at_checked(1) {

@@ -1,27 +1,27 @@
-//! Detects leaks: continuing growth.
+//! Detects resource leaks as sustained growth in a series of samples.
 //!
 //! ```text
 //! a quarter       three parts of the rest
 //! [ warming up ][ first ][       ][ last ]     grown by: median of the last part - median of the first
 //! ```
 //!
-//! Medians make the result independent of a compaction or a single outlier. Comparing parts cancels out waves that are
-//! shorter than a part.
+//! Using medians makes the result insensitive to a compaction or a single outlier. Comparing whole parts cancels out oscillations
+//! that are shorter than a part.
 
-/// The least number of samples for a result.
-const LEAST: usize = 40;
+/// The minimum number of samples for a result.
+const MIN_SAMPLES: usize = 40;
 
 /// The growth of a series.
 #[derive(Clone, Copy, Debug)]
 pub struct Grown {
-    /// From the first part to the last, in the series' unit.
+    /// The growth from the first part to the last, in the unit of the series.
     pub by: f64,
-    /// The same for each hour.
+    /// The growth per hour.
     pub per_hour: f64,
 }
 
 impl Grown {
-    /// Whether it is a leak: it exceeds both the permitted hourly growth and the noise.
+    /// Whether the growth is a leak, which means that it exceeds both the allowed hourly growth and the noise.
     pub fn is_leak(&self, allowed_per_hour: f64, noise: f64) -> bool {
         self.per_hour > allowed_per_hour && self.by > noise
     }
@@ -31,7 +31,7 @@ impl Grown {
 pub fn grown(series: &[(f64, f64)]) -> Option<Grown> {
     let rest = &series[series.len() / 4..];
     let part = rest.len() / 3;
-    if series.len() < LEAST {
+    if series.len() < MIN_SAMPLES {
         return None;
     }
     let (first, last) = (&rest[..part], &rest[rest.len() - part..]);

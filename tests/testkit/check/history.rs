@@ -1,4 +1,5 @@
-//! A history: calls on records, each with its start, its end and its answer.
+//! The history that the checkers examine: calls on records, each with its start time, end time and response. The text form has
+//! one call per line:
 //!
 //! ```text
 //! key process start end call -> answer
@@ -9,7 +10,8 @@
 //! 7   3       150   ?   patch-if 503 41 502 -> unknown      to 503 if it is at revision 41, which had value 502
 //! ```
 //!
-//! Times are microseconds of one clock; `?` means never. Values are numbers from 1, each written by only one call.
+//! Times are in microseconds on a single clock; `?` means that the call never returned. Values are positive numbers, and each is
+//! written by only one call.
 
 use std::fmt;
 use std::str::{FromStr, SplitWhitespace};
@@ -17,7 +19,7 @@ use std::str::{FromStr, SplitWhitespace};
 /// Microseconds since the run began.
 pub type Micros = u64;
 
-/// The end of a call without an answer.
+/// The end time of a call that got no response.
 pub const NEVER: Micros = Micros::MAX;
 
 /// A call.
@@ -25,11 +27,11 @@ pub const NEVER: Micros = Micros::MAX;
 pub enum Call {
     /// Add the record.
     Create { value: u64 },
-    /// Change it.
+    /// Change the record.
     Patch { value: u64 },
     /// Change the record if it is still at this revision, whose value was `found`.
     PatchIf { value: u64, revision: u64, found: u64 },
-    /// Repeat the write of this value with its request id, after it was acknowledged with this revision.
+    /// Retry the write of this value with the same request id, after it was acknowledged with this revision.
     Again { value: u64, revision: u64 },
     /// Linearizable read.
     Read,
@@ -39,22 +41,22 @@ pub enum Call {
     Stale { bound_ms: u64 },
     /// Read of at least this revision of the registry.
     AtLeast { revision: u64 },
-    /// Read as of an instant, in milliseconds since 1970.
+    /// Point-in-time read, in milliseconds since 1970.
     AsOf { instant_ms: u64 },
 }
 
-/// An answer.
+/// A response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// Written; this is the record's new revision.
     Wrote { revision: u64 },
-    /// Not written, because the record is at this other revision.
+    /// Not written, because the record is at this revision instead of the expected one.
     Conflict { revision: u64 },
     /// Not created, because the record exists.
     Taken,
     /// The record does not exist at this revision of the registry (0: unknown).
     Absent { at: u64, within_ms: u64 },
-    /// The record's revision and value, the registry's revision, and the maximum age of the answer.
+    /// The record's revision and value, the registry's revision, and the staleness bound of the response.
     Saw { revision: u64, value: u64, at: u64, within_ms: u64 },
     /// Whether the record, at this revision, has the value in the request.
     Verdict { revision: u64, matches: bool, at: u64 },
@@ -62,20 +64,20 @@ pub enum Answer {
     Unknown,
 }
 
-/// A call with its answer.
+/// A call and its response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
     /// The record.
     pub key: u32,
-    /// The client, which has one call at a time. After a call without an answer it continues under a new number.
+    /// The client, which makes one call at a time. After a call that got no response, it continues under a new number.
     pub process: u32,
     /// When the call was sent.
     pub start: Micros,
-    /// When it was answered.
+    /// When the response arrived.
     pub end: Micros,
     /// The call.
     pub call: Call,
-    /// The answer.
+    /// The response.
     pub answer: Answer,
 }
 
@@ -88,16 +90,16 @@ impl Operation {
         }
     }
 
-    /// Whether the answer must reflect all calls that were answered before it began.
+    /// Whether the response must reflect all calls that completed before this one began.
     pub fn is_linearizable(&self) -> bool {
         use Call::{Again, AsOf, AtLeast, Stale};
         !matches!(self.call, Stale { .. } | AtLeast { .. } | AsOf { .. } | Again { .. })
     }
 
-    /// The revision of the record in the answer; 0 if there was no record; `None` if the answer does not contain it.
+    /// The record's revision in the response; 0 if there was no record, and `None` if the response does not contain it.
     pub fn revision(&self) -> Option<u64> {
         match (self.call, self.answer) {
-            // It repeats an old answer.
+            // A retry returns the original, old response.
             (Call::Again { .. }, _) => None,
             (_, Answer::Wrote { revision } | Answer::Conflict { revision }) => Some(revision),
             (_, Answer::Saw { revision, .. } | Answer::Verdict { revision, .. }) => Some(revision),
@@ -106,7 +108,7 @@ impl Operation {
         }
     }
 
-    /// The registry's revision in the answer to a read, if it contains one.
+    /// The registry revision in the response to a read, if it has one.
     pub fn registry(&self) -> Option<u64> {
         match self.answer {
             Answer::Saw { at, .. } | Answer::Verdict { at, .. } | Answer::Absent { at, .. } if at > 0 => {
@@ -150,7 +152,7 @@ impl fmt::Display for Answer {
     }
 }
 
-/// The maximum age in a stale answer.
+/// The staleness bound in the response to a stale read.
 struct Within(u64);
 
 impl fmt::Display for Within {

@@ -1,18 +1,19 @@
-//! Checkers of histories: whether a single register could have given the answers that clients got for a record.
+//! Linearizability checkers. They decide whether a single read/write register could have produced the responses that clients got
+//! for a record.
 //!
 //! ```text
-//! history    calls and answers, and their text form: one call a line
-//! versions   uses the revisions in the answers: O(n log n), names the violated rule
-//! search     Wing and Gong's search with Lowe's memoization, without revisions: the cross-check
+//! history    calls and responses, and their text form
+//! versions   checks rules on the revisions in the responses, in O(n log n), and reports the violated rule
+//! search     Wing and Gong's search with Lowe's memoization; ignores revisions and serves as a cross-check
 //! window     truncates checked histories, so that long runs need little memory
-//! restored   divides the history of a register that was restored from a backup
-//! growth     detects leaks
-//! tests      both on the histories in fixtures/, good and bad
+//! restored   adapts a history to a restore from backup
+//! growth     detects resource leaks
+//! tests      runs both checkers on the good and bad histories in fixtures/
 //! ```
 //!
-//! Each key is checked separately, because linearizability is local (Herlihy and Wing 1990, theorem 1). The two
-//! checkers share only the history. `versions` uses more information, the revision in each answer, and covers every
-//! kind of call. `search` only uses values, so that wrong revisions from dancu cannot mislead it.
+//! Each key is checked separately, because linearizability is a local property (Herlihy and Wing 1990, theorem 1). The two
+//! checkers share only the history. `versions` also uses the revision in each response, and covers every kind of call. `search`
+//! uses only values, so incorrect revisions from dancu cannot mislead it.
 //!
 //! Deliberately absent: events that concern several people. Each history is about one record.
 
@@ -33,7 +34,7 @@ use search::Finding;
 pub struct Judgement {
     /// The violation, if there is one.
     pub broken: Option<String>,
-    /// The search was abandoned, so that only `versions` has checked the history.
+    /// True if the search was abandoned, so that only `versions` has checked the history.
     pub gave_up: bool,
 }
 

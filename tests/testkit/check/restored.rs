@@ -1,20 +1,20 @@
-//! The history of a register that was restored from a backup. The restore names the last revision that came back; revisions that
-//! the lost cluster gave out after it are a future that never was.
+//! Adapts a history to a restore from backup. The restore reports the last revision that it recovered. Any later revisions that
+//! the old cluster assigned are lost, and the calls are treated as follows:
 //!
-//! | the call | afterwards |
+//! | the call | treatment |
 //! |---|---|
-//! | returned a revision of the lost future | left out; if it was a write, it is lost |
-//! | repeats a lost write | a new write; left out if that was refused, because it changed the record only at a certain revision |
-//! | changes the record only at a lost revision | can only be refused, also if the value of that revision was written again |
-//! | anything else | as it was |
+//! | returned a lost revision | It is removed. If it was a write, it counts as lost. |
+//! | retries a lost write | It counts as a new write. It is removed if it was conditional and got a conflict. |
+//! | is conditional on a lost revision | It must be rejected, even if the value of that revision has been written again. |
+//! | anything else | It is unchanged. |
 //!
-//! What is left must be the history of a single register: each other acknowledged write is there, and nothing lost comes back.
+//! The remaining history must be linearizable: every other acknowledged write is present, and no lost write reappears.
 
 use std::ops::Range;
 
 use super::history::{Answer, Call, Micros, NEVER, Operation};
 
-/// The history of one record without the lost future.
+/// The history of one record, with the lost revisions separated out.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Restored {
     /// The calls that still count.
@@ -23,7 +23,7 @@ pub struct Restored {
     pub lost: Vec<Operation>,
 }
 
-/// Divides a history by the revisions that were lost.
+/// Splits a history into surviving and lost calls. `future` is the range of lost revisions.
 pub fn divide(operations: &[Operation], future: &Range<u64>) -> Restored {
     let mut restored = Restored::default();
     for operation in operations {
@@ -53,7 +53,7 @@ pub fn divide(operations: &[Operation], future: &Range<u64>) -> Restored {
     restored
 }
 
-/// The history up to an instant, without the answers that came later.
+/// The history up to a point in time, without the responses that arrived later.
 pub fn until(operations: &[Operation], end: Micros) -> Vec<Operation> {
     let before = operations.iter().filter(|operation| operation.start < end).cloned();
     before

@@ -1,47 +1,48 @@
-//! Searches an order of the calls, each taking effect between its start and its end, in which a single register gives
-//! these answers. This is the algorithm of Wing and Gong (1993) with Lowe's memoization (2017): it never visits the
-//! same set of completed calls with the same value twice.
+//! Searches for a linearization: an order of the calls in which each takes effect between its start and its end, and in which a
+//! single register gives the observed responses. This is the algorithm of Wing and Gong (1993) with Lowe's memoization (2017),
+//! which never visits the same set of completed calls with the same value twice.
 //!
 //! ```text
-//! calls and returns, ordered by time; from the front:
-//!   a call whose answer fits the register      -> take it: remove it and its return, restart at the front
-//!   a call whose answer does not fit           -> continue with the next one
-//!   a return                                   -> its call should have been taken before: backtrack
+//! Scan the call and return events in time order:
+//!   a call that is consistent with the register   -> linearize it: remove it and its return, and restart the scan
+//!   a call that is not                            -> continue with the next event
+//!   a return                                      -> its call should have been linearized by now: backtrack
 //! ```
 //!
-//! A write without an answer has no return: it may take effect at any time after its start, or never. Only linearizable
-//! calls and their values are used; `versions` checks the revisions.
+//! A write with an unknown outcome has no return event: it may take effect at any time after its start, or never. The search uses
+//! only linearizable calls and their values; `versions` checks the revisions.
 
 use std::collections::HashSet;
 
 use super::history::{Answer, Call, NEVER, Operation};
 
-/// The most memoized states before the search of a key is abandoned: a few hundred megabytes.
-const LIMIT: usize = 400_000;
+/// The search of a key is abandoned beyond this many memoized states, which take a few hundred megabytes.
+const MAX_STATES: usize = 400_000;
 
 /// The result for one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding {
-    /// There is such an order.
+    /// A linearization exists.
     Linearizable,
-    /// There is none: this call fits into no order of the calls before it.
+    /// No linearization exists: this call cannot follow any order of the calls before it.
     Stuck(Operation),
     /// Unknown: there are too many concurrent calls.
     GaveUp,
 }
 
-/// Searches an order of the calls on one key.
+/// Searches for a linearization of the calls on one key.
 pub fn search(operations: &[Operation]) -> Finding {
     let calls: Vec<&Operation> = operations.iter().filter(|operation| matters(operation)).collect();
     Search::new(&calls).run()
 }
 
-/// Whether a call is relevant. A read without an answer has neither information nor an effect.
+/// Whether a call is relevant. A read that got no response provides no information and has no effect.
 fn matters(operation: &Operation) -> bool {
     operation.is_linearizable() && (operation.writes().is_some() || operation.answer != Answer::Unknown)
 }
 
-/// The value of the register after the call, if its answer fits the previous `value`; 0 means that there is no record.
+/// The register's value after the call, or `None` if the response is inconsistent with the previous `value`. The value 0 means
+/// that there is no record.
 fn next(operation: &Operation, value: u64) -> Option<u64> {
     let kept = |holds: bool| holds.then_some(value);
     match (operation.call, operation.answer) {
@@ -62,7 +63,7 @@ fn next(operation: &Operation, value: u64) -> Option<u64> {
     }
 }
 
-/// A call or a return in the list of remaining ones.
+/// A call or return event in the linked list of remaining events.
 #[derive(Clone, Copy)]
 struct Entry {
     operation: usize,
@@ -77,13 +78,13 @@ const END: usize = 0;
 struct Search<'a> {
     calls: &'a [&'a Operation],
     list: Vec<Entry>,
-    /// The entries of each call: the call and its return; `END` without one.
+    /// For each call, the list entries of its call and return events; `END` if it has no return.
     places: Vec<(usize, usize)>,
-    /// Answered calls that are not taken yet.
+    /// The number of completed calls that are not linearized yet.
     waiting: usize,
     done: Vec<u64>,
     value: u64,
-    /// The taken calls, with the value before each.
+    /// The linearized calls, each with the value that preceded it.
     taken: Vec<(usize, u64)>,
     seen: HashSet<(Box<[u64]>, u64)>,
 }
@@ -97,7 +98,7 @@ impl<'a> Search<'a> {
                 events.push((call.end, true, place));
             }
         }
-        // At the same time calls come before returns, because they overlap.
+        // At equal times, calls sort before returns, so that the operations count as overlapping.
         events.sort_unstable();
         let waiting = events.iter().filter(|event| event.1).count();
         let mut list = vec![Entry { operation: 0, is_return: false, before: events.len(), after: END }];
@@ -117,7 +118,7 @@ impl<'a> Search<'a> {
         let mut at = self.list[END].after;
         let mut furthest = (0, None);
         while self.waiting > 0 {
-            if self.seen.len() > LIMIT {
+            if self.seen.len() > MAX_STATES {
                 return Finding::GaveUp;
             }
             let entry = self.list[at];
@@ -131,7 +132,7 @@ impl<'a> Search<'a> {
             if furthest.1.is_none() || self.taken.len() > furthest.0 {
                 furthest = (self.taken.len(), Some(entry.operation));
             }
-            match self.take_back() {
+            match self.backtrack() {
                 Some(call) => at = self.list[call].after,
                 None => {
                     let stuck = furthest.1.unwrap_or(entry.operation);
@@ -142,7 +143,7 @@ impl<'a> Search<'a> {
         Finding::Linearizable
     }
 
-    /// Takes a call as the next one, unless the resulting state was visited before.
+    /// Linearizes a call next, unless the resulting state has been visited before.
     fn take(&mut self, operation: usize, value: u64) -> bool {
         let (word, bit) = (operation / 64, 1 << (operation % 64));
         self.done[word] |= bit;
@@ -161,8 +162,8 @@ impl<'a> Search<'a> {
         true
     }
 
-    /// Reverts the last call and returns its entry.
-    fn take_back(&mut self) -> Option<usize> {
+    /// Backtracks the last call and returns its entry.
+    fn backtrack(&mut self) -> Option<usize> {
         let (operation, value) = self.taken.pop()?;
         self.value = value;
         self.done[operation / 64] &= !(1 << (operation % 64));
@@ -181,7 +182,7 @@ impl<'a> Search<'a> {
         self.list[after].before = before;
     }
 
-    /// Reverts `unlink`; calls must be in the reverse order.
+    /// Undoes `unlink`. Entries must be relinked in the reverse order of their removal.
     fn link(&mut self, place: usize) {
         let Entry { before, after, .. } = self.list[place];
         self.list[before].after = place;

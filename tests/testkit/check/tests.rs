@@ -1,4 +1,4 @@
-//! Runs both checkers on the histories in `fixtures/`. The header of each describes it and has the expected results:
+//! Runs both checkers on the histories in `fixtures/`. Each file's header describes the history and gives the expected results:
 //!
 //! ```text
 //! # versions: the violated rules, or nothing
@@ -100,12 +100,12 @@ fn history_round_trips_as_text() {
     }
 }
 
-/// Calls without an answer in a history: each doubles the work of a failing search.
+/// The number of calls with an unknown outcome in a history. Each one doubles the work of a failing search.
 const UNKNOWN: u32 = 6;
 
 /// The history of a correct register with concurrent clients. Each call takes effect at a time between its start and
 /// its end.
-fn honest(seed: u64, clients: u32, count: u64) -> Vec<Operation> {
+fn correct_history(seed: u64, clients: u32, count: u64) -> Vec<Operation> {
     use rand::{RngExt as _, SeedableRng as _};
     let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(seed);
     let mut free = vec![0; clients as usize];
@@ -163,7 +163,7 @@ fn honest(seed: u64, clients: u32, count: u64) -> Vec<Operation> {
 fn correct_history_is_accepted_and_one_wrong_answer_is_found() {
     const CLIENTS: u32 = 8;
     for seed in 0..40 {
-        let mut history = honest(seed, CLIENTS, 60);
+        let mut history = correct_history(seed, CLIENTS, 60);
         let told = check(&history);
         assert!(told.is_empty(), "seed {seed}: {}", told[0]);
         assert_eq!(search(&history), Finding::Linearizable, "seed {seed}");
@@ -183,7 +183,7 @@ fn correct_history_is_accepted_and_one_wrong_answer_is_found() {
 #[test]
 fn history_of_500_calls_by_eight_clients_can_be_checked() {
     let begun = std::time::Instant::now();
-    let history = honest(7, 8, 500);
+    let history = correct_history(7, 8, 500);
     let finding = search(&history);
     println!("{} calls searched in {:.0?}", history.len(), begun.elapsed());
     assert_eq!(finding, Finding::Linearizable);
@@ -204,9 +204,9 @@ fn truncated_history_gives_the_same_result() {
     let (mut accepted, mut rejected, mut cut, mut stay) = (0, 0, 0, 0);
     for seed in 0..12 {
         let calls = 24;
-        let history = honest(seed, 6, calls);
+        let history = correct_history(seed, 6, calls);
         let newest = history.iter().filter_map(Operation::revision).max().unwrap();
-        // The last read before the cut may return a write whose answer was lost.
+        // The last read before the cut may return a write whose response was lost.
         let any =
             || (1..=newest + 2).flat_map(|revision| (1..=calls + 1).map(move |value| (revision, value)));
         for (revision, value) in any() {
@@ -238,7 +238,7 @@ fn truncated_history_gives_the_same_result() {
 
 #[test]
 fn write_lost_after_the_cut_is_found() {
-    let history = honest(3, 4, 40);
+    let history = correct_history(3, 4, 40);
     let (revision, value) = history.iter().filter_map(shown).max().unwrap();
     let whole = [&history[..], &[read_after(&history, revision, value)]].concat();
     let kept = window::keep(&whole).unwrap();
@@ -274,14 +274,14 @@ fn growth_differs_from_noise_waves_and_warm_up() {
     assert!(growth::grown(&series(leak)[..5]).is_none(), "too little to tell");
 }
 
-/// A record of a register that was restored to revision 5 and goes on at 100.
+/// The history of a record in a registry that was restored to revision 5 and resumes at revision 100.
 const RESTORED: &str = "1 1 10 11 create 1 -> wrote 4
     1 1 20 21 patch 2 -> wrote 5
     1 1 30 31 patch 3 -> wrote 7
     1 2 32 33 read -> saw 7 3 at 8
     1 3 34 ? patch 4 -> unknown";
 
-/// Whether both checkers accept the calls that count after the restore, with these ones after it.
+/// Whether both checkers accept the calls that survive the restore, followed by the calls in `after`.
 fn is_sound_with(after: &str) -> bool {
     let lines = RESTORED.lines().chain(after.lines());
     let operations: Vec<Operation> = lines.map(|line| line.parse().unwrap()).collect();
@@ -293,10 +293,10 @@ fn is_sound_with(after: &str) -> bool {
 #[test]
 fn restored_register_has_all_up_to_the_cut_and_nothing_lost() {
     assert!(is_sound_with("1 2 50 51 read -> saw 5 2 at 100"));
-    // The client of the lost write repeats it.
+    // The client retries the lost write.
     assert!(is_sound_with("1 1 50 51 again 3 7 -> wrote 101\n1 2 60 61 read -> saw 101 3 at 101"));
     assert!(is_sound_with("1 1 50 51 again 3 7 -> conflict 5"), "it changed the record only at revision 6");
-    // Its value is there again, and the revision that another client had read is not.
+    // The lost value is back, but the revision that another client had read is not.
     let again = "1 1 50 51 again 3 7 -> wrote 101\n1 2 60 61 patch-if 5 7 3 ->";
     assert!(is_sound_with(&format!("{again} conflict 101")));
     assert!(!is_sound_with(&format!("{again} wrote 102")), "a change of a lost revision was accepted");

@@ -1,4 +1,4 @@
-//! Checks a history by the revisions in its answers. Each rule detects a kind of error:
+//! Checks a history using the revisions in its responses. Each rule detects one class of anomaly:
 //!
 //! | rule | condition | violated, for example, by |
 //! |---|---|---|
@@ -7,15 +7,15 @@
 //! | two-values | a revision has one value | two leaders |
 //! | two-revisions | a value, which is written once, has one revision | a retry that was applied twice |
 //! | never-written | a returned value was written by a call that began earlier and was not rejected | a dirty read |
-//! | condition | a conditional write directly follows the revision that it names; a conflict returns another revision | a lost update |
+//! | condition | a conditional write directly follows its expected revision; a conflict returns a different revision | a lost update |
 //! | verdict | a verification agrees with the value of its revision | a torn read |
 //! | gap | a read at a registry revision includes all earlier revisions of its record | an incomplete snapshot |
-//! | bound | a stale answer is at most as old as it states, and states at most the requested age | a confusion of clocks |
-//! | at-least | the answer's registry revision is at least the requested one | a follower that does not wait |
-//! | as-of | reads as of one instant agree, and a later instant never returns an older revision | a write with a time in the past |
-//! | once | a repeated write returns its first answer, and a record is created once | a missing request table |
+//! | bound | a stale read is no older than its reported bound, and that is within the requested bound | mixing up clocks |
+//! | at-least | the response's registry revision is at least the requested one | a follower that does not wait |
+//! | as-of | reads at the same point in time agree, and a later time never returns an older revision | a backdated write |
+//! | once | a retried write returns its first response, and a record is created once | a missing request table |
 //!
-//! All by sorting: O(n log n).
+//! Every rule is checked by sorting, in O(n log n).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -76,28 +76,28 @@ impl fmt::Display for Violation {
 
 /// All violations in the history of one key.
 pub fn check(operations: &[Operation]) -> Vec<Violation> {
-    let mut judge = Judge { operations, known: BTreeMap::new(), violations: Vec::new() };
-    judge.revisions();
-    judge.order();
-    judge.instants();
-    judge.operations.iter().for_each(|operation| judge.one(operation));
-    judge.violations
+    let mut checker = Checker { operations, known: BTreeMap::new(), violations: Vec::new() };
+    checker.revisions();
+    checker.order();
+    checker.instants();
+    checker.operations.iter().for_each(|operation| checker.one(operation));
+    checker.violations
 }
 
-struct Judge<'a> {
+struct Checker<'a> {
     operations: &'a [Operation],
     /// The value of each returned revision, with a call that returned it.
     known: BTreeMap<u64, (u64, &'a Operation)>,
     violations: Vec<Violation>,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> Checker<'a> {
     fn broken(&mut self, rule: Rule, shown_by: &[&Operation]) {
         let shown_by = shown_by.iter().map(|&operation| operation.clone()).collect();
         self.violations.push(Violation { rule, shown_by });
     }
 
-    /// Checks that a revision has one value, and a value one revision and a writer.
+    /// Checks that each revision has one value, and that each value has one revision and a writer.
     fn revisions(&mut self) {
         let operations = self.operations;
         let writers: BTreeMap<u64, &Operation> =
@@ -137,7 +137,7 @@ impl<'a> Judge<'a> {
                 self.broken(Rule::Stale, &[newest, started]);
             }
         }
-        // A stale answer may be as old as it states, counted from its start.
+        // A stale read may be as old as its reported bound, counted from the start of the call.
         let as_of = |operation: &Operation| operation.start.saturating_sub(within(operation) * 1000);
         for (started, newest) in newest_before(self.operations, as_of) {
             let is_stale = matches!(started.call, Call::Stale { .. });
@@ -147,7 +147,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Checks that reads of the past agree and are in order.
+    /// Checks that point-in-time reads are consistent and monotonic.
     fn instants(&mut self) {
         let instant = |operation: &'a Operation| match operation.call {
             Call::AsOf { instant_ms } => Some((instant_ms, operation.registry()?, operation)),
@@ -163,7 +163,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Checks one answer against the known revisions.
+    /// Checks one response against the known revisions.
     fn one(&mut self, operation: &'a Operation) {
         match (operation.call, operation.answer) {
             (Call::PatchIf { revision: base, .. }, Answer::Wrote { revision }) => {
@@ -202,7 +202,7 @@ impl<'a> Judge<'a> {
         self.gap(operation);
     }
 
-    /// Checks that a record is created once, and that `Taken` has another possible creator.
+    /// Checks that a record is created only once, and that for every `Taken` another call could have created it.
     fn created(&mut self, operation: &Operation) {
         let mut others = self.operations.iter().filter(|other| {
             matches!(other.call, Call::Create { .. })
@@ -219,7 +219,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Checks that the record has no other revision between its own in the answer and the registry's.
+    /// Checks that no known revision of the record lies between the record revision and the registry revision of the response.
     fn gap(&mut self, operation: &Operation) {
         let (Some(revision), Some(at)) = (operation.revision(), operation.registry()) else { return };
         if at < revision {
@@ -234,7 +234,7 @@ impl<'a> Judge<'a> {
     }
 }
 
-/// A revision and its value, if an answer contains both.
+/// The revision and its value, if the response reveals both.
 pub fn shown(operation: &Operation) -> Option<(u64, u64)> {
     match (operation.call, operation.answer) {
         (_, Answer::Saw { revision, value, .. }) => Some((revision, value)),
@@ -244,7 +244,7 @@ pub fn shown(operation: &Operation) -> Option<(u64, u64)> {
     }
 }
 
-/// The maximum age in an answer, in milliseconds.
+/// The staleness bound in a response, in milliseconds.
 fn within(operation: &Operation) -> u64 {
     match operation.answer {
         Answer::Saw { within_ms, .. } | Answer::Absent { within_ms, .. } => within_ms,
@@ -252,7 +252,7 @@ fn within(operation: &Operation) -> u64 {
     }
 }
 
-/// Each call with the call of the newest revision among those that ended before the time given by `from`.
+/// Pairs each call with the call that has the newest revision among those that ended before the time given by `from`.
 fn newest_before(
     operations: &[Operation],
     from: impl Fn(&Operation) -> Micros,

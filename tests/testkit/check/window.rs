@@ -1,18 +1,17 @@
-//! Truncates a checked history to the few calls that a later answer can contradict. So a run of hours needs no more
-//! memory than one of minutes.
+//! Truncates a checked history to the few calls that a later response could contradict, so that a run of several hours needs no
+//! more memory than a run of minutes.
 //!
-//! A record's history is cut at a quiet point: all its calls have ended, except for writes without an answer, and the
-//! last answer had the newest revision with its value. After the cut the record is only read linearizably, and
-//! acknowledged writes are repeated, for which only their own two revisions are compared. These calls are kept:
+//! A record's history is cut at a quiescent point: all its calls have ended, except for writes with an unknown outcome, and the
+//! last response contained the newest revision and its value. After the cut, the only calls on the record are linearizable reads
+//! and retries of acknowledged writes. A retry is checked only against its own original revision. These calls are kept:
 //!
-//! ```text
-//! the newest revision with its value, as the write that made it, ended at the cut
-//! each write without an answer that can still take effect: never seen so far, and if conditional, on the newest revision
-//! ```
+//! * The newest revision and its value, represented as a write that ends at the cut.
+//! * Each write with an unknown outcome that can still take effect: its value has not been seen and, if it is conditional, it
+//!   expects the newest revision.
 //!
-//! The history is not cut if a revision was returned without its value, by a conflict or a failed verification, and a
-//! write without an answer may have created it. The search on the whole history could infer that this write took
-//! effect, but not from the kept calls.
+//! The history is not cut if a conflict or a failed verification returned a revision without its value, and a write with an
+//! unknown outcome may have created that revision. From the whole history the search could infer that the write took effect, but
+//! from the kept calls it could not.
 //!
 //! No violation is missed. A later read that contradicts the whole history also contradicts the kept calls:
 //!
@@ -23,7 +22,7 @@
 //! | a newer revision with an earlier value | two-revisions | two-revisions, never-written |
 //! | a newer revision with the value of a rejected write, or with an unwritten value | never-written | never-written |
 //! | a newer revision with a conditional write on an older one | stuck | never-written |
-//! | a newer revision with the value of a write without an answer | correct | correct |
+//! | a newer revision with the value of a write whose outcome is unknown | correct | correct |
 //!
 //! A test compares both results for every revision and value that a read could return.
 
@@ -32,8 +31,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::{Answer, Call, Operation};
 use super::versions::shown;
 
-/// The calls to keep of a checked history. `None` if it cannot be cut: there is no record yet, the value of the newest
-/// revision is unknown, or that of an earlier revision which a write without an answer may have created.
+/// The calls to keep from a checked history. Returns `None` if the history cannot be cut: the record does not exist yet, or the
+/// value is unknown either for the newest revision or for an earlier one that a write with an unknown outcome may have created.
 pub fn keep(operations: &[Operation]) -> Option<Vec<Operation>> {
     let values: BTreeMap<u64, u64> = operations.iter().filter_map(shown).collect();
     let (newest, value) = values.last_key_value().map(|(revision, value)| (*revision, *value))?;

@@ -1,4 +1,4 @@
-//! Draws the next event: its kind by weight, mostly suitable people, and mostly possible days.
+//! Generates the next random event. Its kind is chosen by weight, and its people and dates are usually, but not always, valid.
 
 use dancu_domain::date::days_in_month;
 use dancu_domain::identifier;
@@ -19,11 +19,11 @@ use super::Events;
 use super::rules::FUTURE;
 use super::world::Known;
 
-/// The place code of generated numbers. Stated numbers never have it.
+/// The place code of generated personal ids. Ids that the events supply never use it.
 pub(super) const MADE_PLACE: &str = "001";
-/// The place code of stated numbers.
+/// The place code of the personal ids that the events supply.
 const GIVEN_PLACE: &str = "900";
-/// People without parents who are added first, so that later events have someone to concern.
+/// The number of people without parents who are added first, so that later events have people to apply to.
 const FOUNDERS: u64 = 100;
 /// The number of the first crowded residence file.
 const CROWDED: u32 = 900_000;
@@ -50,7 +50,7 @@ impl Events {
         Write { write: Some(write) }
     }
 
-    /// A suitable person; in one of ten cases any person, or an unknown uid.
+    /// Picks a suitable person or, one time in ten, any person or an unknown uid.
     fn pick(&mut self, fit: impl Fn(&Known) -> bool) -> u64 {
         let people = self.world.people();
         let any = 1 + self.random.below(people + 1);
@@ -66,7 +66,7 @@ impl Events {
         self.world.person(uid).cloned().unwrap_or_default()
     }
 
-    /// A day within this range of years after a year, at the latest in 2025. One in a hundred lies in the future.
+    /// A date that is `after` years after `year`, but no later than 2025. One date in a hundred is in the future.
     fn day(&mut self, year: u32, after: std::ops::Range<u32>) -> PartialDate {
         let years = after.start + self.random.one_to(after.end - after.start) - 1;
         let year = if self.random.percent(1) { FUTURE } else { (year.max(1930) + years).min(2025) };
@@ -78,7 +78,7 @@ impl Events {
         if self.random.percent(50) { Gender::Male } else { Gender::Female }
     }
 
-    /// An unused number; in one of thirty cases one that was assigned before.
+    /// An unused personal id or, one time in thirty, one that has already been assigned.
     fn given_id(&mut self, gender: Gender, year: u32) -> String {
         if self.random.percent(3)
             && let Some(known) = self.world.person(self.random.one_to(50).into())
@@ -123,7 +123,7 @@ impl Events {
     fn founder(&mut self) -> Kind {
         let mut person = self.person(1930, 0..50);
         let (gender, year) = (person.gender(), person.birth_date.map_or(0, |born| born.year));
-        // A write that fails because of its future day needs no number.
+        // A write that will be rejected for its future date needs no personal id.
         if year < FUTURE && self.random.percent(80) {
             person.personal_id = self.given_id(gender, year);
         }
@@ -146,7 +146,7 @@ impl Events {
     }
 
     fn marriage(&mut self) -> Kind {
-        // Some marriages are found only after a death.
+        // Some marriages are recorded only after a death.
         let late = self.random.percent(5);
         let single =
             |known: &Known| known.spouse.is_none() && (late || known.gone.is_none()) && known.in_use();
@@ -188,7 +188,7 @@ impl Events {
         let mut residence_file_no = String::new();
         let founds = self.random.percent(60);
         if kind == ResidenceKind::Permanent && self.random.percent(90) {
-            // Some files are crowded, like those of boarding houses.
+            // Some households are very large, like boarding houses.
             let file = match self.random.below(10) {
                 0 => {
                     self.crowded += 1;
@@ -226,7 +226,7 @@ impl Events {
             Mover { person: Some(key(uid)), household_role: household_role.into() }
         });
         let movers = movers.collect();
-        // They join a household where it lives, and sometimes type the address of one of them again.
+        // They join a household at its address, or sometimes reuse the address of one of the movers.
         let again = people.first().copied().filter(|_| self.random.percent(10));
         let member =
             self.world.households.get(&residence_file_no).and_then(|members| members.first().copied());
@@ -257,7 +257,7 @@ impl Events {
                 due = known.id.is_some_and(|id| id.year != born.year);
             }
         }
-        // In a few cases the number is missing where it is due, or present where it is not.
+        // Occasionally, omit the id where one is required, or supply one where it is not.
         if due != self.random.percent(5) {
             let gender =
                 if correction.gender() == Gender::Unspecified { known.gender } else { correction.gender() };
@@ -291,7 +291,7 @@ impl Events {
         Kind::Merge(MergePersons { survivor: Some(key(survivor)), duplicate: Some(key(duplicate)) })
     }
 
-    /// Takes records out of use, and most of them back into use.
+    /// Deactivates records, and reactivates most of them later.
     fn status(&mut self) -> Kind {
         let back = self.random.percent(60);
         let uid = self.pick(|known| known.inactive == back && known.merged_into.is_none());

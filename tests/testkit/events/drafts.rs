@@ -1,4 +1,4 @@
-//! The people whom a write changes, and the invariants that hold after any write.
+//! The model's working copies of the people whom a write changes, and the invariants that must hold after every write.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use dancu_proto::registry::{Gender, HouseholdRole, Person, PersonKey};
 use super::rules::past;
 use super::world::{Id, Known, World};
 
-/// Changed people.
+/// The people changed so far by one write.
 pub(super) struct Drafts<'w> {
     pub(super) world: &'w World,
     first: u64,
@@ -35,7 +35,7 @@ impl<'w> Drafts<'w> {
         self.after.entry(uid).or_insert_with(|| self.world.people[&uid].clone())
     }
 
-    /// The person that a key names, following merges.
+    /// The person that a key resolves to, following merges.
     pub(super) fn find(&mut self, key: Option<&PersonKey>) -> Option<u64> {
         let uid = match key?.key.as_ref()? {
             Key::PersonUid(uid) => *uid,
@@ -48,7 +48,7 @@ impl<'w> Drafts<'w> {
         Some(uid)
     }
 
-    /// The same, if the record is in use.
+    /// Like `find`, but requires the record to be active.
     pub(super) fn name(&mut self, key: Option<&PersonKey>) -> Option<u64> {
         let uid = self.find(key)?;
         self.get(uid).in_use().then_some(uid)
@@ -72,7 +72,7 @@ impl<'w> Drafts<'w> {
             ..Known::default()
         };
         if !person.personal_id.is_empty() {
-            // The number was never assigned.
+            // The id must never have been assigned.
             (!self.world.ids.contains_key(&person.personal_id)).then_some(())?;
             known.id = Some(Id { number: Some(person.personal_id.clone()), year: born.year, gender });
         }
@@ -117,7 +117,7 @@ impl<'w> Drafts<'w> {
             let agrees = |id: &Id| id.year == known.born.year && id.gender == known.gender;
             (bounded && lived && parents && known.id.as_ref().is_none_or(agrees)).then_some(())?;
         }
-        // A changed parent must still be a possible parent of each child.
+        // A changed parent must still be a possible parent of each of their children.
         for (uid, known) in &after {
             for &child_uid in &known.children {
                 let child = get(child_uid);

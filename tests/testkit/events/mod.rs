@@ -1,4 +1,4 @@
-//! Random life events in a small model of the register, with their expected outcomes, for tests and load.
+//! Generates random life events and predicts their outcomes with a small model of the registry, for tests and load generation.
 //!
 //! ```text
 //! Events   draws an event, usually a valid one         mod.rs, choose.rs
@@ -7,11 +7,11 @@
 //!          code of `domain::command`; predicts each outcome      world.rs, rules.rs, drafts.rs
 //! ```
 //!
-//! The model sees only these events. So a register that starts empty and applies them in order must return the
-//! predicted outcomes, and must end with the same people ([`World::compare`]).
+//! The model sees only these events. A registry that starts empty and applies them in order must therefore return the predicted
+//! outcomes, and must end up with the same people ([`World::compare`]).
 //!
-//! Events name people by uid. Most people suit the event; some are chosen at random, so that rejections are covered
-//! too. Days lie between 1930 and 2025, and a few in a future that no leader's clock has reached.
+//! Events identify people by uid. Most of the people are valid for the event, but some are chosen at random so that rejections
+//! are covered too. Dates are between 1930 and 2025, except for a few in a future that no leader's clock has reached.
 
 mod choose;
 mod drafts;
@@ -35,9 +35,9 @@ pub struct Foreseen {
 /// The outcome of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// The person that the reply names.
+    /// The person in the reply.
     pub person_uid: u64,
-    /// All others whose record changes, ascending.
+    /// All other people whose records change, in ascending order.
     pub others: Vec<u64>,
     /// False if the event changes nothing.
     pub changed: bool,
@@ -47,7 +47,7 @@ pub struct Outcome {
 pub struct Events {
     random: SplitMix64,
     world: World,
-    /// Numbers assigned so far.
+    /// The number of personal ids supplied so far.
     given: u32,
     /// Residence files created so far.
     files: u32,
@@ -61,7 +61,7 @@ impl Events {
         Self { random: SplitMix64::new(seed), world: World::default(), given: 0, files: 0, crowded: 0 }
     }
 
-    /// The doubts to confirm with each event: the model ignores how likely an event is.
+    /// The plausibility warnings to confirm with each event. The model ignores plausibility, so this is all of them.
     pub fn confirmed() -> Vec<i32> {
         (1..).map_while(|number| Doubt::try_from(number).ok()).map(i32::from).collect()
     }

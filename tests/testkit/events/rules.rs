@@ -1,5 +1,5 @@
-//! The second implementation of the register's rules: returns the people whom a write changes, or `None` if it must be
-//! rejected. It calls nothing in `domain::command` or `domain::validate`.
+//! An independent second implementation of the registry's rules. It returns the people whom a write changes, or `None` if the
+//! write must be rejected. It calls nothing in `domain::command` or `domain::validate`.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use super::world::{Account, Id, Known, Paper, World};
 /// A year that no leader's clock has reached.
 pub(super) const FUTURE: u32 = 2300;
 
-/// The first person that a write names, and all changed people afterwards.
+/// The first person that a write refers to, and the new state of everyone it changes.
 pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64, Known>)> {
     let mut drafts = Drafts::new(world);
     let d = &mut drafts;
@@ -35,7 +35,7 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
             Life::Move(m) => moves(d, m),
             Life::Correction(c) => correction(d, c),
             Life::Adoption(a) => adoption(d, a),
-            // Never drawn: `domain::command` tests annulments against the earlier state.
+            // Never generated: `domain::command` tests annulments against the earlier state.
             Life::AnnulDeath(_)
             | Life::AnnulMarriage(_)
             | Life::AnnulMerge(_)
@@ -88,11 +88,11 @@ fn birth(d: &mut Drafts<'_>, birth: &Birth) -> Option<()> {
     if birth.new_personal_id.is_some() { d.new_id(child, None) } else { Some(()) }
 }
 
-/// Links a child and a parent, replacing the previous one. The child's mother cannot also become the father, even if
-/// her gender was corrected since, and the reverse.
+/// Links a child to a parent, replacing the previous one. The child's mother cannot also become the father, or vice versa, even
+/// after a correction of gender.
 fn parent(d: &mut Drafts<'_>, child: u64, key: Option<&PersonKey>, gender: Gender) -> Option<u64> {
     let uid = d.name(key)?;
-    make_way(d, child, gender);
+    unlink_parent(d, child, gender);
     *place(d.edit(child), gender) = Some(uid);
     d.edit(uid).children.insert(child);
     (d.get(child).mother != d.get(child).father).then_some(uid)
@@ -103,7 +103,7 @@ fn place(child: &mut Known, gender: Gender) -> &mut Option<u64> {
 }
 
 /// Removes this parent of a child.
-fn make_way(d: &mut Drafts<'_>, child: u64, gender: Gender) {
+fn unlink_parent(d: &mut Drafts<'_>, child: u64, gender: Gender) {
     if let Some(before) = place(d.edit(child), gender).take() {
         d.edit(before).children.remove(&child);
     }
@@ -125,13 +125,13 @@ fn death(d: &mut Drafts<'_>, death: &Death) -> Option<()> {
         if let Some(account) = &mut known.account {
             account.locked = Some("deceased".to_owned());
         }
-        part(d, uid);
+        end_marriage(d, uid);
     }
     Some(())
 }
 
 /// Ends a marriage, if there is one.
-fn part(d: &mut Drafts<'_>, uid: u64) {
+fn end_marriage(d: &mut Drafts<'_>, uid: u64) {
     if let Some(spouse) = d.get(uid).spouse {
         for uid in [uid, spouse] {
             let known = d.edit(uid);
@@ -155,7 +155,7 @@ fn marriage(d: &mut Drafts<'_>, marriage: &Marriage) -> Option<()> {
         return Some(());
     }
     (d.get(one).gender != d.get(other).gender).then_some(())?;
-    // A marriage from before a death is over by now.
+    // A marriage that is recorded after a spouse's death has already ended.
     let is_over = d.get(one).is_dead() || d.get(other).is_dead();
     for (uid, spouse) in [(one, other), (other, one)] {
         let known = d.edit(uid);
@@ -174,7 +174,7 @@ fn marriage(d: &mut Drafts<'_>, marriage: &Marriage) -> Option<()> {
 fn divorce(d: &mut Drafts<'_>, divorce: &Divorce) -> Option<()> {
     past(&divorce.on?)?;
     let (one, other) = (d.name(divorce.one.as_ref())?, d.find(divorce.other.as_ref())?);
-    (d.get(one).spouse == Some(other)).then(|| part(d, one))?;
+    (d.get(one).spouse == Some(other)).then(|| end_marriage(d, one))?;
     for (uid, head) in [(one, other), (other, one)] {
         let is_head = d.get(head).role == HouseholdRole::Head && d.get(head).file == d.get(uid).file;
         if is_head && d.get(uid).role == HouseholdRole::Spouse {
@@ -247,7 +247,7 @@ fn correction(d: &mut Drafts<'_>, correction: &Correction) -> Option<()> {
     let due = known.id.as_ref().is_some_and(contradicts);
     let given = Some(c.personal_id.clone()).filter(|number| !number.is_empty());
     (due == (given.is_some() || c.new_personal_id.is_some())).then_some(())?;
-    // A stated number must agree with century, gender and year of the corrected record.
+    // A supplied id must be consistent with the century, gender and birth year of the corrected record.
     let agrees = |number: &String| identifier::check_structure(number, &known.born, known.gender).is_ok();
     given.as_ref().filter(|_| c.new_personal_id.is_none()).is_none_or(agrees).then_some(())?;
     if due { d.new_id(uid, given) } else { Some(()) }
@@ -258,7 +258,7 @@ fn adoption(d: &mut Drafts<'_>, adoption: &Adoption) -> Option<()> {
     d.alive(child)?;
     let adopters = [(&adoption.mother, Gender::Female), (&adoption.father, Gender::Male)];
     let named = || adopters.into_iter().filter(|(key, _)| key.is_some());
-    named().for_each(|(_, gender)| make_way(d, child, gender));
+    named().for_each(|(_, gender)| unlink_parent(d, child, gender));
     for (key, gender) in named() {
         let uid = parent(d, child, key.as_ref(), gender)?;
         d.alive(uid)?;
@@ -300,7 +300,7 @@ fn merge(d: &mut Drafts<'_>, merge: &MergePersons) -> Option<()> {
         ..gone.clone()
     };
     for relative in kin.into_iter().flatten().chain(gone.children.iter().copied()) {
-        // A relative with a link to both records keeps one.
+        // A relative who is linked to both records keeps only one link.
         let known = d.edit(relative);
         if known.children.remove(&goes) {
             known.children.insert(stays);

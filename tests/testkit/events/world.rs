@@ -1,4 +1,4 @@
-//! The people of the model, and their comparison with records of the register.
+//! The state of the model (its people), and its comparison with the registry's records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,7 +72,7 @@ impl Known {
         !self.inactive && self.merged_into.is_none()
     }
 
-    /// The role that these links give to the person `uid` in the household of a head.
+    /// The role that these links imply for the person `uid` in the household of the given head.
     pub(super) fn role_by_links(&self, uid: u64, head: &Known, of: u64) -> Option<HouseholdRole> {
         let parents =
             |known: &Known| [known.mother, known.father].into_iter().flatten().collect::<BTreeSet<_>>();
@@ -111,7 +111,7 @@ pub struct World {
 }
 
 impl World {
-    /// The number of people: their uids are 1 to this.
+    /// The number of people. Their uids run from 1 to this number.
     pub fn people(&self) -> u64 {
         self.people.len() as u64
     }

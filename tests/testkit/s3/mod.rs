@@ -1,5 +1,5 @@
-//! An S3 store in this process, for tests and measurements: as much of one as dancu asks for. Like a bucket with Object Lock it refuses
-//! objects without a checksum. It answers a list in one page.
+//! An in-process S3 server for tests and benchmarks. It implements only the requests that dancu makes. Like a bucket with Object
+//! Lock, it rejects objects without a checksum. It returns every listing in a single page.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -31,33 +31,33 @@ pub struct Store {
     uploads: Arc<Mutex<Vec<Upload>>>,
 }
 
-/// A large object that was written in parts.
+/// A multipart upload.
 #[derive(Clone, Debug, Default)]
 pub struct Upload {
     parts: BTreeMap<usize, Bytes>,
-    /// Parts that arrived whole, those that arrived again included.
+    /// The number of parts received in full, including retransmissions.
     received: usize,
 }
 
 impl Upload {
-    /// How many parts it has, and how many arrived whole.
+    /// The number of distinct parts, and the number of parts received in full.
     pub fn parts(&self) -> (usize, usize) {
         (self.parts.len(), self.received)
     }
 }
 
 impl Store {
-    /// A store with these objects, whose requests take so long.
+    /// A store that is backed by `objects` and delays each request by `latency`.
     pub fn new(objects: Arc<dyn ObjectStore>, latency: Duration) -> Self {
         Self { objects, latency, uploads: Arc::default() }
     }
 
-    /// The objects that were written in parts.
+    /// The multipart uploads so far.
     pub fn uploads(&self) -> Vec<Upload> {
         self.uploads.lock().clone()
     }
 
-    /// Answers the requests of one connection.
+    /// Serves the requests on one connection.
     pub async fn serve(self, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
         let answer = |request| async {
             let refused = |error: Error| {
@@ -69,7 +69,7 @@ impl Store {
             };
             Ok::<_, Infallible>(self.answer(request).await.unwrap_or_else(refused))
         };
-        // The client may go at any time.
+        // The client may disconnect at any time.
         drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(answer)).await);
     }
 

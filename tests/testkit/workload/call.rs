@@ -1,4 +1,4 @@
-//! The calls of a client: each uses one node, and records the answer.
+//! The calls that a workload client makes. Each call goes to one node, and its result is recorded in the history.
 
 use std::sync::atomic::Ordering;
 
@@ -12,12 +12,12 @@ use dancu_proto::registry::{
 use tokio::time::Instant;
 
 use super::super::check::history::{Answer, Call};
-use super::{Asker, Done, Record, lock, name};
+use super::{AckedWrite, Record, WorkloadClient, lock, name};
 use crate::people::citizen;
 use crate::requests;
 
-impl Asker {
-    /// Adds a record; `None` if its existence is unknown.
+impl WorkloadClient {
+    /// Creates a record. Returns `None` unless the record is known to exist.
     pub(super) async fn create(&mut self, node: usize, key: u32) -> Option<PersonKey> {
         let value = self.shared.value();
         let person = Person { other_names: vec![name::of(value)], ..citizen(key) };
@@ -33,7 +33,7 @@ impl Asker {
         Some(person)
     }
 
-    /// Makes a call on a record; false if the node did not answer.
+    /// Makes a call on a record. Returns false if the node did not respond.
     pub(super) async fn ask(&mut self, node: usize, record: &Record, call: Call) -> bool {
         let start = self.shared.now();
         let answer = match call {
@@ -48,9 +48,9 @@ impl Asker {
         })
     }
 
-    /// Repeats an acknowledged write, like a client that lost the answer.
+    /// Retries an acknowledged write, like a client that lost the response.
     pub(super) async fn ask_again(&mut self, node: usize) -> bool {
-        let Some(Done { record, context, patch, value, revision, .. }) = self.done.take() else {
+        let Some(AckedWrite { record, context, patch, value, revision, .. }) = self.done.take() else {
             return false;
         };
         let (start, call) = (self.shared.now(), Call::Again { value, revision });
@@ -78,7 +78,7 @@ impl Asker {
         let answer = self.write_answer(answer);
         if let Some(Answer::Wrote { revision }) = answer {
             let (record, since) = (record.clone(), Instant::now());
-            self.done = Some(Done { record, context, patch, value, revision, since });
+            self.done = Some(AckedWrite { record, context, patch, value, revision, since });
         }
         answer
     }
@@ -122,12 +122,12 @@ impl Asker {
         }
     }
 
-    /// The meaning of a read without a result; `None` if it is inconclusive.
+    /// Interprets a read that returned an error; `None` if the error is inconclusive.
     fn absent(&self, error: &ClientError, within_ms: u64) -> Option<Answer> {
         if error.reason() == ErrorReason::PersonNotFound {
             return Some(Answer::Absent { at: error.revision().unwrap_or_default(), within_ms });
         }
-        self.not_done(error);
+        self.on_rejection(error);
         None
     }
 
@@ -139,15 +139,15 @@ impl Asker {
             Err(error) => match error.current_record_revision() {
                 Some(revision) => Some(Answer::Conflict { revision }),
                 None => {
-                    self.not_done(&error);
+                    self.on_rejection(&error);
                     None
                 }
             },
         }
     }
 
-    /// Counts a refused call, and records it if no fault explains the refusal.
-    fn not_done(&self, error: &ClientError) {
+    /// Counts a rejected call, and records it as unexplained if no fault accounts for the rejection.
+    fn on_rejection(&self, error: &ClientError) {
         self.shared.tally.refused.fetch_add(1, Ordering::Relaxed);
         match error.reason() {
             ErrorReason::NoQuorum
@@ -156,13 +156,13 @@ impl Asker {
             | ErrorReason::Deadline
             | ErrorReason::Overloaded
             | ErrorReason::NodeFault
-            // No node answered.
+            // No node responded.
             | ErrorReason::Unspecified => {}
-            // A full or failed disk closes the audit log until the node restarts. After the last fault all nodes must
-            // record accesses.
+            // A full or failed disk closes the audit log until the node restarts. Once the last fault is over, all nodes must
+            // record accesses again.
             ErrorReason::AuditUnavailable if !self.shared.over.load(Ordering::Relaxed) => {}
-            // Nobody is served until an operator has confirmed the recovery, and some clients know lost revisions and people.
-            // The reads are judged by whether a person must be there.
+            // After a restore, calls are rejected until an operator confirms the recovery, and some clients still refer to lost
+            // revisions and people. The checkers decide whether a person should have been found.
             ErrorReason::RecoveryUnconfirmed | ErrorReason::RevisionLost | ErrorReason::PersonNotFound
                 if self.shared.restored.load(Ordering::Relaxed) => {}
             _ => lock(&self.shared.strange).push(error.to_string()),
@@ -170,7 +170,7 @@ impl Asker {
     }
 }
 
-/// The person's id and the revision of a write.
+/// The person's uid and the revision from a write's response.
 fn written(answer: &WriteResponse) -> (u64, u64) {
     let written = answer.written.as_ref();
     written.map(|written| (written.person_uid, written.record_revision)).unwrap_or_default()

@@ -1,14 +1,12 @@
-//! Clients that write, read and verify a few records at every node, and the history of their calls, for the checkers in
-//! `tests/testkit/check`.
+//! A workload for the checkers in `tests/testkit/check`. Clients write, read and verify a few records at every node, and record
+//! the history of their calls.
 //!
-//! ```text
-//! a group: 8 clients on 8 records; each record is replaced after 450 calls, the limit of a search
-//! a replaced record: its history is checked at once, and truncated to the calls that a later answer can contradict
-//! a client: one call after another, each at a random node, through the client library with that single endpoint
-//! a write without an answer: may have been applied; its client continues under another number
-//! ```
+//! * Clients run in groups of 8 that share 8 records. A record is replaced after 450 calls, the most that the search can handle.
+//! * The history of a replaced record is checked immediately, then truncated to the calls that a later response could contradict.
+//! * Each client makes one call at a time, to a random node, through the client library configured with that single endpoint.
+//! * A write that gets no response may have been applied, so its client continues under a new process number.
 //!
-//! A record's value is one of its other names: it can be written, read and verified, and encodes one number.
+//! The value under test is one of the record's other names. It can be written, read and verified, and it encodes a number.
 
 mod call;
 mod name;
@@ -36,20 +34,20 @@ pub use records::{Judged, Wrong};
 pub use tally::{Pace, Tally};
 
 const CLIENTS_A_GROUP: u32 = 8;
-const RECORDS_A_GROUP: usize = 8;
-/// The most calls that a search of one record can process.
-const CALLS_A_RECORD: usize = 450;
-/// Time limit of a call.
-const LIMIT: Duration = Duration::from_secs(3);
+const RECORDS_PER_GROUP: usize = 8;
+/// The most calls on one record that the search can handle.
+const MAX_CALLS_PER_RECORD: usize = 450;
+/// The timeout for a call.
+const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum age of a stale read.
 const BOUND_MS: u64 = 10_000;
-/// Number of records whose last state a client remembers: the current ones and some earlier ones.
-const SEEN: usize = 4 * RECORDS_A_GROUP;
-/// The maximum age of an acknowledged write that is repeated. The nodes keep replies at least this long.
-const AGAIN: Duration = Duration::from_secs(50);
-/// How long the same instant is read repeatedly. The nodes keep the history at least this long.
+/// How many records a client remembers the last state of: the current records and some earlier ones.
+const SEEN: usize = 4 * RECORDS_PER_GROUP;
+/// How long after its acknowledgment a write may be retried. The nodes keep replies at least this long.
+const RETRY_WINDOW: Duration = Duration::from_secs(50);
+/// How long a client keeps rereading the same point in time. The nodes keep history at least this long.
 const SAME_INSTANT_MS: u64 = 60_000;
-/// Pause of a client after a missing answer.
+/// How long a client pauses after a call that got no response.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Running clients.
@@ -62,7 +60,7 @@ pub struct Workload {
 struct Shared {
     begun: Instant,
     nodes: Vec<Client>,
-    /// The current records, by group. An empty place is being filled by one of the clients.
+    /// The slots for the current records, by group. An empty slot is being refilled by one of the clients.
     places: Mutex<Vec<Option<Record>>>,
     /// The histories, by record number.
     history: Mutex<Vec<History>>,
@@ -78,19 +76,19 @@ struct Shared {
     over: AtomicBool,
     /// Whether the cluster was restored from a backup.
     restored: AtomicBool,
-    /// Whether histories stay complete until the end.
+    /// Whether to keep histories untruncated until the end of the run.
     whole: AtomicBool,
 }
 
-/// The history of a run.
+/// The recorded results of a run.
 pub struct Told {
-    /// The unchecked calls of each record, and those kept after a check.
+    /// For each record, the calls not yet checked and those retained after a check.
     pub history: Vec<Vec<Operation>>,
     /// The results of checks during the run.
     pub judged: Judged,
     /// The calls over time.
     pub pace: Pace,
-    /// Answers without an explanation.
+    /// Unexpected responses that no fault explains.
     pub strange: Vec<String>,
 }
 
@@ -100,12 +98,12 @@ struct Record {
     person: PersonKey,
 }
 
-/// A client of one node with a short time limit.
+/// A client for a single node, with a short timeout.
 fn client(address: &str, certificates: &Certificates) -> Client {
     let options = ClientOptions {
         certificates: certificates.clone(),
-        deadline: LIMIT,
-        attempt_timeout: LIMIT / 2,
+        deadline: CALL_TIMEOUT,
+        attempt_timeout: CALL_TIMEOUT / 2,
         agency_id: AGENCY.to_owned(),
         ..ClientOptions::default()
     };
@@ -119,7 +117,7 @@ impl Workload {
         let shared = Arc::new(Shared {
             begun: Instant::now(),
             nodes: addresses.iter().map(|address| client(address, certificates)).collect(),
-            places: Mutex::new(vec![None; groups as usize * RECORDS_A_GROUP]),
+            places: Mutex::new(vec![None; groups as usize * RECORDS_PER_GROUP]),
             history: Mutex::default(),
             judged: Mutex::default(),
             closed,
@@ -138,7 +136,7 @@ impl Workload {
             let random = ChaCha8Rng::seed_from_u64(seed.wrapping_add(number.into()));
             let group = (number / CLIENTS_A_GROUP) as usize;
             let mine = (number % CLIENTS_A_GROUP) as usize;
-            clients.spawn(Asker::new(shared.clone(), group, random).work(mine));
+            clients.spawn(WorkloadClient::new(shared.clone(), group, random).work(mine));
         }
         Self { shared, clients }
     }
@@ -158,7 +156,7 @@ impl Workload {
         self.shared.whole.store(true, Ordering::Relaxed);
     }
 
-    /// From now on, the refusals of a restored cluster count as explained. Returns the time since the start, in microseconds.
+    /// From now on, treats the rejections of a restored cluster as expected. Returns the time since the start, in microseconds.
     pub fn expect_restore(&self) -> u64 {
         self.shared.restored.store(true, Ordering::Relaxed);
         self.shared.now()
@@ -192,7 +190,7 @@ impl Workload {
 async fn last_reads(shared: Arc<Shared>, node: usize) {
     let people = lock(&shared.people).clone();
     let random = ChaCha8Rng::seed_from_u64(0);
-    let mut asker = Asker::new(shared, 0, random);
+    let mut asker = WorkloadClient::new(shared, 0, random);
     for (key, person) in (0..).zip(people) {
         if person.key.is_some() {
             asker.ask(node, &Record { key, person }, Call::Read).await;
@@ -223,12 +221,12 @@ impl Shared {
     }
 
     fn is_full(&self, key: u32) -> bool {
-        lock(&self.history)[key as usize].operations.len() >= CALLS_A_RECORD
+        lock(&self.history)[key as usize].operations.len() >= MAX_CALLS_PER_RECORD
     }
 }
 
-/// An acknowledged write, to be repeated.
-struct Done {
+/// An acknowledged write that can be retried.
+struct AckedWrite {
     record: Record,
     context: RequestContext,
     patch: PatchPerson,
@@ -238,21 +236,21 @@ struct Done {
 }
 
 /// One client.
-struct Asker {
+struct WorkloadClient {
     shared: Arc<Shared>,
     group: usize,
     random: ChaCha8Rng,
     process: u32,
-    /// The last state that it saw of each record: revision and value.
+    /// The last revision and value that this client saw for each record.
     seen: BTreeMap<u32, (u64, u64)>,
-    /// The newest revision of the registry that it knows.
+    /// The newest registry revision that this client has seen.
     newest: u64,
-    done: Option<Done>,
-    /// The last instant that it read, for each record.
+    done: Option<AckedWrite>,
+    /// For each record, the last point in time at which this client read it.
     instants: BTreeMap<u32, u64>,
 }
 
-impl Asker {
+impl WorkloadClient {
     fn new(shared: Arc<Shared>, group: usize, random: ChaCha8Rng) -> Self {
         let process = shared.process();
         Self {
@@ -267,12 +265,12 @@ impl Asker {
         }
     }
 
-    /// Creates its own record first, then calls on those of the group.
+    /// Creates this client's own record, then makes calls on all the records of its group.
     async fn work(mut self, mine: usize) {
-        let first = self.group * RECORDS_A_GROUP;
+        let first = self.group * RECORDS_PER_GROUP;
         self.fill(first + mine).await;
         while !self.shared.over.load(Ordering::Relaxed) {
-            let place = first + self.random.random_range(0..RECORDS_A_GROUP);
+            let place = first + self.random.random_range(0..RECORDS_PER_GROUP);
             let Some(record) = self.take_if_full(place).await else { continue };
             let node = self.random.random_range(0..self.shared.nodes.len());
             let call = self.choose(record.key);
@@ -287,7 +285,7 @@ impl Asker {
         }
     }
 
-    /// The record at a place, for a new call. A record that has reached its limit is replaced first.
+    /// The record in a slot, for a new call. A record that has reached its call limit is replaced first.
     async fn take_if_full(&mut self, place: usize) -> Option<Record> {
         let shared = self.shared.clone();
         let record = {
@@ -313,7 +311,7 @@ impl Asker {
         None
     }
 
-    /// Puts a new record into a place, however long it takes.
+    /// Puts a new record into a slot, retrying for as long as it takes.
     async fn fill(&mut self, place: usize) {
         while !self.shared.over.load(Ordering::Relaxed) {
             let key = self.shared.new_key();
@@ -326,7 +324,7 @@ impl Asker {
         }
     }
 
-    /// The next call; `None` to repeat the last acknowledged write.
+    /// Chooses the next call; `None` means to retry the last acknowledged write.
     fn choose(&mut self, key: u32) -> Option<Call> {
         let (revision, found) = self.seen.get(&key).copied().unwrap_or_default();
         Some(match self.random.random_range(0..14) {
@@ -336,12 +334,12 @@ impl Asker {
             5 => Call::AtLeast { revision: self.newest },
             6 | 7 if found > 0 => Call::Verify { value: found },
             8 | 9 => Call::AsOf { instant_ms: self.instant(key) },
-            10 if self.done.as_ref().is_some_and(|done| done.since.elapsed() < AGAIN) => return None,
+            10 if self.done.as_ref().is_some_and(|done| done.since.elapsed() < RETRY_WINDOW) => return None,
             _ => Call::Read,
         })
     }
 
-    /// The current time, or an instant that was read before, whose answer must not have changed.
+    /// The time for an AS_OF read: either now, or a time that was read before, for which the result must not have changed.
     fn instant(&mut self, key: u32) -> u64 {
         let now_ms = dancu_runtime::machine::now_ms();
         match self.instants.get(&key) {
@@ -357,7 +355,7 @@ impl Asker {
         }
     }
 
-    /// Records an answer.
+    /// Records a call and its result in the history.
     fn note(&mut self, key: u32, start: u64, call: Call, answer: Answer) {
         let end = if answer == Answer::Unknown { NEVER } else { self.shared.now() };
         self.shared.add(Operation { key, process: self.process, start, end, call, answer });

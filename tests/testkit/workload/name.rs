@@ -1,4 +1,4 @@
-//! Encodes numbers as names, because names consist of letters only.
+//! Encodes numbers as names, because a name may contain only letters.
 
 const DIGITS: [char; 10] = ['b', 'c', 'd', 'g', 'h', 'k', 'l', 'm', 'n', 't'];
 

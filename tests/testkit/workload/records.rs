@@ -1,5 +1,5 @@
-//! The records and their histories. A record that has reached its limit is closed: once it has no running calls, its
-//! history is checked, and truncated to the calls that a later answer can contradict (`check::window`).
+//! The workload's records and their histories. A record is closed when it reaches its call limit. Once none of its calls are in
+//! flight, its history is checked and then truncated to the calls that a later response could contradict (`check::window`).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,9 +11,9 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::super::check::history::{Call, Operation};
 use super::super::check::{judge, window};
-use super::{Asker, PAUSE, Record, Shared, lock};
+use super::{PAUSE, Record, Shared, WorkloadClient, lock};
 
-/// An incorrect history.
+/// A history that failed the check.
 pub struct Wrong {
     /// The record.
     pub key: u32,
@@ -23,7 +23,7 @@ pub struct Wrong {
     pub operations: Vec<Operation>,
 }
 
-/// The results so far.
+/// The results of the checks so far.
 #[derive(Default)]
 pub struct Judged {
     /// The violations, with the histories of the first few.
@@ -34,14 +34,14 @@ pub struct Judged {
     pub cut: usize,
 }
 
-/// The most histories of incorrect records that are kept.
+/// The maximum number of failing histories to keep.
 const SHOWN: usize = 20;
 
 /// The state of one record's history.
 #[derive(Default)]
 pub(super) struct History {
     pub(super) operations: Vec<Operation>,
-    /// Running calls.
+    /// The number of calls in flight.
     asking: u32,
 }
 
@@ -69,7 +69,7 @@ impl Shared {
         let found = judge(&operations);
         let mut judged = lock(&self.judged);
         judged.given_up += usize::from(found.gave_up);
-        // The history of an incorrect record stays complete, and is checked again at the end.
+        // A failing history is not truncated, and is checked again at the end.
         if found.broken.is_none()
             && let Some(kept) = window::keep(&operations)
         {
@@ -79,7 +79,7 @@ impl Shared {
         if let Some(what) = found.broken {
             judged.note(Wrong { key, what, operations: operations.clone() });
         }
-        // Acknowledged writes may have been repeated in the meantime.
+        // Acknowledged writes may have been retried in the meantime.
         let history = &mut lock(&self.history)[key as usize].operations;
         operations.append(history);
         *history = operations;
@@ -95,9 +95,9 @@ impl Judged {
     }
 }
 
-/// Closes records until the end of the run. Records that are open then are checked as a whole.
+/// Closes replaced records until the run ends. Records that are still open at the end are checked in full.
 pub(super) async fn close(shared: Arc<Shared>, mut closed: UnboundedReceiver<Option<Record>>) {
-    let mut asker = Asker::new(shared.clone(), 0, ChaCha8Rng::seed_from_u64(0));
+    let mut asker = WorkloadClient::new(shared.clone(), 0, ChaCha8Rng::seed_from_u64(0));
     while let Some(Some(record)) = closed.recv().await {
         loop {
             if shared.over.load(Ordering::Relaxed) {

@@ -9,13 +9,13 @@ use super::lock;
 /// Counts of calls.
 #[derive(Default)]
 pub struct Tally {
-    /// Answered calls other than writes.
+    /// Successful calls other than writes.
     pub reads: AtomicU64,
     /// Acknowledged writes.
     pub writes: AtomicU64,
-    /// Writes without an answer.
+    /// Writes with an unknown outcome.
     pub unknown: AtomicU64,
-    /// Refused calls.
+    /// Rejected calls.
     pub refused: AtomicU64,
     /// The calls over time.
     pub pace: Mutex<Pace>,
@@ -24,7 +24,7 @@ pub struct Tally {
 /// The calls over time.
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
-    /// The answered calls, and the writes without an answer, by the [`Pace::BUCKET_MS`] in which they began.
+    /// The numbers of completed calls and of writes with an unknown outcome, bucketed by start time ([`Pace::BUCKET_MS`]).
     pub buckets: Vec<(u32, u32)>,
     /// The longest time without an acknowledged write, in microseconds.
     pub longest_gap: u64,
