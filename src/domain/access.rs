@@ -1,8 +1,10 @@
-//! Selects fields of a record: those that a caller names, or those to which a procedure is entitled.
+//! Selects fields of a record: either the fields that a caller lists, or the attribute set of an administrative procedure.
 //!
-//! The selection has the requested fields, plus `uid` and `record_revision` to identify the version. `data/procedures.json` has
-//! the built-in procedures, which an operator may replace (`Policy.PutProcedure`): the facts that applicants had to prove with
-//! papers and that the register now answers. Whether an agency may use a procedure is decided in [`super::policy`].
+//! A selection contains the requested fields, plus `uid` and `record_revision` to identify the version.
+//!
+//! A procedure's attribute set lists the facts that applicants used to prove with documents and that the registry now provides.
+//! `data/procedures.json` defines the built-in procedures, which an operator can replace with `Policy.PutProcedure`.
+//! [`super::policy`] decides whether an agency may use a procedure.
 
 use std::sync::LazyLock;
 
@@ -11,7 +13,7 @@ use dancu_proto::registry::{AttributeSet, ErrorReason, Person, PersonField, Proc
 
 use super::data::PROCEDURES;
 
-/// The most fields in one request.
+/// The maximum number of fields in one request.
 pub const FIELDS: usize = 32;
 
 /// The built-in procedures, by code.
@@ -24,7 +26,7 @@ pub fn procedures() -> impl Iterator<Item = Procedure> {
 /// The attribute set of the procedure in a request's context. `found` is the procedure with that code.
 ///
 /// # Errors
-/// `FIELD_INVALID` if no procedure is named, `PROCEDURE_UNKNOWN` if it has no attribute set.
+/// `FIELD_INVALID` if the procedure code is empty, `PROCEDURE_UNKNOWN` if the procedure has no attribute set.
 pub fn set_of(procedure_code: &str, found: Option<Procedure>) -> Result<AttributeSet, Rejection> {
     const FIELD: &str = "context.procedure_code";
     if procedure_code.is_empty() {

@@ -1,15 +1,15 @@
-//! Whether a credential is in force at a date.
+//! Determines whether a credential is in force on a given date.
 //!
-//! A record has the current state of a credential: its period of validity, and its status with the day on which that
-//! took effect. If these dates do not decide the question, the verdict is UNDETERMINED, never a guess:
+//! A record stores only the current state of a credential: its validity period, its status, and the date on which that status
+//! took effect. If these dates do not settle the question, the verdict is UNDETERMINED rather than a guess:
 //!
 //! ```text
 //!              issued_on            status_since            expires_on
 //! on  NOT_YET_VALID | UNDETERMINED: an earlier status | as the status says | EXPIRED
 //! ```
 //!
-//! If a date lacks its day or month, questions about days within that period are undetermined too. To learn an earlier
-//! status, read the history as of that time.
+//! If a stored date lacks its day or month, the verdict for a day inside that month or year is also UNDETERMINED. To find an
+//! earlier status, read the record's history as of that time.
 
 use std::cmp::Ordering;
 
@@ -46,8 +46,8 @@ pub fn issued_after(credential: &Credential, born: Option<&PartialDate>) -> Resu
     }
 }
 
-/// The verdict on a credential for a day with month and day. Certain facts take precedence: an expired credential is
-/// EXPIRED whatever its status was.
+/// Returns the verdict on a credential for the date `on`, which must have a month and a day. Facts that are certain take
+/// precedence: an expired credential is EXPIRED even if its status on that date is unknown.
 pub fn verdict(credential: &Credential, on: &PartialDate) -> CredentialVerdict {
     use CredentialVerdict::{Expired, InForce, NotYetValid, Revoked, Suspended, Undetermined};
     let place = |of: &Option<PartialDate>| of.as_ref().map(|of| place(on, of));
@@ -95,7 +95,7 @@ mod tests {
             (Valid, None, year(2020), to, date(2021, 1, 1), V::InForce),
             (Valid, None, from, year(2030), date(2030, 6, 1), V::Undetermined),
             (Valid, None, from, year(2030), date(2031, 1, 1), V::Expired),
-            // Valid again: the record does not have the earlier status.
+            // The credential became valid again, and the record does not store the earlier status.
             (Valid, day(5, 1), from, to, date(2024, 4, 30), V::Undetermined),
             (Valid, day(5, 1), from, to, date(2024, 5, 1), V::InForce),
             (Suspended, day(5, 1), from, to, date(2024, 4, 30), V::Undetermined),

@@ -1,6 +1,6 @@
-//! Dates that may lack their day, or their month and day: a birth year alone is a legal birth date.
+//! Partial dates, which may lack the day, or both the month and the day. A birth year alone is a legal birth date.
 //!
-//! Two such dates are compared at the lower of their precisions, and the caller gets that precision with the result.
+//! Two partial dates are compared at the lower of their precisions, and that precision is returned with the result.
 
 use std::cmp::Ordering;
 
@@ -35,7 +35,7 @@ pub fn precision(date: &PartialDate) -> DatePrecision {
 
 /// Compares two valid dates at the lower of their precisions, which is returned too.
 pub fn compare(a: &PartialDate, b: &PartialDate) -> (Ordering, DatePrecision) {
-    // The proto numbers precisions from the finest, so the greater number is the lower precision.
+    // The proto enum numbers precisions from finest to coarsest, so the greater number is the lower precision.
     let common = precision(a).max(precision(b));
     let cut = |date: &PartialDate| match common {
         DatePrecision::Year => (date.year, 0, 0),
@@ -45,7 +45,7 @@ pub fn compare(a: &PartialDate, b: &PartialDate) -> (Ordering, DatePrecision) {
     (cut(a).cmp(&cut(b)), common)
 }
 
-/// Whether `a` is certainly before `b`; false if the precision does not decide it.
+/// Whether `a` is certainly before `b`. False if the dates are too imprecise to tell.
 pub fn surely_before(a: &PartialDate, b: &PartialDate) -> bool {
     compare(a, b).0 == Ordering::Less
 }
@@ -59,7 +59,7 @@ pub fn bounds(date: &PartialDate) -> [PartialDate; 2] {
     [PartialDate { year, month: first, day: from }, PartialDate { year, month: last, day: to }]
 }
 
-/// The day of an instant, milliseconds since 1970, in UTC.
+/// The UTC date of a timestamp in milliseconds since 1970.
 pub fn day_of(ms: u64) -> PartialDate {
     // The count starts on 1 March of year 0, so that a leap day is the last day of its year and of its cycle of 400
     // years.
@@ -75,19 +75,19 @@ pub fn day_of(ms: u64) -> PartialDate {
     PartialDate { year: part(cycle * 400 + year), month: part(month), day: part(day) }
 }
 
-/// The day of an instant in Viet Nam, which is seven hours ahead of UTC all year.
+/// The date of a timestamp in Viet Nam, which is seven hours ahead of UTC all year.
 pub fn day_in_viet_nam(ms: u64) -> PartialDate {
     day_of(ms.saturating_add(7 * 3_600_000))
 }
 
-/// The least and the greatest number of days that may lie between two valid dates.
+/// The minimum and maximum possible number of days between two valid dates.
 pub fn days_between(one: &PartialDate, other: &PartialDate) -> [u32; 2] {
-    let [[first, last], [from, to]] = [one, other].map(|date| bounds(date).map(|day| number_of(&day)));
+    let [[first, last], [from, to]] = [one, other].map(|date| bounds(date).map(|day| day_number(&day)));
     [first.saturating_sub(to).max(from.saturating_sub(last)), last.abs_diff(from).max(to.abs_diff(first))]
 }
 
 /// The number of a day, counted from 1 March of year 0 as in [`day_of`].
-fn number_of(day: &PartialDate) -> u32 {
+fn day_number(day: &PartialDate) -> u32 {
     let (year, month) = if day.month > 2 { (day.year, day.month - 3) } else { (day.year - 1, day.month + 9) };
     365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day.day - 1
 }
@@ -112,7 +112,7 @@ pub fn days_in_month(year: u32, month: u32) -> u32 {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    //! A failed property prints the command that repeats it, with its seed.
+    //! A failed property test prints the command and the seed that reproduce it.
 
     use proptest::prelude::*;
 
@@ -206,7 +206,7 @@ pub(crate) mod tests {
         }
         for day in (0..1_000_000).step_by(997) {
             let ms = day * 86_400_000;
-            assert_eq!(u64::from(number_of(&day_of(ms))), day + 719_468);
+            assert_eq!(u64::from(day_number(&day_of(ms))), day + 719_468);
         }
     }
 

@@ -1,19 +1,19 @@
-//! Translates records written at an earlier [level](crate::level) to the current one.
+//! Translates records written under an earlier [cluster version](crate::level) to the current representation.
 //!
-//! Each row names the level at which it was written. If a later edition represents a value differently, the row is
-//! translated whenever it is read, for decisions and for replies; the row on disk stays until the record changes. All
-//! nodes switch to an edition at the same log entry, so they read the same at every revision.
+//! Each row stores the cluster version under which it was written. If a later version represents a value differently, the row is
+//! translated on every read, both for decisions and for responses. The row on disk is not rewritten until the record changes.
+//! All nodes switch versions at the same log entry, so they read the same values at every revision.
 //!
-//! | level | changed representation |
+//! | cluster version | change of representation |
 //! |---|---|
-//! | 1 | ethnicities have the codes of the list of 2008 instead of 1979: the ethnicity stays, its code changes |
+//! | 1 | Ethnicity codes follow the 2008 list instead of the 1979 list. A person's ethnicity is unchanged; only its code differs. |
 
 use dancu_proto::registry::Person;
 use dancu_proto::store::PersonRow;
 
 use crate::matching::ethnicity_of_1979;
 
-/// The record in a row at this level, if that differs from the stored one.
+/// Returns the row's record as represented in cluster version `level`, or `None` if the stored record needs no translation.
 pub fn reworded(row: &PersonRow, level: u32) -> Option<Person> {
     if row.level > 0 || level == 0 {
         return None;

@@ -1,21 +1,21 @@
-//! Sets of fields of a record, and of other values that the protocol numbers.
+//! Bit sets of protobuf enum values, such as the fields of a record.
 
 use std::marker::PhantomData;
 
 use dancu_proto::registry::PersonField;
 
-/// Some values of an enum, by their numbers in the protocol.
+/// A set of enum values, indexed by their protobuf numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Set<E>(u64, PhantomData<E>);
 
-/// Some fields of `Person`.
+/// A set of fields of `Person`.
 pub type Fields = Set<PersonField>;
 
 impl<E> Set<E> {
     /// Every value. For fields: the whole record.
     pub const ALL: Self = Self(u64::MAX, PhantomData);
 
-    /// No value.
+    /// The empty set.
     pub const NONE: Self = Self(0, PhantomData);
 
     const fn of_numbers(numbers: &[u32]) -> Self {
@@ -45,7 +45,7 @@ impl<E> Set<E> {
         self.0 == u64::MAX || ((0..64).contains(&number) && self.0 >> number & 1 == 1)
     }
 
-    /// One bit for each value.
+    /// The set as a bit mask, with one bit for each value.
     pub fn bits(self) -> u64 {
         self.0
     }
@@ -79,7 +79,7 @@ impl<E: Into<i32>> FromIterator<E> for Set<E> {
 }
 
 impl Fields {
-    /// The fields for the identity of a record: uid, version, identifiers and status.
+    /// The fields that identify a record: uid, revision, personal ids and status.
     pub const IDENTITY: Self = Self::of_numbers(&[
         1, // uid
         2, // record_revision

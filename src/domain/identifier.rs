@@ -1,4 +1,4 @@
-//! The numbers that name a person: the 12-digit personal id and the 9-digit CMND.
+//! The numbers that identify a person: the 12-digit personal id and the 9-digit number of the former identity card (CMND).
 //!
 //! ```text
 //! 0 7 9 | 2      | 0 5    | 1 2 3 4 5 6
@@ -11,7 +11,7 @@
 //! and gender: 0 and 1 are men and women born 1900 to 1999, 2 and 3 those born 2000 to 2099, and so on to 2399.
 //! Digits 5 and 6 are the last two of the birth year. There is no check digit.
 //!
-//! Source: decree 137/2015/ND-CP article 13 and circular 59/2021/TT-BCA article 4. The texts in force since 1 July
+//! Source: decree 137/2015/ND-CP article 13 and circular 59/2021/TT-BCA article 4. The laws in force since 1 July
 //! 2024, law 26/2023/QH15 article 12 and decree 70/2024/ND-CP, only require 12 digits, and new numbers still have this
 //! structure. Sources differ on whether the last six digits may all be zero; they are accepted here.
 
@@ -24,7 +24,7 @@ pub const PERSONAL_ID_DIGITS: usize = 12;
 /// Digits of a CMND number.
 pub const OLD_ID_DIGITS: usize = 9;
 
-/// A well-formed personal id. It prints as "PersonalId(redacted)", because it reveals birth year, gender and place.
+/// A well-formed personal id. `Debug` prints "PersonalId(redacted)", because the number reveals birth year, gender and place.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct PersonalId([u8; PERSONAL_ID_DIGITS]);
 
@@ -63,8 +63,8 @@ impl fmt::Debug for PersonalId {
     }
 }
 
-/// Whether this is 12 ASCII digits. A cancelled id needs no more: it may have been cancelled because its structure was
-/// wrong.
+/// Whether the string is 12 ASCII digits. A cancelled id only has to pass this check, because it may have been cancelled for
+/// having an invalid structure.
 pub fn is_personal_id(number: &str) -> bool {
     is_digits(number, PERSONAL_ID_DIGITS)
 }
@@ -74,8 +74,8 @@ pub fn is_old_id(number: &str) -> bool {
     is_digits(number, OLD_ID_DIGITS)
 }
 
-/// The first six digits of a personal id, for place, century and gender, and year. The error states the expected value.
-/// `GENDER_UNKNOWN` has no digit 4.
+/// Builds the first six digits of a personal id, which encode place, century, gender and birth year. The error states the
+/// expected value. `GENDER_UNKNOWN` is an error, because digit 4 cannot represent it.
 pub fn start(place_code: &str, gender: Gender, birth_year: u32) -> Result<String, &'static str> {
     if !is_place_code(place_code) {
         return Err("a place code has three digits and is not 000");
@@ -101,7 +101,7 @@ pub fn is_place_code(code: &str) -> bool {
 /// value for it. The error states the expected value and contains no part of the number.
 pub fn check_structure(number: &str, birth: &PartialDate, gender: Gender) -> Result<(), &'static str> {
     let id = PersonalId::parse(number)?;
-    // Digit 4 first, then digits 5 and 6, so that the error names the wrong one.
+    // Check digit 4 before digits 5 and 6, so that the error identifies the digit that is wrong.
     if id.birth_year() / 100 != birth.year / 100 {
         return Err("digit 4 must agree with the century of birth");
     }
@@ -115,7 +115,7 @@ pub fn check_structure(number: &str, birth: &PartialDate, gender: Gender) -> Res
     Ok(())
 }
 
-/// Whether this is so many ASCII digits.
+/// Whether the string consists of exactly `count` ASCII digits.
 pub(super) fn is_digits(number: &str, count: usize) -> bool {
     number.len() == count && number.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -146,7 +146,7 @@ mod tests {
             ("001090123456", 1890, Male, false),
             ("00109012345", 1990, Male, false), ("0010901234567", 1990, Male, false), ("", 1990, Male, false),
             ("00109012345x", 1990, Male, false), (" 01090123456", 1990, Male, false),
-            // Arabic-Indic digits are digits to Unicode, not here.
+            // Unicode classifies Arabic-Indic digits as digits, but only ASCII digits are valid here.
             ("٠٠١٠٩٠", 1990, Male, false),
         ];
         for (number, year, gender, valid) in cases {

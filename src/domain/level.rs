@@ -1,36 +1,40 @@
-//! The level of a cluster: what its log may contain.
+//! The cluster version, which determines what the Raft log may contain. Identifiers and wire names call it `level`.
 //!
-//! During an upgrade, nodes of several versions form one cluster. The level is a number in the replicated state. Nothing that a
-//! version added is written to the log before the level has reached it, so every member can read the log, and each node can
-//! return to its former version. The leader raises the level after all members have offered a higher one (`raft::levels`). It
-//! never falls. A node does not start if its version does not support the level of its cluster.
+//! During a rolling upgrade, a cluster has nodes of several releases. The cluster version is a number in the replicated state.
+//! A feature is not written to the log until the cluster version has reached the version that introduced it. Until then every
+//! member can read the log, and any node can be downgraded to its previous release.
 //!
-//! | level | changes |
+//! The leader raises the cluster version once all members have reported support for a higher one (`raft::levels`). The version
+//! never decreases. A node refuses to start if it does not support its cluster's version.
+//!
+//! | version | changes |
 //! |---|---|
-//! | 0 | |
-//! | 1 | a name may be a given name alone; a residence file may have hyphens and slashes, and 1,000 people |
-//! | | codes of ethnicities are those of the list of 2008 |
-//! | | an electronic identity account needs a card in force, also at level 1, and a foreigner's residence card is one |
-//! | | a checkpoint of an audit log keeps its signature for witnesses |
-//! | | an import recognises people by name if one of the two records has no personal id |
-//! | | doubtful writes are rejected until confirmed |
-//! | | wrong claims of an agency can be forgotten |
-//! | | several changes of policies are decided together, and policies can be deleted |
-//! | | a death, a marriage or a merge may be annulled, and a cancelled personal id revived |
-//! | 2 | the log carries the rows that the leader decided, not commands that every node decides |
-//! | | change feeds |
-//! | | a cluster that goes on with the register of an earlier one |
-//! | | policies for statistics and for the disclosure of accesses |
-//! | 3 | the record of a spouse has the day of the marriage |
-//! | | the reply to a write names what is unusual in it |
-//! | | agencies name people by tokens |
-//! | | every node names its state to the others (`raft::agreement`) |
+//! | 0 | The first release. |
+//! | 1 | A name may consist of a given name only. A residence file number may contain hyphens and slashes. |
+//! | | A household may have up to 1,000 members. |
+//! | | Ethnicity codes follow the 2008 list. |
+//! | | An electronic identity account of either level requires a valid card. A foreigner's residence card qualifies. |
+//! | | An audit log checkpoint stores its signature for witnesses. |
+//! | | An import matches people by name if one of the two records has no personal id. |
+//! | | A write that raises a plausibility warning is rejected until the warning is confirmed. |
+//! | | An agency's failed verification attempts can be reset. |
+//! | | Several policy changes can be applied atomically, and policies can be deleted. |
+//! | | A death, a marriage or a merge can be annulled, and a cancelled personal id can be revived. |
+//! | 2 | The log contains the rows that the leader decided, instead of commands that every node decides. |
+//! | | Change feeds are available. |
+//! | | A new cluster can continue the registry of an earlier one. |
+//! | | Policies can permit statistics and the disclosure of accesses. |
+//! | 3 | A spouse's record stores the marriage date. |
+//! | | The reply to a write lists its non-blocking plausibility warnings. |
+//! | | Agencies can identify people by tokens. |
+//! | | Every node reports its state to the other nodes (`raft::agreement`). |
 //!
-//! Up to level 1 every node decides each logged command, even one that replays it years later. So these rules never change,
-//! the texts of rejections included: they are stored with the reply and compared between nodes. From level 2 on only the leader
-//! decides, and rules may differ between versions.
+//! In versions 0 and 1, every node decides each logged command itself, even a node that replays the log years later. The rules
+//! of those versions must therefore never change. This includes rejection messages, which are stored with the reply and compared
+//! between nodes. From version 2 on, only the leader decides, so rules may differ between releases.
 //!
-//! A new level needs a row here and in [`added`], a new [`HIGHEST`], and a line in [`needed`] for each new kind of command.
+//! To add a version, add a row to this table and an arm to [`added`], raise [`HIGHEST`], and extend [`needed`] for each new kind
+//! of command.
 
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{AccessPolicy, Operation, PersonKey, Write};
@@ -41,35 +45,35 @@ use dancu_proto::store::{Command, PutPolicyItem};
 use super::command::is_annulment;
 use super::policy::refusal::named;
 
-/// The lowest level at which this version runs.
+/// The lowest cluster version that this build supports.
 pub const LOWEST: u32 = 0;
 
-/// The highest level at which this version runs.
+/// The highest cluster version that this build supports.
 pub const HIGHEST: u32 = 3;
 
-/// From this level on, the log carries the rows that the leader decided.
+/// From this cluster version on, the log contains the rows that the leader decided.
 pub const CHANGES: u32 = 2;
 
-/// From this level on, the link between spouses has the day of their marriage, the reply to a write names unusual doubts, and agencies
-/// may have tokens.
+/// From this cluster version on, a link between spouses stores the marriage date, the reply to a write lists non-blocking
+/// plausibility warnings, and agencies can use tokens.
 pub const MARRIAGE_DAYS: u32 = 3;
 
-/// From this level on, every node names its state to the others.
+/// From this cluster version on, every node reports its state to the other nodes.
 pub const STATE_MARKS: u32 = 3;
 
-/// Operations with the levels that brought them; the others came with the first release.
+/// Operations added after the first release, each with the cluster version that introduced it.
 const NEW_OPERATIONS: [(Operation, u32); 3] = [
     (Operation::Statistics, CHANGES),
     (Operation::DiscloseAccesses, CHANGES),
     (Operation::Token, MARRIAGE_DAYS),
 ];
 
-/// Whether this version runs at a level.
+/// Whether this build supports a cluster version.
 pub fn is_known(level: u32) -> bool {
     (LOWEST..=HIGHEST).contains(&level)
 }
 
-/// The changes of a level in short, for operators; empty for an unknown one.
+/// A summary for operators of what a cluster version added. Empty for an unknown version.
 pub fn added(level: u32) -> &'static str {
     match level {
         0 => "the first release",
@@ -82,7 +86,8 @@ pub fn added(level: u32) -> &'static str {
     }
 }
 
-/// The lowest level at which a command may be proposed. An earlier version would drop the unknown parts and decide the rest.
+/// The lowest cluster version at which a command may be proposed. An older build would drop the parts that it does not know and
+/// decide the rest.
 pub fn needed(command: &Command) -> u32 {
     let of_key = |key: Option<&PersonKey>| match key.and_then(|key| key.key.as_ref()) {
         Some(Key::Token(_)) => MARRIAGE_DAYS,
@@ -92,7 +97,7 @@ pub fn needed(command: &Command) -> u32 {
         let keys = named(write).iter().map(|(_, key)| of_key(Some(key))).max().unwrap_or_default();
         keys.max(is_annulment(write).into())
     };
-    // Nodes of earlier versions would refuse the policy, and up to level 1 every node decides.
+    // Older builds would reject the policy, and in cluster versions 0 and 1 every node decides.
     let of_policy = |policy: &AccessPolicy| {
         let since = |operation| {
             NEW_OPERATIONS.iter().find(|(new, _)| *new == operation).map_or(0, |(_, level)| *level)
@@ -120,7 +125,8 @@ pub fn needed(command: &Command) -> u32 {
             | Op::ChargeGuesses(_)
             | Op::ReserveCalls(_)
             | Op::ReceiptKey(_)
-            // Rejected where nothing was recovered, and a recovered cluster began at the level that knows it.
+            // This command is rejected unless the cluster was recovered, and a recovered cluster starts at a version that
+            // supports it.
             | Op::ConfirmRecovery(_),
         )
         | None => 0,
@@ -149,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_needs_the_level_that_brought_any_part_of_it() {
+    fn command_needs_the_version_of_its_newest_feature() {
         let annul = Event { event: Some(Life::AnnulDeath(AnnulDeath::default())), source: None };
         let annul = Write { write: Some(Kind::Event(annul.into())) };
         let needed = |op| needed(&Command { op: Some(op), ..Command::default() });

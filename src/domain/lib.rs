@@ -1,71 +1,74 @@
-//! The rules of the register, as pure functions: no clock, no random source, no disk, no network.
+//! The rules of the registry, as pure functions that use no clock, random source, disk or network.
 //!
-//! This crate depends only on the messages and on SHA-256. It must not know storage, Raft, the network or any translation.
+//! Within dancu, this crate depends only on the protobuf messages and SHA-256. It must not depend on storage, Raft, the network
+//! or translations.
 //!
-//! # Two checks of each write
+//! # Each write is checked twice
 //!
-//! A write is checked twice. The service calls [`validate`] before it proposes anything, so that a malformed request
-//! fails at once. Then [`command::decide`] checks the command again in the order of the log, because log entries
-//! outlive the build that wrote them:
+//! The service calls [`validate`] before it proposes a write, so that a malformed request fails immediately. Then
+//! [`command::decide`] checks the command again in log order, because log entries outlive the build that wrote them:
 //!
 //! ```text
-//! service   validate::create(..)?        early: one clear error, nothing replicated
+//! service   validate::create(..)?        early check: one clear error, nothing is replicated
 //!   |
-//!  raft     the command is committed
+//!  raft     puts the commands in log order
 //!   |
 //! storage   decide(view, counters, command) -> Decision { effects, reply, counters }
 //!           one batch of rows <- effects      stored under the request id <- reply
 //! ```
 //!
-//! `decide` reads through a [`command::View`] and returns the rows to write; it never writes itself. Equal rows and
-//! equal commands give the same [`command::Decision`], bit for bit, on every node. A rejection is a decision too: it is
-//! a reply, changes nothing, and uses neither a revision nor a uid. Only the view can fail (a fault of this machine),
-//! and its error is returned unchanged.
+//! In [cluster versions](level) 0 and 1, every node calls `decide` after the command is committed. From version 2 on, only the
+//! leader calls it, and the log replicates the resulting rows.
+//!
+//! `decide` reads through a [`command::View`] and returns the rows to write. It never writes them itself. The same rows and the
+//! same command produce the same [`command::Decision`], bit for bit, on every node. A rejection is also a decision: it is
+//! returned as the reply, changes nothing, and consumes neither a revision nor a uid. The only possible error is a failed read
+//! of the view, which is a local fault and is returned unchanged.
 //!
 //! # The rules
 //!
-//! * A person's key is the uid that the register assigned, from 1, never reused. Personal ids and CMND numbers are
-//!   secondary keys, which may change by law.
-//! * A personal id has one holder for ever. When a person gets a new one, the old one stays in the record as cancelled
-//!   and still finds the person. It is never assigned to another person.
-//! * A CMND number may have several holders: 50,000 of them were issued twice. Such a number is an ambiguous key, and a
+//! * A person's primary key is the uid. The registry assigns uids starting at 1 and never reuses them. Personal ids and CMND
+//!   numbers (those of the former 9-digit identity card) are secondary keys, which may change by law.
+//! * A personal id belongs to one person forever. When a person gets a new id, the old one stays in the record as cancelled, and
+//!   lookups by the old id still find the person. It is never assigned to anyone else.
+//! * A CMND number may have several holders, because 50,000 numbers were issued twice. Such a number is an ambiguous key, and a
 //!   request that uses it is rejected.
-//! * The registry's revision counts changes. A write that would change nothing uses no revision, nor does a rejected
-//!   one; an all-or-nothing batch uses one for all its writes.
-//! * Text to be stored must be NFC, and is stored exactly as sent: nothing is corrected silently. A claim is only
-//!   compared, never stored, so it is normalised first.
-//! * A verification says for each claim whether it matches the record. It never returns the record's value.
+//! * The registry's revision counts changes. A write that changes nothing or is rejected consumes no revision. An all-or-nothing
+//!   batch consumes one revision for all of its writes.
+//! * Strings to be stored must be in NFC and are stored exactly as sent, without silent corrections. A claim (a value that a
+//!   caller wants verified) is compared but never stored, so it is normalized first.
+//! * A verification reports whether each claim matches the record. It never returns the stored value.
 //!
 //! # The modules
 //!
-//! | module | rule |
+//! | module | contents |
 //! |---|---|
-//! | [`identifier`] | the 12-digit personal id and the 9-digit CMND |
+//! | [`identifier`] | the 12-digit personal id and the 9-digit CMND number |
 //! | [`date`] | dates that may lack a day or a month |
-//! | [`text`] | NFC, which characters a name may have, and its key in the index of names |
-//! | [`validate`] | every limit stated in a proto comment |
+//! | [`text`] | NFC, the characters allowed in a name, and keys of the name index |
+//! | [`validate`] | checks every limit stated in a proto comment |
 //! | [`command`] | decides writes |
-//! | [`consistency`] | what must hold between records |
-//! | [`law`] | what the register assumes of the law, with its sources |
-//! | [`level`] | what the log of a cluster may contain, and which rules hold |
+//! | [`consistency`] | invariants between records |
+//! | [`law`] | the legal rules that the registry assumes, with their sources |
+//! | [`level`] | the cluster version: what the log may contain, and which rules apply |
 //! | [`matching`] | compares claims with a record |
-//! | [`editions`] | records from before a change of the rules |
-//! | [`credential`] | whether a credential is in force at a date |
-//! | [`units`] | administrative units in both editions, and which contains which |
-//! | [`access`] | parts of a record: fields by name, and by procedure |
-//! | [`policy`] | which agency may read and change which fields |
+//! | [`editions`] | translates records written under an earlier cluster version |
+//! | [`credential`] | determines whether a credential is in force on a date |
+//! | [`units`] | administrative units before and after July 2025, and containment between them |
+//! | [`access`] | selects fields of a record, by name or by procedure |
+//! | [`policy`] | access control: which agency may read and change which fields |
 //! | [`feed`] | change feeds for agencies |
 //! | [`fields`] | sets of fields, for partial reads |
-//! | [`statistics`] | numbers of people and events, published without revealing anybody |
-//! | [`population`] | a synthetic population from a seed, for tests, demonstrations and load |
+//! | [`statistics`] | counts of people and events that reveal no individual |
+//! | [`population`] | a seeded synthetic population for tests, demonstrations and load generation |
 //! | [`error`] | rejections, and the names of their reasons |
 //!
 //! # Deliberately absent
 //!
-//! * The request table: storage detects repeated request ids before it calls `decide`.
-//! * Checking codes of units, countries or officers against lists: only their form is checked, because a record may
-//!   name an abolished unit or a former country.
-//! * Similarity of names by sound or edit distance: a verdict must be explainable, see [`matching`].
+//! * Request deduplication. Storage detects a repeated request id before it calls `decide`.
+//! * Checking unit, country or officer codes against lists. Only their format is checked, because a record may refer to an
+//!   abolished unit or a former country.
+//! * Phonetic or edit-distance matching of names. A verdict must be explainable; see [`matching`].
 
 pub mod access;
 pub mod command;

@@ -1,4 +1,6 @@
-//! A build whose rules differ, as after a change of the law: for tests of clusters with both builds. Only tests have it.
+//! A test hook that simulates a build with different rules, as after a change in the law.
+//!
+//! Tests use it to run clusters that mix both builds. It has no effect without the `test-util` feature.
 
 #[cfg(feature = "test-util")]
 use std::cell::Cell;
@@ -8,19 +10,19 @@ thread_local! {
     static MARRIES_LATER: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Years that the other build adds to the marriage age; 0 in this one.
+/// The years to add to the minimum marriage age: 2 in the simulated build, otherwise 0.
 #[cfg(feature = "test-util")]
 pub fn later_marriage() -> u32 {
     if MARRIES_LATER.get() { 2 } else { 0 }
 }
 
-/// The same outside of tests, where there is no other build.
+/// The years to add to the minimum marriage age. Always 0 outside tests.
 #[cfg(not(feature = "test-util"))]
 pub fn later_marriage() -> u32 {
     0
 }
 
-/// Does the work of a node of the other build, if `other`, or of this one.
+/// Runs `work` under the rules of the simulated build if `other` is true, and under the normal rules otherwise.
 #[cfg(feature = "test-util")]
 pub fn as_build<T>(other: bool, work: impl FnOnce() -> T) -> T {
     let before = MARRIES_LATER.replace(other);

@@ -1,11 +1,11 @@
-//! Text: normalisation, and the permitted characters.
+//! Unicode normalization, and the characters allowed in names and other strings.
 //!
-//! Text in writes must be NFC. It is never corrected silently, because two systems with different corrections would
-//! disagree on a name. Claims, which are compared but not stored, are normalised by [`nfc_trimmed`].
+//! Strings in writes must be in NFC. They are never corrected silently, because two systems that apply different corrections
+//! would disagree on a name. Claims, which are compared but not stored, are normalized by [`nfc_trimmed`].
 //!
-//! A name consists of letters of the Latin script, single spaces, hyphens, apostrophes and full stops. It has no
-//! digits, symbols, control or invisible characters, and no letters of other scripts, such as a Cyrillic "а". Three
-//! Latin letters that look like Đ and đ (U+0110, U+0111) are rejected too.
+//! A name consists of Latin letters, single spaces, hyphens, apostrophes and periods. It must not contain digits, symbols,
+//! control or invisible characters, or letters of other scripts, such as a Cyrillic "а". Three Latin letters that look like Đ
+//! and đ (U+0110, U+0111) are also rejected.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
@@ -34,10 +34,10 @@ const LOOKALIKES: &[char] = &['\u{00D0}', '\u{00F0}', '\u{0189}'];
 const STROKES: &[(char, char)] =
     &[('đ', 'd'), ('ƀ', 'b'), ('ħ', 'h'), ('ł', 'l'), ('ø', 'o'), ('ŧ', 't'), ('ı', 'i')];
 
-/// The apostrophes of names: H'Hen, H’Hen.
+/// The apostrophes allowed in names: H'Hen, H’Hen.
 pub const APOSTROPHES: [char; 2] = ['\'', '\u{2019}'];
 
-/// Characters that typewriters, telephones and fonts use instead of an apostrophe. Names in records never have them.
+/// Characters that typewriters, phones and fonts substitute for an apostrophe. Stored names never contain them.
 const LIKE_APOSTROPHES: [char; 5] = ['\u{2018}', '\u{02BC}', '\u{2032}', '`', '\u{00B4}'];
 
 /// Characters allowed between letters.
@@ -48,8 +48,8 @@ const PUNCTUATION: &[char] = &[' ', '-', '\'', '\u{2019}', '.'];
 const BREVE: char = '\u{0306}';
 const BREVE_BASES: &[char] = &['Ê', 'Ô', 'Ơ', 'Ư', 'ê', 'ô', 'ơ', 'ư'];
 
-/// The keys of characters in [`COMMON`] that have the same one in every text: a letter, or 0 for punctuation. `None` for others,
-/// such as digits, whose keys depend on their neighbours.
+/// The folded form of each character in [`COMMON`]: a letter, or 0 for punctuation. `None` if the character has no such
+/// context-free form. For example, the folded form of a digit depends on the adjacent characters.
 static KEYS: LazyLock<Vec<Option<u8>>> = LazyLock::new(|| {
     let key = |c: char| {
         let text = c.to_string();
@@ -63,8 +63,8 @@ static KEYS: LazyLock<Vec<Option<u8>>> = LazyLock::new(|| {
     COMMON.into_iter().flatten().map(key).collect()
 });
 
-/// The characters of nearly all texts: Latin letters with and without Vietnamese marks, and ASCII. Each is in NFC by itself, and so
-/// is every text of them.
+/// The characters that make up nearly all strings: ASCII, and Latin letters with or without Vietnamese marks. Any string of
+/// these characters is in NFC.
 const COMMON: [RangeInclusive<char>; 2] = ['\0'..='\u{24F}', '\u{1E00}'..='\u{1EFF}'];
 
 /// Whether the text is in NFC.
@@ -79,8 +79,8 @@ pub fn nfc_trimmed(text: &str) -> Cow<'_, str> {
     if is_nfc(text) { Cow::Borrowed(text) } else { Cow::Owned(text.nfc().collect()) }
 }
 
-/// The letters and digits of a text, without case, diacritics, spaces and punctuation. Separate numbers stay separate:
-/// house 12/3 is not house 123.
+/// The letters and digits of a string, without case, diacritics, spaces and punctuation. Separate numbers stay separate, so
+/// house 12/3 differs from house 123.
 pub fn plain(text: &str) -> impl Iterator<Item = char> {
     let (mut last, mut apart) = (' ', false);
     let kept = text.nfd().flat_map(char::to_lowercase).flat_map(move |c| {
@@ -95,21 +95,22 @@ pub fn plain(text: &str) -> impl Iterator<Item = char> {
     kept.flatten()
 }
 
-/// The lookup key of a text: equal for texts that differ only in case, diacritics, spaces, punctuation, or i and y. "Đỗ
-/// Thị Lý" and "DOTHILI" have the same key, and so do many different names, so use it only to find candidates. Without
-/// diacritics and spaces "Ma Ý" cannot be told from "May", so i and y are always equal here, although they are
-/// interchangeable in few names.
+/// The lookup key of a string. Strings that differ only in case, diacritics, spaces, punctuation, or i versus y have the same
+/// key, for example "Đỗ Thị Lý" and "DOTHILI". Many different names share a key too, so use it only to find candidates.
+///
+/// i and y are interchangeable in only a few names. They are always equal here because, without diacritics and spaces, "Ma Ý"
+/// cannot be distinguished from "May".
 pub fn fold(text: &str) -> impl Iterator<Item = char> {
     plain(text).map(|c| if c == 'y' { 'i' } else { c })
 }
 
-/// The key of a name in the index: [`fold`].
+/// The key of a name in the name index, as defined by [`fold`].
 pub fn folded(name: &str) -> String {
-    letters_folded(name).unwrap_or_else(|| fold(name).collect())
+    fold_by_table(name).unwrap_or_else(|| fold(name).collect())
 }
 
-/// The same by table, without normalisation; `None` if a character is not in the table.
-fn letters_folded(name: &str) -> Option<String> {
+/// The fast path of [`folded`], which uses a lookup table and skips normalization. `None` if a character is not in the table.
+fn fold_by_table(name: &str) -> Option<String> {
     let (keys, [latin, marked]) = (&*KEYS, &COMMON);
     let mut folded = String::with_capacity(name.len());
     for c in name.chars() {
@@ -137,8 +138,8 @@ pub fn longer_than(text: &str, max: usize) -> bool {
     text.len() > max && text.chars().count() > max
 }
 
-/// Checks a name, or a part of one, before it is stored. Rejects an empty one, and spaces at either end or next to each
-/// other, which are invisible but would break exact comparison. The error states the rule.
+/// Checks a name, or a part of one, before it is stored. Rejects an empty name, and leading, trailing or repeated spaces, which
+/// are invisible but would break exact comparison. The error states the rule.
 pub fn check_name(name: &str) -> Result<(), &'static str> {
     if name.is_empty() {
         return Err("must not be empty");
@@ -150,7 +151,7 @@ pub fn check_name(name: &str) -> Result<(), &'static str> {
     check_name_characters(name)
 }
 
-/// Checks only the characters of an NFC name: the rule for claimed names.
+/// Checks only the characters of a name in NFC. This is the check for names in claims.
 pub fn check_name_characters(name: &str) -> Result<(), &'static str> {
     let mut before = None;
     let mut letters = 0;
@@ -165,7 +166,7 @@ pub fn check_name_characters(name: &str) -> Result<(), &'static str> {
                 return Err("has a combining mark that no letter of a name takes");
             }
         } else if !PUNCTUATION.contains(&c) {
-            return Err(why_not(c));
+            return Err(invalid_character_reason(c));
         }
         before = Some(c);
     }
@@ -187,7 +188,7 @@ pub fn check_free(text: &str) -> Result<(), &'static str> {
 
 const HIDDEN: &str = "must have no control characters and none that do not show";
 
-/// The text with apostrophes in place of the characters that are used for them.
+/// Replaces characters that are commonly substituted for an apostrophe with a real apostrophe.
 pub fn with_apostrophes(text: Cow<'_, str>) -> Cow<'_, str> {
     if text.contains(LIKE_APOSTROPHES) { Cow::Owned(text.replace(LIKE_APOSTROPHES, "'")) } else { text }
 }
@@ -204,8 +205,8 @@ fn is_hidden(c: char) -> bool {
     c.is_control() || is_invisible(c)
 }
 
-/// Why a character is not allowed in a name, so that the typist knows what to look for.
-fn why_not(c: char) -> &'static str {
+/// Explains why a character is not allowed in a name, so that the typist knows what to look for.
+fn invalid_character_reason(c: char) -> &'static str {
     if is_hidden(c) {
         HIDDEN
     } else if c.is_alphabetic() {
@@ -295,14 +296,14 @@ mod tests {
     }
 
     #[test]
-    fn common_characters_need_no_look_at_their_neighbours() {
+    fn common_characters_fold_without_context() {
         let common = || COMMON.into_iter().flatten();
         for c in common() {
             let text = format!("Đỗ{c}An");
             assert!(unicode_normalization::is_nfc(&text), "{}", c.escape_unicode());
             assert_eq!(folded(&text), fold(&text).collect::<String>(), "{}", c.escape_unicode());
         }
-        assert!(letters_folded("Nguyễn Thị H’Hen").is_none() && letters_folded("Đỗ Thị Thuý").is_some());
+        assert!(fold_by_table("Nguyễn Thị H’Hen").is_none() && fold_by_table("Đỗ Thị Thuý").is_some());
         assert!(!is_nfc("Nguye\u{0302}\u{0303}n") && is_nfc("阮"));
     }
 

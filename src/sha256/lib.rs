@@ -1,14 +1,16 @@
-//! SHA-256 with the crate ring. Every node hashes every written row and every recorded access. Without processor
-//! instructions for SHA-256, ring needs half the time of the crate sha2; with them a quarter more, which has no
-//! measurable effect on throughput.
+//! SHA-256 hashing with the `ring` crate, and hexadecimal encoding.
 //!
-//! This crate must not know any other part of dancu.
+//! Every node hashes every written row and every recorded access, so speed matters. On CPUs without SHA-256 instructions, `ring`
+//! takes half as long as the `sha2` crate. On CPUs that have them it takes a quarter longer, which has no measurable effect on
+//! throughput.
+//!
+//! This crate must not depend on any other part of dancu.
 
 use std::io;
 
 use ring::digest::{Context, SHA256};
 
-/// A hash under construction.
+/// An incremental SHA-256 hasher.
 #[derive(Clone)]
 pub struct Sha256(Context);
 
@@ -19,7 +21,7 @@ impl Default for Sha256 {
 }
 
 impl Sha256 {
-    /// A hash of no bytes yet.
+    /// Creates a hasher with no input.
     pub fn new() -> Self {
         Self::default()
     }
@@ -34,7 +36,7 @@ impl Sha256 {
         self.0.update(bytes.as_ref());
     }
 
-    /// The same, for chained calls.
+    /// Like [`Self::update`], for chained calls.
     #[must_use]
     pub fn chain_update(mut self, bytes: impl AsRef<[u8]>) -> Self {
         self.update(bytes);

@@ -1,4 +1,4 @@
-//! Adoption: each adopter replaces the parent for whom they are named.
+//! Records an adoption. The adoptive mother replaces the child's mother, and the adoptive father replaces the child's father.
 
 use dancu_proto::registry::{Adoption, Doubt, RelationKind};
 
@@ -11,7 +11,7 @@ use crate::date::{day_of, surely_before, years_after};
 use crate::law::{ADOPTED_BY_KIN_UNDER, ADOPTED_UNDER, ADOPTER_OLDER_BY};
 use crate::level::CHANGES;
 
-/// Records an adoption. An adopter who is already a parent stays one.
+/// Records an adoption. An adopter who is already that parent of the child is left unchanged.
 pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) -> Step<V> {
     let child = people.name(adoption.child.as_ref(), "adoption.child", "adoption")?;
     checks::alive(people.get(child), "adoption.child")?;
@@ -34,8 +34,8 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
         remove(people.edit(child), kind);
         new.push((kind, key, field));
     }
-    // Added only after all replaced parents are removed: after a correction of gender, the former father may be named
-    // as the mother.
+    // Add the new parents only after removing all replaced ones: after a gender correction, the former father may be the
+    // adoptive mother.
     let remaining = [RelationKind::Mother, RelationKind::Father].map(|kind| linked(people.get(child), kind));
     for (kind, key, field) in new {
         let adopter = become_parent(people, child, kind, key, field)?;
@@ -49,8 +49,8 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
     Ok(())
 }
 
-/// Whether the ages of an adopter and a child agree with the law, as far as the dates tell. A step-parent is known by a link to a
-/// parent who remains; an uncle or an aunt is not.
+/// Whether the ages of an adopter and a child are legal, as far as the dates show. A step-parent is recognized by a spouse link
+/// to a remaining parent. An uncle or an aunt is not recognized.
 fn may_adopt<V: View>(people: &Drafts<'_, V>, adopter: u64, child: u64, remaining: [Option<u64>; 2]) -> bool {
     let (adopter, child) = (people.get(adopter), people.get(child));
     let spouse = linked(adopter, RelationKind::Spouse);

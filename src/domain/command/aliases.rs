@@ -1,16 +1,16 @@
-//! The identifiers that lead to a person, and their life cycles.
+//! The secondary indexes that map identifiers to people, and the life cycle of their entries.
 //!
 //! ```text
-//! personal id   free --> active (one holder) --> cancelled (the same holder, for ever); active again when revived
+//! personal id   free --> active (one holder) --> cancelled (the same holder, forever); active again when revived
 //!               free ---------------------------> cancelled (a new record that lists cancelled ids)
 //! CMND number   any number of holders, added and removed
 //! credential    one holder at a time, added and removed
 //! household     up to 1,000 holders: its members
-//! name          any number of holders; finds people without a number
+//! name          any number of holders; finds people who have no number
 //! ```
 //!
-//! All but the first are an [`Alias`]. The content of a record determines its aliases ([`aliases_of`]), so a changed
-//! record adds and removes exactly the difference.
+//! Every key except the personal id is an [`Alias`]. A record's content determines its aliases ([`aliases_of`]), so a change to
+//! a record adds and removes exactly the difference between the old and the new set.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -27,17 +27,17 @@ use crate::text;
 const ACTIVE: &str = "person.personal_id";
 const CANCELLED: &str = "person.cancelled_personal_ids";
 
-/// A secondary index entry: what leads to people besides the personal id.
+/// A key in a secondary index, other than a personal id.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Alias {
     /// A CMND number.
     OldId(String),
     Credential {
-        /// Its type, as protobuf numbers it.
+        /// The protobuf number of the credential type.
         kind: i32,
         number: String,
     },
-    /// A residence file: leads to the members of the household.
+    /// A residence file number. Its holders are the members of the household.
     Household(String),
     /// A name without case, spaces and diacritics, and the birth date: year, month and day, 0 where unknown.
     Name {
@@ -60,7 +60,7 @@ impl Alias {
     }
 }
 
-/// Prints the kind alone, because the value is personal data.
+/// Prints only the kind, because the value is personal data.
 impl fmt::Debug for Alias {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -103,9 +103,9 @@ pub(super) fn name_of(person: &Person) -> Option<Alias> {
     Some(Alias::Name { folded, born: (born.year, born.month, born.day) })
 }
 
-/// Moves an active id that `after` no longer has to the cancelled ids. Rejects a record that drops a cancelled id or
-/// makes it active again.
-pub(super) fn keep_past(before: &Person, after: &mut Person) -> Result<(), Rejection> {
+/// If `after` no longer has the active id of `before`, adds that id to the cancelled ids. Rejects a record that drops, reorders
+/// or reactivates cancelled ids.
+pub(super) fn keep_cancelled_ids(before: &Person, after: &mut Person) -> Result<(), Rejection> {
     if before.personal_id == after.personal_id
         && before.cancelled_personal_ids == after.cancelled_personal_ids
     {
@@ -136,11 +136,11 @@ pub(super) fn keep_past(before: &Person, after: &mut Person) -> Result<(), Rejec
     Ok(())
 }
 
-/// The effects that make exactly the identifiers of a draft lead to it.
+/// Returns the effects that bring the indexes in line with a draft's identifiers.
 pub(super) fn effects<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, Vec<Effect>> {
     let (uid, after, before) = (draft.after.uid, &draft.after, draft.before());
     let mut effects = Vec::new();
-    if before.is_some_and(|before| same_names(before, after)) {
+    if before.is_some_and(|before| same_index_keys(before, after)) {
         return Ok(effects);
     }
     if !after.personal_id.is_empty() {
@@ -164,8 +164,8 @@ pub(super) fn effects<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V,
     Ok(effects)
 }
 
-/// Whether two versions have the same identifiers, household and name. Most changes touch none of them.
-fn same_names(before: &Person, after: &Person) -> bool {
+/// Whether two versions have the same identifiers, household, name and birth date. Most writes change none of them.
+fn same_index_keys(before: &Person, after: &Person) -> bool {
     before.personal_id == after.personal_id
         && before.cancelled_personal_ids == after.cancelled_personal_ids
         && before.old_id_numbers == after.old_id_numbers
@@ -176,8 +176,8 @@ fn same_names(before: &Person, after: &Person) -> bool {
         && before.merged_into == after.merged_into
 }
 
-/// The index row of one personal id, if it must change. [`keep_past`] ensures that a cancelled id of the same person
-/// does not become active again.
+/// Returns the effect that updates the index row of a personal id, or `None` if the row is up to date.
+/// [`keep_cancelled_ids`] ensures that an update does not reactivate one of the person's cancelled ids.
 fn personal_id<V: View>(
     people: &Drafts<'_, V>,
     uid: u64,
@@ -187,7 +187,7 @@ fn personal_id<V: View>(
 ) -> Step<V, Option<Effect>> {
     let mut row = match people.view.personal_id(number).map_err(Stop::View)? {
         Some(row) if row.person_uid == uid && row.cancelled == cancelled => return Ok(None),
-        Some(row) if row.person_uid == uid || merges(people, row.person_uid, uid) => row,
+        Some(row) if row.person_uid == uid || is_merged_by_write(people, row.person_uid, uid) => row,
         Some(_) => {
             let detail = "this personal id belongs to another person";
             return Err(rejection(ErrorReason::IdentifierTaken, field(), detail).into());
@@ -204,7 +204,7 @@ fn personal_id<V: View>(
 /// Rejects a credential that another person holds.
 fn credential<V: View>(people: &Drafts<'_, V>, uid: u64, alias: &Alias, path: &str) -> Step<V> {
     let holders = people.view.holders(alias, 2).map_err(Stop::View)?;
-    if holders.iter().any(|&holder| holder != uid && !merges(people, holder, uid)) {
+    if holders.iter().any(|&holder| holder != uid && !is_merged_by_write(people, holder, uid)) {
         let detail = "a credential of this type and number belongs to another person";
         let field = format!("{path}.credentials");
         return Err(rejection(ErrorReason::IdentifierTaken, field, detail).into());
@@ -213,7 +213,7 @@ fn credential<V: View>(people: &Drafts<'_, V>, uid: u64, alias: &Alias, path: &s
 }
 
 /// Whether this write merges `from` into `into`, or annuls such a merge.
-fn merges<V: View>(people: &Drafts<'_, V>, from: u64, into: u64) -> bool {
+fn is_merged_by_write<V: View>(people: &Drafts<'_, V>, from: u64, into: u64) -> bool {
     let drafts = people.drafts();
     let comes_back = |draft: &Draft| {
         draft.after.merged_into == 0 && draft.before().is_some_and(|it| it.merged_into == from)

@@ -1,4 +1,4 @@
-//! Birth: adds a person and links them to their registered parents.
+//! Records a birth: adds the child and links it to its registered parents.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{
@@ -15,7 +15,7 @@ use crate::level::CHANGES;
 /// Records a birth.
 pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<V> {
     let mut child = birth.child.clone().unwrap_or_default();
-    protected_fields::state_status(None, &mut child)?;
+    protected_fields::default_physical_status(None, &mut child)?;
     let born = child.birth_date.unwrap_or_default();
     let uid = people.add(child, "birth.child");
     let parents = [
@@ -25,20 +25,20 @@ pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
     for (kind, key, field) in parents {
         let Some(key) = key else { continue };
         let parent = become_parent(people, uid, kind, key, field)?;
-        lived(kind, people.get(parent), &born, field)?;
+        check_parent_was_alive(kind, people.get(parent), &born, field)?;
     }
     if people.stamp.counters.level >= CHANGES {
-        question(people, uid, &born)?;
+        raise_warnings(people, uid, &born)?;
         inherit(people, uid);
     }
     if let Some(new) = &birth.new_personal_id {
-        numbers::give(people, uid, new, "birth.new_personal_id")?;
+        numbers::generate(people, uid, new, "birth.new_personal_id")?;
     }
     Ok(())
 }
 
-/// Raises doubts about the father and about the child's home.
-fn question<V: View>(people: &mut Drafts<'_, V>, child: u64, born: &PartialDate) -> Step<V> {
+/// Raises plausibility warnings about the father and the child's residence.
+fn raise_warnings<V: View>(people: &mut Drafts<'_, V>, child: u64, born: &PartialDate) -> Step<V> {
     let today = date::day_of(people.stamp.counters.time_ms);
     let home = people.get(child).permanent_residence.as_ref();
     if home.is_some_and(|home| !exists_today(home, &today)) {
@@ -58,8 +58,8 @@ fn question<V: View>(people: &mut Drafts<'_, V>, child: u64, born: &PartialDate)
     Ok(())
 }
 
-/// Gives a child the ethnicity and the place of origin of its parents, if the request leaves them out and all known parents have
-/// the same (law 91/2015/QH13 article 29). A parent whom only a paper names may have another.
+/// Copies the parents' ethnicity and place of origin to the child if the request omits them and all known parents agree (law
+/// 91/2015/QH13 article 29). Nothing is copied if a parent is only stated by a document, because that parent's values may differ.
 fn inherit<V: View>(people: &mut Drafts<'_, V>, uid: u64) {
     let (kinds, all) = ([RelationKind::Mother, RelationKind::Father], people.drafts());
     let stated = kinds.into_iter().filter_map(|kind| relation(&all[&uid].after, kind));
@@ -80,7 +80,7 @@ fn inherit<V: View>(people: &mut Drafts<'_, V>, uid: u64) {
     child.place_of_origin = child.place_of_origin.take().or(origin);
 }
 
-/// Links a child and a drafted parent. The link replaces a parent whom the child's record names in text.
+/// Drafts the parent identified by `key`, links parent and child, and returns the parent's uid.
 pub(super) fn become_parent<V: View>(
     people: &mut Drafts<'_, V>,
     child: u64,
@@ -100,9 +100,13 @@ pub(super) fn become_parent<V: View>(
     Ok(parent)
 }
 
-/// Checks that the mother was alive on the day of birth, and the father within the year before it, as far as the dates
-/// are known.
-fn lived(kind: RelationKind, parent: &Person, born: &PartialDate, field: &str) -> Result<(), Rejection> {
+/// Checks that the mother was alive on the birth date, or the father within the year before it, as far as the dates are known.
+fn check_parent_was_alive(
+    kind: RelationKind,
+    parent: &Person,
+    born: &PartialDate,
+    field: &str,
+) -> Result<(), Rejection> {
     let died = parent.physical_status.filter(|_| parent.is_dead()).and_then(|status| status.since);
     let Some(mut last) = died else { return Ok(()) };
     if kind == RelationKind::Father {

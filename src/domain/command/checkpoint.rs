@@ -1,8 +1,9 @@
-//! Checkpoints of audit logs: the size and root that a node states for its log, replicated to all members.
+//! Audit log checkpoints. A checkpoint is the size and root hash that a node reports for its audit log, replicated to all
+//! members.
 //!
-//! An audit log only grows, and its earlier records never change. The first checkpoint of a node also names its signing
-//! key. Replicas do not check signatures: verifiers do, with the key stored here. Whoever holds the log itself checks
-//! that a later log extends the earlier one.
+//! An audit log is append-only. A node's first checkpoint also fixes its signing key. Replicas do not verify signatures;
+//! verifiers do, using the key stored here. Only someone who has the log itself can check that a later checkpoint extends an
+//! earlier one.
 
 use dancu_proto::registry::{Checkpoint, ErrorReason};
 use dancu_proto::store::reply::Reply;
@@ -10,7 +11,7 @@ use dancu_proto::store::{AuditLogRow, Blank};
 
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
 
-/// Records a checkpoint; one that is already there changes nothing.
+/// Records a checkpoint. Repeating the latest checkpoint changes nothing.
 pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) -> Step<V, Decision> {
     let lengths = [
         ("root", given.root.len(), 32),
@@ -48,7 +49,7 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
     Ok(decision(effects, Reply::Checkpointed(Blank {}), counters))
 }
 
-/// The field in which a checkpoint contradicts the last one, and the explanation.
+/// If a checkpoint contradicts the previous one, returns the field at fault and an explanation.
 fn contradiction(last: &Checkpoint, given: &Checkpoint) -> Option<(&'static str, String)> {
     if last.public_key != given.public_key {
         return Some(("public_key", "this node signed its last checkpoint with another key".to_owned()));

@@ -1,12 +1,12 @@
-//! Consistency rules between a changed record and the rest of the register, for every kind of write.
+//! Consistency rules between a changed record and the rest of the registry. They apply to every kind of write.
 //!
-//! * A household has at most one head and at most 1,000 people. The other members are read only when a record enters
-//!   the household or becomes its head.
-//! * A link stands in both records. A parent must not be certainly younger than the child, and must have the right
-//!   gender when the link is made. A later correction of the gender keeps the link.
-//! * A death ends the marriage and locks the account. So a person with a spouse or a usable account can become DECEASED
-//!   only by the death event, and no dead person is added with a usable account.
-//! * Births and deaths are never in the future, and papers are issued between birth and today.
+//! * A household has at most one head and at most 1,000 members. The other members are read only when a person joins the
+//!   household or becomes its head.
+//! * A link between relatives must be stored in both records. A parent must be born before the child, and must have the right
+//!   gender when the link is created. A later gender correction keeps the link.
+//! * A death ends the marriage and locks the electronic identity account. A person with a spouse or an unlocked account can
+//!   therefore become DECEASED only through a death event, and a dead person cannot be added with an unlocked account.
+//! * Births and deaths must not be in the future, and documents must be issued between the birth date and today.
 //!
 //! `aliases.rs` ensures that a personal id or credential belongs to one person.
 
@@ -25,7 +25,8 @@ use crate::credential::issued_after;
 use crate::date;
 use crate::level::CHANGES;
 
-/// The most members of a household under these rules. The tenants of a boarding house share one file.
+/// The maximum size of a household in a cluster version. It is large because the tenants of a boarding house share one
+/// residence file.
 pub(super) fn household_limit(level: u32) -> usize {
     if level == 0 { 64 } else { 1_000 }
 }
@@ -41,15 +42,15 @@ pub(super) fn all<V: View>(people: &Drafts<'_, V>) -> Step<V> {
         if draft.before().is_none_or(|before| since(before) != since(&draft.after)) {
             people.not_in_future(since(&draft.after).as_ref(), &at(draft, "physical_status.since"))?;
         }
-        papers(people, draft)?;
+        check_issue_dates(people, draft)?;
         death(draft)?;
         links(people, draft)?;
     }
     households(people)
 }
 
-/// Checks the day of issue of new papers, and of all when the birth date changes. Earlier levels have no such rule.
-fn papers<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Result<(), Rejection> {
+/// Checks the issue dates of new documents, or of all documents if the birth date changed. Applies from [`CHANGES`] on.
+fn check_issue_dates<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Result<(), Rejection> {
     let person = &draft.after;
     if people.stamp.counters.level < CHANGES {
         return Ok(());
@@ -86,17 +87,17 @@ fn death(draft: &Draft) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks new links, and all links when the fields on which they depend changed.
+/// Checks new links, or all links if the birth date changed.
 fn links<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V> {
     let person = &draft.after;
     let known: &[_] = draft.before().map_or(&[], |before| &before.relations);
-    let is_reborn = draft.before().is_none_or(|before| before.birth_date != person.birth_date);
+    let birth_date_changed = draft.before().is_none_or(|before| before.birth_date != person.birth_date);
     for relation in person.relations.iter().filter(|relation| is_link(relation)) {
         let is_new = !known.contains(relation);
-        if !is_new && !is_reborn {
+        if !is_new && !birth_date_changed {
             continue;
         }
-        // A link that an annulment restores was checked when it was first made.
+        // A link that an annulment restores was already checked when it was first created.
         let is_made = is_new && people.annuls.is_none();
         let other = people.record(relation.person_uid)?.unwrap_or_default();
         let back = relation.kind().backward().iter().find(|&&kind| has_link(&other, kind, person.uid));
@@ -172,9 +173,9 @@ fn households<V: View>(people: &Drafts<'_, V>) -> Step<V> {
     Ok(())
 }
 
-/// Checks a household that people enter, or in which they take another role.
+/// Checks a household that people are joining or in which their role changes.
 fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -> Step<V> {
-    // Reads all members: their number is limited by the rules.
+    // Reading all members is bounded, because the rules limit the size of a household.
     let held = people.view.holders(&Alias::Household(file.to_owned()), usize::MAX).map_err(Stop::View)?;
     let mut members: BTreeSet<u64> = held.into_iter().collect();
     for (&uid, draft) in people.drafts() {

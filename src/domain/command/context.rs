@@ -16,20 +16,20 @@ pub(super) struct Applied {
     pub(super) created: bool,
     /// The rows to write; none when nothing changed.
     pub(super) effects: Vec<Effect>,
-    /// All people whom it named or changed.
+    /// The uids of all people that the write referred to or changed.
     pub(super) drafted: BTreeSet<u64>,
 }
 
-/// What a command is decided on.
+/// The inputs for deciding a command.
 pub(super) struct CommandContext<'a, V> {
-    /// The register before the command.
+    /// The registry before the command.
     pub(super) view: &'a V,
     pub(super) counters: Counters,
     pub(super) origin: Origin<'a>,
 }
 
 impl<'a, V> CommandContext<'a, V> {
-    /// The context of one of its writes.
+    /// The context of the command's write at `position`.
     pub(super) fn write_context(&self, position: usize) -> WriteContext<'a> {
         let Self { counters, origin, .. } = *self;
         WriteContext { revision: counters.revision + 1, origin, position, counters, named: None }
@@ -39,15 +39,15 @@ impl<'a, V> CommandContext<'a, V> {
 /// Where a write comes from.
 #[derive(Clone, Copy)]
 pub(super) struct Origin<'a> {
-    /// The request context, with the writer.
+    /// The request context, which identifies the writer.
     pub(super) context: &'a RequestContext,
     /// Random bytes from the leader.
     pub(super) entropy: &'a [u8],
-    /// The writer's licence.
+    /// The writer's permissions.
     pub(super) licence: &'a Licence,
 }
 
-/// The context that a write gives to its versions.
+/// The context of one write. It supplies the metadata of the versions that the write creates.
 pub(super) struct WriteContext<'a> {
     /// The revision of its changes.
     pub(super) revision: u64,
@@ -55,15 +55,15 @@ pub(super) struct WriteContext<'a> {
     pub(super) origin: Origin<'a>,
     /// Its position in a write set, from 0.
     pub(super) position: usize,
-    /// The time, and the uid of a person that is added.
+    /// The counters, which supply the time and the uid for a new person.
     pub(super) counters: Counters,
-    /// People whom the same all-or-nothing batch has drafted so far, and who may not be named again.
+    /// The people that earlier writes of the same all-or-nothing batch have drafted. They must not appear again.
     pub(super) named: Option<&'a BTreeSet<u64>>,
 }
 
 impl WriteContext<'_> {
-    /// Rejects a person whom the batch has already named or changed.
-    pub(super) fn once(&self, uid: u64, field: &str) -> Result<(), Rejection> {
+    /// Rejects a person that an earlier write of the batch has referred to or changed.
+    pub(super) fn check_not_in_batch(&self, uid: u64, field: &str) -> Result<(), Rejection> {
         if self.named.is_some_and(|named| named.contains(&uid)) {
             let detail = "an all-or-nothing batch may change a person once, events included";
             return Err(rejection(ErrorReason::FieldInvalid, field, detail));

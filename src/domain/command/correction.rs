@@ -1,4 +1,4 @@
-//! Correction of name, gender or birth date, with a new personal id if one is needed.
+//! Corrects a person's name, gender or birth date, and replaces the personal id if necessary.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{Correction, ErrorReason, Gender, Person};
@@ -7,8 +7,8 @@ use super::drafts::Drafts;
 use super::{Step, Stop, View, aliases, numbers};
 use crate::identifier;
 
-/// Records a correction. The active id is cancelled when it contradicts the corrected record (decree 70/2024/ND-CP
-/// article 11). It stays if it still agrees, for example because the gender was unknown or is now.
+/// Records a correction. The active id is cancelled if it contradicts the corrected record (decree 70/2024/ND-CP article 11).
+/// Otherwise it is kept, for example if the gender changes from or to unknown.
 pub(super) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correction) -> Step<V> {
     let c = correction;
     let uid = people.name(c.person.as_ref(), "correction.person", "correction")?;
@@ -21,7 +21,7 @@ pub(super) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
     }
     person.birth_date = c.birth_date.or(person.birth_date);
     match (contradicts(person), &c.new_personal_id, c.personal_id.as_str()) {
-        (true, Some(new), _) => numbers::give(people, uid, new, "correction.new_personal_id"),
+        (true, Some(new), _) => numbers::generate(people, uid, new, "correction.new_personal_id"),
         (true, None, "") => {
             let detail = "a changed gender or birth year needs a new personal id, made or given";
             Stop::rejected(ErrorReason::EventConflict, "correction.new_personal_id", detail)
@@ -29,7 +29,7 @@ pub(super) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
         (true, None, number) => {
             let before = person.clone();
             number.clone_into(&mut person.personal_id);
-            Ok(aliases::keep_past(&before, person).map_err(|mut rejection| {
+            Ok(aliases::keep_cancelled_ids(&before, person).map_err(|mut rejection| {
                 "correction.personal_id".clone_into(&mut rejection.field);
                 rejection
             })?)

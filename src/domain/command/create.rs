@@ -1,8 +1,8 @@
 //! Adds a person.
 //!
-//! An import may add people who are already registered. A personal id identifies them. Without one, name, birth date
-//! and gender do, which two people may share: an existing record with otherwise equal content is taken for the same
-//! person; with different content the write is rejected, because only the sender can decide.
+//! An import may contain people who are already registered. They are matched by personal id, or else by name, birth date and
+//! gender. Two people can share those three values, so such a match counts as the same person only if the rest of the content
+//! is equal too. If the content differs, the write is rejected, because only the sender can resolve the ambiguity.
 
 use std::sync::Arc;
 
@@ -15,13 +15,13 @@ use super::identity::may_be_one;
 use super::{Step, Stop, View, protected_fields, revision_of};
 use crate::level::CHANGES;
 
-/// The most namesakes (same name and birth date) that are compared with a new person who has no personal id.
+/// The maximum number of namesakes (same name and birth date) compared with a new person who has no personal id.
 const NAMESAKES: usize = 100;
-/// The same limit for a new person with a personal id. Thousands may share a name and a year of birth, and nearly all
-/// of them have ids too.
-const NUMBERED_NAMESAKES: usize = 10;
+/// The maximum number of namesakes compared with a new person who has a personal id. Thousands of people may share a name and a
+/// birth year, and nearly all of them have their own ids.
+const NAMESAKES_WITH_ID: usize = 10;
 
-/// The most versions of a record that are read to learn whether one agency wrote all of them.
+/// The maximum number of versions read to determine whether one agency wrote every version of a record.
 const OWN_VERSIONS: usize = 16;
 
 /// Adds a person, or finds the existing record.
@@ -29,27 +29,27 @@ pub(super) fn create<V: View>(people: &mut Drafts<'_, V>, create: &CreatePerson)
     add(people, create.person.clone().unwrap_or_default(), create.accept_existing)
 }
 
-/// The same without a copy of the record.
+/// Like [`create`], but takes ownership of the record instead of copying it.
 pub(super) fn add<V: View>(people: &mut Drafts<'_, V>, mut person: Person, accept_existing: bool) -> Step<V> {
-    let without_names = people.stamp.counters.level == 0;
-    if accept_existing && person.personal_id.is_empty() && without_names {
+    let is_first_version = people.stamp.counters.level == 0;
+    if accept_existing && person.personal_id.is_empty() && is_first_version {
         let detail = "required with accept_existing";
         return Stop::rejected(ErrorReason::FieldInvalid, "person.personal_id", detail);
     }
-    protected_fields::state_status(None, &mut person)?;
+    protected_fields::default_physical_status(None, &mut person)?;
     if accept_existing {
         let existing = match people.view.personal_id(&person.personal_id).map_err(Stop::View)? {
             Some(alias) => {
                 let same = same_person(people, &person, &alias)?;
-                if same.is_none() && !without_names {
-                    // Checked first: for a repeated head of household this message is more useful than the one about a
-                    // second head.
+                if same.is_none() && !is_first_version {
+                    // Reject here, because for a duplicate head of household this message is more useful than the later one
+                    // about a second head.
                     let detail = "this personal id belongs to another person";
                     return Stop::rejected(ErrorReason::IdentifierTaken, "person.personal_id", detail);
                 }
                 same
             }
-            None if without_names => None,
+            None if is_first_version => None,
             None => namesake(people, &person)?,
         };
         if let Some(uid) = existing {
@@ -61,8 +61,8 @@ pub(super) fn add<V: View>(people: &mut Drafts<'_, V>, mut person: Person, accep
     Ok(())
 }
 
-/// The person who has this personal id as the active one, if the stated content is equal. An agency that may not read
-/// the record gets a match only if it wrote all of the record itself; otherwise it could guess the content by trial.
+/// Returns the uid of the person whose active personal id this is, if the caller-supplied content is equal. An agency that may
+/// not read the record gets a match only if it wrote the entire record. Otherwise it could discover the content by guessing.
 fn same_person<V: View>(
     people: &Drafts<'_, V>,
     person: &Person,
@@ -80,7 +80,8 @@ fn same_person<V: View>(
     Ok(may_compare(people, &row, same)?.then_some(same.uid))
 }
 
-/// Whether the writer may learn if a record equals its own: if it may read all of it, or wrote all of it.
+/// Whether the writer may learn that a record equals the one it sent. It must be allowed to read the whole record, or have
+/// written all of it.
 fn may_compare<V: View>(people: &Drafts<'_, V>, row: &Arc<PersonRow>, existing: &Person) -> Step<V, bool> {
     let origin = &people.stamp.origin;
     if origin.licence.may_touch(existing, "").is_err() {
@@ -102,17 +103,17 @@ fn may_compare<V: View>(people: &Drafts<'_, V>, row: &Arc<PersonRow>, existing: 
     Ok(false)
 }
 
-/// The person with the same name, birth date and gender, if the stated content is equal.
+/// Returns the uid of the person with the same name, birth date and gender, if the caller-supplied content is equal.
 ///
 /// # Errors
 /// `IDENTIFIER_TAKEN` when a namesake may be the same person but has different content.
 fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<u64>> {
     let Some(alias) = name_of(person) else { return Ok(None) };
     let has_number = !person.personal_id.is_empty();
-    let most = if has_number { NUMBERED_NAMESAKES } else { NAMESAKES };
+    let most = if has_number { NAMESAKES_WITH_ID } else { NAMESAKES };
     let holders = people.view.holders(&alias, most).map_err(Stop::View)?;
-    // Among this many namesakes, a person without a personal id is almost certainly registered already. A personal id
-    // tells people apart.
+    // With this many namesakes, a person without a personal id is almost certainly registered already. A personal id, in
+    // contrast, distinguishes the person from the namesakes.
     let mut doubtful = !has_number && holders.len() == most;
     for uid in holders {
         let Some(row) = people.view.person(uid).map_err(Stop::View)? else { continue };
@@ -123,7 +124,7 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
         if !may_be_one(existing, person) {
             continue;
         }
-        // With an id that the record lacks, the request has more content than the record.
+        // If the request has an id that the record lacks, the contents differ.
         let same = !has_number && without_ids(existing) == without_ids(person);
         if same && may_compare(people, &row, existing)? {
             return Ok(Some(uid));
@@ -138,7 +139,7 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
     Ok(None)
 }
 
-/// The content that a caller stated, without the personal ids.
+/// The caller-supplied content of a record, without the personal ids.
 fn without_ids(person: &Person) -> Person {
     Person {
         personal_id: String::new(),

@@ -1,7 +1,7 @@
-//! Credentials: issues and replaces them, and changes their status.
+//! Issues and updates credentials, and changes their status.
 //!
 //! ```text
-//! VALID <--> SUSPENDED      both --> REVOKED, for good
+//! VALID <--> SUSPENDED      both --> REVOKED (final)
 //! ```
 
 use dancu_proto::error::rejection;
@@ -38,7 +38,7 @@ fn issue<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential, credent
     let today = date::day_of(people.stamp.counters.time_ms);
     let held = &mut people.edit(uid).credentials;
     if held.len() >= CREDENTIALS {
-        // A full list drops its oldest expired credential, which the history keeps.
+        // If the list is full, drop its oldest expired or revoked credential. The history still has it.
         let expired = |until: &PartialDate| date::surely_before(until, &today);
         let ended = |held: &Credential| {
             held.status() == CredentialStatus::Revoked || held.expires_on.as_ref().is_some_and(expired)
@@ -76,7 +76,7 @@ fn set_status<V: View>(people: &mut Drafts<'_, V>, change: &CredentialStatusChan
     Ok(())
 }
 
-/// The credential of a holder, who is drafted.
+/// Drafts the holder of a credential and returns the credential for editing.
 fn held<'p, V: View>(
     people: &'p mut Drafts<'_, V>,
     kind: i32,
@@ -132,7 +132,7 @@ mod tests {
         let born_with = |year| Person { credentials: vec![paper("C2", year)], ..plain_person("Mai", "") };
         assert_eq!(refused(&r.write(create(born_with(1970)))), early);
         applied(&r.write(create(born_with(1990))));
-        // A later birth date is held against the papers too; what stands in the record stops no other change.
+        // A changed birth date is checked against the issue dates too. Existing documents do not block other changes.
         let born = |year| Some(PartialDate { year, month: 0, day: 0 });
         let reborn = Person { birth_date: born(1995), ..Person::default() };
         let outcome = r.write(patch(Key::PersonUid(1), &["birth_date"], reborn, 0));

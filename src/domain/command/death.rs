@@ -1,4 +1,4 @@
-//! A death, or the declaration that a person is missing.
+//! Records a death, or a declaration that a person is missing.
 
 use dancu_proto::registry::{
     Death, Doubt, EidState, ErrorReason, HouseholdRole, PartialDate, PhysicalStatus, PhysicalStatusKind,
@@ -11,10 +11,10 @@ use super::{Step, Stop, View, marriage};
 use crate::date::{surely_before, years_after};
 use crate::level::CHANGES;
 
-/// Why the account of a dead person is locked.
+/// The lock reason for the account of a dead person.
 pub(super) const LOCKED_BECAUSE: &str = "deceased";
 
-/// Records it. A death ends the marriage and the household membership, and locks the account.
+/// Records the event. A death ends the person's marriage and household membership, and locks the account.
 pub(super) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<V> {
     let uid = people.name(death.person.as_ref(), "death.person", "death.person")?;
     people.not_in_future(death.on.as_ref(), "death.on")?;
@@ -44,10 +44,10 @@ pub(super) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
     if death.missing {
         return Ok(());
     }
-    if level >= CHANGES && has_lived_on(people, uid, &death.on.unwrap_or_default())? {
+    if level >= CHANGES && has_activity_after(people, uid, &death.on.unwrap_or_default())? {
         people.doubts.push((Doubt::EventDate, "death.on"));
     }
-    // First, because the household may lead to the spouse.
+    // End the marriage before leaving the household, which may be needed to find the spouse.
     marriage::end(people, uid, "death.person")?;
     let person = people.edit(uid);
     person.residence_file_no.clear();
@@ -59,9 +59,9 @@ pub(super) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
     Ok(())
 }
 
-/// Whether the records tell of something after this day that a dead person does not do: marry, have a child, get a paper. Cards are
-/// still issued until the death is reported, so that only those of a later year count.
-fn has_lived_on<V: View>(people: &Drafts<'_, V>, uid: u64, on: &PartialDate) -> Step<V, bool> {
+/// Whether the records show that the person married, had a child or was issued a document after `on`. Cards continue to be
+/// issued until a death is reported, so a document counts only if it was issued more than a year later.
+fn has_activity_after<V: View>(people: &Drafts<'_, V>, uid: u64, on: &PartialDate) -> Step<V, bool> {
     let person = people.get(uid);
     let married = relation(person, RelationKind::Spouse).and_then(|spouse| spouse.since);
     let next_year = years_after(on, 1);

@@ -1,21 +1,23 @@
-//! Doubts: signs that a write is a mistake, although it may be right. The write is rejected until its context confirms
-//! them.
+//! Plausibility warnings (`Doubt` in the code, `DOUBTFUL` on the wire). A warning indicates that a write is probably a mistake,
+//! although it may be correct. The write is rejected until the request context confirms the warning.
 //!
-//! Some are only [unusual](is_unusual): they are right often, and the first releases applied such writes without a question. They
-//! stop a write only where an officer is there to answer (`RequestContext.interactive`); otherwise the reply names them.
+//! Some warnings only mark a write as [unusual](is_unusual). Such writes are often correct, and the first releases accepted them.
+//! These warnings block a write only if an officer is present to confirm them (`RequestContext.interactive`). Otherwise the
+//! write is applied and the reply lists them.
 //!
-//! | doubt | of |
+//! | warning | raised for |
 //! |---|---|
-//! | `BIRTH_DATE`, `GENDER`, `NAME` | two merged records that differ in this field as two people would |
-//! | `RECORDED_ALREADY` | an added person who seems to be registered already: see `recorded.rs` |
-//! | `PARENT_AGE` | a link between parent and child that is new, or for which a birth date changed |
-//! | `BIRTH_INTERVAL` | a child that is new or whose birth date changed |
-//! | `LATER_MARRIAGE`, `LATER_CHANGES` | an annulment (`annul/`), which raises no other doubt |
-//! | all others | the event itself raises them, in its own file |
+//! | `BIRTH_DATE`, `GENDER`, `NAME` | a merge of two records whose values for this field suggest different people |
+//! | `RECORDED_ALREADY` | a new person who seems to be registered already (`duplicates.rs`) |
+//! | `PARENT_AGE` | a parent-child link that is new, or where a birth date changed |
+//! | `BIRTH_INTERVAL` | a child who is new or whose birth date changed |
+//! | `LATER_MARRIAGE`, `LATER_CHANGES` | an annulment (`annul/`), which raises no other warnings |
+//! | all others | a specific event; see that event's file |
 //!
-//! Doubts are checked after all other rules, and each must be confirmed by itself: a confirmation switches off the
-//! doubt that it names and nothing else. They exist since level 1, those after `LATER_CHANGES` since level 2. Names are compared by the profile of
-//! [`crate::matching`], so a change of that profile is a change of the rules.
+//! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
+//! that it specifies. Warnings exist from cluster version 1 on, and those after `LATER_CHANGES` in the enum from version 2 on.
+//!
+//! Names are compared with the profile in [`crate::matching`], so changing that profile changes these rules.
 
 use std::collections::BTreeSet;
 
@@ -28,32 +30,32 @@ use super::drafts::{Draft, Drafts};
 use super::identity::likeness;
 use super::links::{has_link, is_link, linked};
 use super::marriage::younger;
-use super::{Step, View, recorded};
+use super::{Step, View, duplicates};
 use crate::consistency::are_close_births;
 use crate::date;
 use crate::level::{CHANGES, MARRIAGE_DAYS};
 
-/// The least age of a parent at a birth, in years.
-const YOUNGEST: u32 = 12;
-/// The greatest age of a mother.
-const OLDEST_MOTHER: u32 = 55;
-/// The greatest age of a father.
-const OLDEST_FATHER: u32 = 80;
+/// The minimum plausible age of a parent at a child's birth, in years.
+const MIN_PARENT_AGE: u32 = 12;
+/// The maximum plausible age of a mother.
+const MAX_MOTHER_AGE: u32 = 55;
+/// The maximum plausible age of a father.
+const MAX_FATHER_AGE: u32 = 80;
 
-/// The unconfirmed doubts of a write, and the field of the first one.
+/// The unconfirmed warnings of a write, and the request field of the first one.
 #[derive(Default)]
-struct Raised {
+struct Warnings {
     confirmed: Vec<Doubt>,
     interactive: bool,
     doubts: BTreeSet<Doubt>,
-    /// Those that do not stop the write.
+    /// The warnings that do not block the write.
     unusual: BTreeSet<Doubt>,
     field: String,
-    /// The uid of the person who is recorded already; 0 if the writer may not know it.
+    /// The uid of the person who is already registered, or 0 if the writer may not learn it.
     person_uid: u64,
 }
 
-impl Raised {
+impl Warnings {
     fn raise(&mut self, doubt: Doubt, field: &str) {
         if self.confirmed.contains(&doubt) {
             return;
@@ -89,20 +91,21 @@ impl Raised {
     }
 }
 
-/// Whether writes with this doubt leave records that may all be right. The others contradict each other, or are plainly wrong.
+/// Whether a write with this warning can leave all records correct. The other warnings indicate records that contradict each
+/// other or are clearly wrong.
 fn is_unusual(doubt: Doubt) -> bool {
     use Doubt::{AdopterAge, FormerUnit, HeadLeaves, HouseholdAddress, OtherFather, TemporaryTerm};
     matches!(doubt, AdopterAge | FormerUnit | HeadLeaves | HouseholdAddress | OtherFather | TemporaryTerm)
 }
 
-/// Rejects a write that raises doubts which its context does not confirm. Returns those that do not stop it.
-pub(super) fn ask<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
+/// Rejects a write that raises warnings which its context does not confirm. Otherwise returns the non-blocking warnings.
+pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
     let (context, level) = (people.stamp.origin.context, people.stamp.counters.level);
     if level == 0 || people.drafts().is_empty() {
         return Ok(Vec::new());
     }
     let (confirmed, interactive) = (context.confirmed().collect(), context.interactive);
-    let mut raised = Raised { confirmed, interactive, ..Raised::default() };
+    let mut raised = Warnings { confirmed, interactive, ..Warnings::default() };
     people.doubts.iter().for_each(|(doubt, field)| raised.raise(*doubt, field));
     // An annulment restores links that existed before.
     let drafts = people.drafts().values().filter(|_| people.annuls.is_none());
@@ -110,7 +113,7 @@ pub(super) fn ask<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         match draft.before() {
             None if raised.confirmed.contains(&Doubt::RecordedAlready) => {}
             None => {
-                if let Some(uid) = recorded::already(people, &draft.after)? {
+                if let Some(uid) = duplicates::find(people, &draft.after)? {
                     raised.raise(Doubt::RecordedAlready, &draft.path);
                     raised.person_uid = uid;
                 }
@@ -131,12 +134,12 @@ pub(super) fn ask<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
     if !raised.doubts.is_empty() {
         return Err(raised.rejection().into());
     }
-    // Nodes of earlier versions would lose them from the stored reply.
+    // Older builds would drop the warnings from the stored reply.
     let unusual = raised.unusual.into_iter().filter(|_| level >= MARRIAGE_DAYS);
     Ok(unusual.collect())
 }
 
-/// The fields in which two records differ as those of two people would.
+/// Returns a warning for each field whose values suggest that two records belong to different people.
 fn differences(one: &Person, other: &Person) -> impl Iterator<Item = Doubt> {
     let dates = one.birth_date.zip(other.birth_date);
     let differ = [
@@ -147,30 +150,31 @@ fn differences(one: &Person, other: &Person) -> impl Iterator<Item = Doubt> {
     differ.into_iter().filter(|(_, differ)| *differ).map(|(doubt, _)| doubt)
 }
 
-/// Whether a parent's age at a child's birth is unlikely, for a link of this record that is new or whose birth date
-/// changed.
+/// Whether a parent's age at a child's birth is implausible. Checks the record's new links, or all of its links if its birth
+/// date changed.
 fn has_unlikely_parent<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
     let person = &draft.after;
     let held: &[_] = draft.before().map_or(&[], |before| &before.relations);
-    let is_reborn = draft.before().is_some_and(|before| before.birth_date != person.birth_date);
+    let birth_date_changed = draft.before().is_some_and(|before| before.birth_date != person.birth_date);
     for link in person.relations.iter().filter(|link| is_link(link)) {
         let is_child = link.kind() == RelationKind::Child;
         let is_kin = is_child || matches!(link.kind(), RelationKind::Father | RelationKind::Mother);
-        if !is_kin || !is_reborn && held.contains(link) {
+        if !is_kin || !birth_date_changed && held.contains(link) {
             continue;
         }
         let other = people.record(link.person_uid)?.unwrap_or_default();
         let (parent, child) = if is_child { (person, &other) } else { (&other, person) };
         let born = child.birth_date.unwrap_or_default();
         let is_birth = people.drafts().get(&child.uid).is_some_and(|child| child.row.is_none());
-        if younger(parent, YOUNGEST, &born) || (is_birth && is_too_old(parent, child, &born)) {
+        if younger(parent, MIN_PARENT_AGE, &born) || (is_birth && is_too_old(parent, child, &born)) {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-/// Whether the mother has another child from which this one, new or with another birth date, is less than a pregnancy apart.
+/// Whether this child was born less than a pregnancy apart from another child of the same mother. Checked only if the child is
+/// new or its birth date changed.
 fn has_close_sibling<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
     let child = &draft.after;
     let is_born = draft.before().is_none_or(|before| before.birth_date != child.birth_date);
@@ -187,10 +191,10 @@ fn has_close_sibling<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, 
     Ok(false)
 }
 
-/// Whether a parent is certainly older at a birth than the limit.
+/// Whether a parent was certainly older than the limit when the child was born.
 fn is_too_old(parent: &Person, child: &Person, born: &PartialDate) -> bool {
     let is_mother = has_link(child, RelationKind::Mother, parent.uid);
-    let oldest = if is_mother { OLDEST_MOTHER } else { OLDEST_FATHER };
+    let oldest = if is_mother { MAX_MOTHER_AGE } else { MAX_FATHER_AGE };
     let last = parent.birth_date.map(|day| PartialDate { year: day.year + oldest + 1, ..day });
     last.is_some_and(|last| date::surely_before(&last, born))
 }

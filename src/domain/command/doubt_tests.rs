@@ -1,4 +1,4 @@
-//! Which writes are rejected as doubtful, and which unusual ones are accepted.
+//! Tests which writes raise plausibility warnings, and which unusual writes are accepted without one.
 
 use Doubt::{BirthDate, Name, ParentAge, RecordedAlready};
 use ErrorReason::{Doubtful, EventConflict};
@@ -52,7 +52,7 @@ pub(super) fn born(child: Person, mother: u64, father: u64) -> Kind {
     }))
 }
 
-/// A register on 15 June 2026 under the newest rules, with these people.
+/// A registry on 15 June 2026 under the newest rules, with these people.
 pub(super) fn register(people: impl IntoIterator<Item = Person>) -> Register {
     let mut register = Register::default();
     register.counters.time_ms = 1_781_481_600_000;
@@ -67,7 +67,7 @@ pub(super) fn confirming(doubts: &[Doubt]) -> RequestContext {
     RequestContext { confirmed: doubts.iter().map(|doubt| (*doubt).into()).collect(), ..context() }
 }
 
-/// The doubts for which a write of an officer is rejected; none when it is applied.
+/// The warnings for which an interactive write is rejected. Empty if the write is applied.
 pub(super) fn doubts(register: &mut Register, context: RequestContext, write: Kind) -> Vec<Doubt> {
     let context = RequestContext { interactive: true, ..context };
     match run_as(register, context, write).outcome {
@@ -98,7 +98,7 @@ fn merging_records_that_differ_needs_confirmation() {
     for personal in ["Phan", "Hồ", "1991", "1955"] {
         assert!(!rejection.detail.contains(personal), "{}", rejection.detail);
     }
-    // Each doubt must be confirmed separately.
+    // Each warning must be confirmed separately.
     assert_eq!(doubts(&mut r, confirming(&[BirthDate, ParentAge]), merge(1, 2)), [Doubt::Gender, Name]);
     assert_eq!(record(&r, 2).merged_into, 0);
     assert_eq!(doubts(&mut r, confirming(&[BirthDate, Doubt::Gender, Name]), merge(1, 2)), NONE);
@@ -144,11 +144,11 @@ fn repeated_birth_is_doubted() {
     );
     #[rustfmt::skip]
     let cases = [
-        // The same child in other letters, a day off, with the year alone, without one of the parents, without both.
+        // The same child in upper case, a day off, with only the year, without one parent, and without both.
         (boy("TRẦN VĂN ANH", "2026-01-31"), 1, 2, true), (boy("Trần Văn Anh", "2026-02-01"), 1, 2, true),
         (boy("Trần Văn Anh", "2026"), 1, 0, true), (boy("Trần Văn Anh", "2026-01-31"), 0, 2, true),
         (boy("Trần Văn Anh", "2026-01-31"), 0, 0, true),
-        // The wrong year was typed: a mother gives a name once.
+        // The year was mistyped: a mother does not give two children the same name.
         (boy("Trần Văn Anh", "2021-01-31"), 1, 2, true), (boy("Trần Văn Anh", "2025-01-31"), 1, 0, true),
         // A twin, a cousin, a sister, and a child of the father from another time are other people.
         (boy("Trần Văn Em", "2026-01-31"), 1, 2, false), (boy("Trần Văn Ánh", "2026-01-31"), 1, 2, false),
@@ -249,7 +249,7 @@ fn births_of_one_mother_are_nine_months_apart() {
     let mother = || [person("Ngô Thị Mẫu", Gender::Female, "1995-05-17")];
     #[rustfmt::skip]
     let cases = [
-        // The first child, the second one, and whether that is a doubt.
+        // The birth dates of the first and the second child, and whether they raise a warning.
         ("2026-01-10", "2026-01-15", true), ("2026-01-10", "2026-04-15", true), ("2026-04-15", "2026-01-10", true),
         ("2025-09-20", "2026-05-01", true), ("2025-10", "2026-02", true),
         // Twins around midnight, children a year apart, and dates that do not decide it.
@@ -266,7 +266,7 @@ fn births_of_one_mother_are_nine_months_apart() {
             assert_eq!(doubts(&mut r, confirming(&[Doubt::BirthInterval]), again()), NONE);
         }
     }
-    // A corrected birth date is held against the others too; a father may have children of two mothers.
+    // A corrected birth date is also checked against the siblings. A father may have children with two mothers.
     let mut r = register([mother(), [person("Lê Văn Cha", Gender::Male, "1990")]].concat());
     applied(&run(&mut r, born(person("Lê Văn Anh", Gender::Male, "2024-01-10"), 1, 2)));
     applied(&run(&mut r, born(person("Lê Văn Em", Gender::Male, "2026-01-10"), 1, 2)));
@@ -332,7 +332,7 @@ fn ages_at_an_adoption() {
 }
 
 #[test]
-fn child_has_what_its_parents_have_in_common() {
+fn child_inherits_values_shared_by_its_parents() {
     let origin = |code: &str| Some(dancu_testkit::fixtures::address(code, ""));
     let of = |name: &str, gender, ethnicity: &str, code: &str| Person {
         ethnicity: ethnicity.into(),
@@ -363,7 +363,7 @@ fn child_has_what_its_parents_have_in_common() {
     }
 }
 
-/// The first release had no doubts.
+/// The first release had no plausibility warnings.
 #[test]
 fn earlier_rules_raise_no_doubts_and_keep_no_confirmation() {
     let mut r = register([person("Lê Thị Mẹ", Gender::Female, "2020")]);

@@ -1,14 +1,15 @@
-//! The unit of work of one write: the records that it changes, from the keys that name them to the rows to write.
+//! The unit of work of one write. A draft is the working copy of a record that the write refers to or changes.
 //!
 //! ```text
-//! key -> find -> draft: the row before, the record after
-//!                  |  each operation edits the drafts it needs
+//! key -> find -> draft: the row before the write, the record after it
+//!                  |  each operation edits the drafts that it needs
 //!                  v
-//! finish.rs: checks of the changed drafts, and the rows to write
+//! finish.rs: checks the changed drafts and produces the rows to write
 //! ```
 //!
-//! A record that a request names must be in use. Records of relatives need not be: a divorce, a death or a merge also
-//! ends links in records out of use, so that a link always stands in both records.
+//! A record that a request refers to must be in use, that is, neither deactivated nor merged. The records of relatives need not
+//! be. A divorce, a death or a merge also removes links from records that are out of use, so that a link is always stored in
+//! both records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,35 +27,35 @@ use crate::{editions, validate};
 
 /// The records that a write examines or changes, by uid.
 pub(super) struct Drafts<'a, V: View> {
-    /// The register before the write.
+    /// The registry before the write.
     pub(super) view: &'a V,
-    /// The context that the write gives to its versions.
+    /// The write's context, which supplies the metadata of the new versions.
     pub(super) stamp: &'a WriteContext<'a>,
     /// Added to the provenance of each changed record.
     pub(super) source: Option<&'a Provenance>,
-    /// True while the lookup includes people outside the writer's provinces.
+    /// Whether lookups may also find people outside the writer's provinces.
     pub(super) from_anywhere: bool,
     /// The annulled event, if the write is an annulment: stored in each version that it creates.
     pub(super) annuls: Option<Annulment>,
-    /// Doubts that the operation itself raised, and their fields in the request: see `doubt.rs`.
+    /// The plausibility warnings that the operation itself raised, each with its request field. See `doubt.rs`.
     pub(super) doubts: Vec<(Doubt, &'static str)>,
     /// People who get a new version even when their record does not change.
-    pub(super) noted: BTreeSet<u64>,
+    pub(super) force_version: BTreeSet<u64>,
     /// The personal id that the write generated, for the reply.
     pub(super) new_personal_id: String,
-    /// All drafted records. Boxed, because a node of the map has room for eleven, and a draft takes two kilobytes.
+    /// All drafts. They are boxed because a B-tree node allocates space for eleven values, and a draft takes two kilobytes.
     pub(super) drafts: BTreeMap<u64, Box<Draft>>,
-    /// The first person drafted: the one that the reply names.
+    /// The uid of the first person drafted, which the reply returns.
     pub(super) first: u64,
 }
 
-/// One record under change.
+/// The working copy of one record.
 pub(super) struct Draft {
     /// The path of the record in rejections.
     pub(super) path: String,
     /// The current row.
     pub(super) row: Option<Arc<PersonRow>>,
-    /// The record in it as the current rules read it, where that differs.
+    /// The row's record translated to the current cluster version, if it needs translation.
     reworded: Option<Box<Person>>,
     /// The record after the write.
     pub(super) after: Person,
@@ -66,8 +67,8 @@ impl Draft {
         self.reworded.as_deref().or_else(|| self.row.as_ref()?.person.as_ref())
     }
 
-    /// Restores the order of the relations if nothing else about them changed. A link that an operation removed and made again,
-    /// such as that of a parent who adopts the child after a correction of gender, is no change.
+    /// Restores the order of the relations if only their order changed. Removing and re-adding a link must not count as a
+    /// change. This happens, for example, when a parent adopts their own child after a gender correction.
     pub(super) fn keep_order_of_relations(&mut self) {
         let Some(before) = self.before().map(|before| &before.relations) else { return };
         let after = &self.after.relations;
@@ -92,14 +93,14 @@ impl<'a, V: View> Drafts<'a, V> {
             from_anywhere: false,
             annuls: None,
             doubts: Vec::new(),
-            noted: BTreeSet::new(),
+            force_version: BTreeSet::new(),
             new_personal_id,
             drafts: BTreeMap::new(),
             first: 0,
         }
     }
 
-    /// Drafts a new person and gives the uid.
+    /// Drafts a new person and returns the assigned uid.
     pub(super) fn add(&mut self, mut person: Person, path: &str) -> u64 {
         let uid = next(self.stamp.counters.next_person_uid);
         (person.uid, person.record_revision) = (uid, 0);
@@ -107,11 +108,11 @@ impl<'a, V: View> Drafts<'a, V> {
         uid
     }
 
-    /// Drafts the person that the key at `field` names, in use or not, and returns the uid. `path` is the record's path
-    /// in rejections.
+    /// Drafts the person that `key` identifies, in use or not, and returns the uid. Follows merges. In rejections, `field`
+    /// is the path of the key and `path` is the path of the record.
     pub(super) fn find(&mut self, key: Option<&PersonKey>, field: &str, path: &str) -> Step<V, u64> {
         let mut row = self.find_row(key, field)?;
-        // Ends, because a merge always leads from an earlier record to a later one that is in use.
+        // The loop terminates because a record can only be merged into one that is in use, so merges form no cycle.
         while let Some(into) = row.person.as_ref().map(|person| person.merged_into).filter(|&uid| uid != 0) {
             row = self.person_row(into, field)?;
         }
@@ -119,7 +120,7 @@ impl<'a, V: View> Drafts<'a, V> {
         self.draft(row, field, path)
     }
 
-    /// Checks that the writer may name this person. Relatives that a write reaches through links are exempt.
+    /// Checks that the writer may refer to this person. Relatives that a write reaches through links are exempt.
     fn may_touch(&self, row: &PersonRow, field: &str) -> Result<(), Rejection> {
         match &row.person {
             Some(person) if !self.from_anywhere => self.stamp.origin.licence.may_touch(person, field),
@@ -134,14 +135,14 @@ impl<'a, V: View> Drafts<'a, V> {
         Ok(uid)
     }
 
-    /// Drafts the person that the key at `field` names, without following a merge.
+    /// Like [`Self::find`], but does not follow merges.
     pub(super) fn find_unmerged(&mut self, key: Option<&PersonKey>, field: &str) -> Step<V, u64> {
         let row = self.find_row(key, field)?;
         self.may_touch(&row, field)?;
         self.draft(row, field, field)
     }
 
-    /// Like [`Self::take`], for a person named by the writer; `None` when the writer may not name them.
+    /// Like [`Self::take`], but for a person that the writer refers to. Returns `None` if the writer may not access that person.
     pub(super) fn take_within_reach(
         &mut self,
         uid: u64,
@@ -155,7 +156,7 @@ impl<'a, V: View> Drafts<'a, V> {
         self.take(uid, field, path).map(Some)
     }
 
-    /// Drafts a relative or holder, in use or not, whose uid comes from the register. `field` is the field of the
+    /// Drafts a relative or holder, in use or not, whose uid comes from the registry. `field` is the field of the
     /// request that leads to them, and `path` the record's path in rejections.
     pub(super) fn take(&mut self, uid: u64, field: &str, path: &str) -> Step<V, &mut Person> {
         if !self.drafts.contains_key(&uid) {
@@ -165,7 +166,7 @@ impl<'a, V: View> Drafts<'a, V> {
         Ok(self.edit(uid))
     }
 
-    /// The row that a key names. A CMND number counts only the holders that the writer may name.
+    /// Looks up the row for a key. For a CMND number, only holders that the writer may access are considered.
     fn find_row(&self, key: Option<&PersonKey>, field: &str) -> Step<V, Arc<PersonRow>> {
         let view = self.view;
         let missing = || Stop::rejected(ErrorReason::PersonNotFound, field, "no such person");
@@ -209,7 +210,7 @@ impl<'a, V: View> Drafts<'a, V> {
         row.map_or_else(|| Stop::rejected(ErrorReason::PersonNotFound, field, "no such person"), Ok)
     }
 
-    /// The record in a row as the current rules read it, where that differs.
+    /// The row's record translated to the current cluster version, or `None` if it needs no translation.
     pub(super) fn reworded(&self, row: &PersonRow) -> Option<Person> {
         editions::reworded(row, self.stamp.counters.level)
     }
@@ -224,17 +225,17 @@ impl<'a, V: View> Drafts<'a, V> {
         self.drafts[&uid].row.clone()
     }
 
-    /// A drafted record, to be changed.
+    /// A drafted record, for editing.
     pub(super) fn edit(&mut self, uid: u64) -> &mut Person {
         &mut self.drafts.get_mut(&uid).expect("an operation edits whom it drafted").after
     }
 
     /// Gives a drafted person a new version, even if the record does not change.
     pub(super) fn must_change(&mut self, uid: u64) {
-        self.noted.insert(uid);
+        self.force_version.insert(uid);
     }
 
-    /// Any record as it will be after the write: the draft, or the register's.
+    /// Any record as it will be after the write: its draft if there is one, otherwise the stored record.
     pub(super) fn record(&self, uid: u64) -> Step<V, Option<Person>> {
         match self.drafts.get(&uid) {
             Some(draft) => Ok(Some(draft.after.clone())),
@@ -245,7 +246,7 @@ impl<'a, V: View> Drafts<'a, V> {
         }
     }
 
-    /// All drafts; while a write is finished, only the changed ones.
+    /// All drafts. During `finish`, only the changed ones remain.
     pub(super) fn drafts(&self) -> &BTreeMap<u64, Box<Draft>> {
         &self.drafts
     }
@@ -259,7 +260,7 @@ impl<'a, V: View> Drafts<'a, V> {
         let reworded = self.reworded(&row).map(Box::new);
         let after = reworded.as_deref().or(row.person.as_ref()).cloned().unwrap_or_default();
         let uid = after.uid;
-        self.stamp.once(uid, field)?;
+        self.stamp.check_not_in_batch(uid, field)?;
         self.insert(uid, Draft { path: path.to_owned(), row: Some(row), reworded, after });
         Ok(uid)
     }
@@ -268,7 +269,7 @@ impl<'a, V: View> Drafts<'a, V> {
         if self.drafts.is_empty() {
             self.first = uid;
         }
-        // A person who is named twice keeps the first draft, with its changes.
+        // If a write refers to a person twice, keep the first draft and its changes.
         self.drafts.entry(uid).or_insert_with(|| Box::new(draft));
     }
 }

@@ -1,5 +1,5 @@
-//! Editions of the rules: commands of an earlier edition keep their result, and records from then work under the
-//! current rules.
+//! Tests that commands of an earlier cluster version keep their results, and that records written then work under the current
+//! rules.
 
 use ErrorReason::{EventConflict, FieldInvalid, IdentifierTaken, NameCharset};
 use dancu_proto::registry::person_key::Key;
@@ -47,7 +47,7 @@ fn older_record_is_compared_by_the_current_codes() {
     let of = |code: &str| Person { ethnicity: code.into(), ..plain_person("Lan", "001090000001") };
     applied(&r.write(create(of("04"))));
     r.counters.level = HIGHEST;
-    // Hoa was 04: the same person stated again. Mường is 04 now: a different statement about the same number.
+    // Hoa had code 04 and now has 06, so this is the same person. Code 04 now means Mường, which contradicts the record.
     assert_eq!(applied(&r.write(import(of("06")))), (1, 1, false));
     assert_eq!(refused(&r.write(import(of("04")))), (IdentifierTaken, "person.personal_id"));
     applied(&r.write(patch(

@@ -1,4 +1,4 @@
-//! The electronic identity account: opens it, changes its level, locks and unlocks it.
+//! Opens, locks and unlocks an electronic identity account, and changes its level.
 //!
 //! Decree 69/2024/ND-CP article 7 grants an account to citizens with a valid identity card, and to foreigners with a
 //! permanent or temporary residence card: level 1 at any age, level 2 from six years on. A card counts unless it is
@@ -15,8 +15,8 @@ use super::marriage::younger;
 use super::{Step, View, checks};
 use crate::credential::verdict;
 
-/// The least age for level 2.
-const LEVEL_2: u32 = 6;
+/// The minimum age for a level 2 account.
+const LEVEL_2_MIN_AGE: u32 = 6;
 
 /// Changes an account: first its state, then its level.
 pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &ChangeEid) -> Step<V> {
@@ -54,11 +54,12 @@ fn set_state(person: &mut Person, change: &ChangeEid) -> Result<(), Rejection> {
 fn set_level(person: &mut Person, level: EidLevel, on: &PartialDate, rules: u32) -> Result<(), Rejection> {
     checks::alive(person, "key")?;
     let conflict = |detail: &str| Err(rejection(ErrorReason::EventConflict, "level", detail));
-    if level == EidLevel::EidLevel2 && younger(person, LEVEL_2, on) {
+    if level == EidLevel::EidLevel2 && younger(person, LEVEL_2_MIN_AGE, on) {
         return conflict("level 2 is for those from six years of age");
     }
     if rules == 0 {
-        let had_card = person.credentials.iter().any(|credential| was_enough(credential.r#type()));
+        let had_card =
+            person.credentials.iter().any(|credential| is_card_in_first_version(credential.r#type()));
         if level == EidLevel::EidLevel2 && !had_card {
             return conflict("level 2 is for those who have, or had, an identity card");
         }
@@ -76,8 +77,8 @@ fn set_level(person: &mut Person, level: EidLevel, on: &PartialDate, rules: u32)
     }
 }
 
-/// The cards that the first rules accepted: those of the laws of 2023 and 2014, and the earlier one with 12 digits.
-fn was_enough(kind: CredentialType) -> bool {
+/// Whether cluster version 0 accepts this card: those of the 2023 and 2014 laws, and the earlier 12-digit card.
+fn is_card_in_first_version(kind: CredentialType) -> bool {
     use CredentialType::{CitizenIdCard, Cmnd12, IdentityCard};
     matches!(kind, IdentityCard | CitizenIdCard | Cmnd12)
 }

@@ -1,4 +1,4 @@
-//! Corner cases of events and merges that `random_events.rs` does not reach by chance, each as a short story.
+//! Scenario tests for corner cases of events and merges that `random_events.rs` is unlikely to reach.
 
 use ErrorReason::{EventConflict, FieldInvalid, TooLarge};
 use dancu_proto::registry::change_credential::Change;
@@ -22,12 +22,12 @@ use crate::validate::{BATCH_ROW_BYTES, CREDENTIALS, PROVENANCES};
 
 pub(super) const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
-/// Runs a write without the invariants of [`Register::run`], which do not cover merges.
+/// Runs a write without checking the invariants of [`Register::run`], which do not cover merges.
 pub(super) fn run(register: &mut Register, write: Kind) -> WriteOutcome {
     run_as(register, context(), write)
 }
 
-/// The same, with this request context.
+/// Like [`run`], with the given request context.
 pub(super) fn run_as(register: &mut Register, context: RequestContext, write: Kind) -> WriteOutcome {
     let op = Op::Write(Write { write: Some(write) });
     let command = Command { context: Some(context), op: Some(op), ..Command::default() };
@@ -58,7 +58,7 @@ pub(super) fn of(gender: Gender, year: u32) -> Person {
     Person { gender: gender.into(), birth_date, ..plain_person("Lan", "") }
 }
 
-/// A register of these people, with uids from 1.
+/// A registry of these people, with uids from 1.
 pub(super) fn register(people: impl IntoIterator<Item = Person>) -> Register {
     let mut register = Register::default();
     for person in people {

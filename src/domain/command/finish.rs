@@ -1,11 +1,11 @@
-//! The end of a write: checks the changed drafts, and turns them into the rows to write.
+//! The last stage of a write: checks the changed drafts (working copies of records) and turns them into the rows to write.
 //!
 //! ```text
-//! changed drafts -> form of the record (validate::person)
-//!                -> later changes that the sender did not see (seen.rs)
-//!                -> consistency with the register (checks.rs)
-//!                -> doubts (doubt.rs)
-//!                -> effects: PutPerson and the changed aliases (aliases.rs)
+//! changed drafts -> validation of each record (validate::person)
+//!                -> later changes that the sender did not see (lost_update.rs)
+//!                -> consistency with the rest of the registry (checks.rs)
+//!                -> plausibility warnings (doubt.rs)
+//!                -> effects: PutPerson and the changed index entries (aliases.rs)
 //! ```
 
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use dancu_proto::store::PersonRow;
 
 use super::context::Applied;
 use super::drafts::{Draft, Drafts};
-use super::{Effect, Step, View, aliases, checks, doubt, seen};
+use super::{Effect, Step, View, aliases, checks, doubt, lost_update};
 use crate::level::CHANGES;
 use crate::validate;
 
@@ -26,13 +26,13 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     if people.stamp.counters.level >= CHANGES {
         people.drafts.values_mut().for_each(|draft| draft.keep_order_of_relations());
     }
-    let noted = &people.noted;
-    people.drafts.retain(|uid, draft| noted.contains(uid) || draft.before() != Some(&draft.after));
+    let force_version = &people.force_version;
+    people.drafts.retain(|uid, draft| force_version.contains(uid) || draft.before() != Some(&draft.after));
     for draft in people.drafts.values_mut() {
         if let Some(source) = people.source
             && !draft.after.provenance.contains(source)
         {
-            // Drops the oldest source, which the history keeps: this limit must not stop the record of a death.
+            // Drop the oldest source, which the history still has. This limit must not prevent recording a death.
             if draft.after.provenance.len() >= validate::PROVENANCES {
                 draft.after.provenance.remove(0);
             }
@@ -40,7 +40,7 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         }
         validate::person_after(draft.before(), &draft.after, &draft.path, people.stamp.counters.level)?;
     }
-    seen::check(&people)?;
+    lost_update::check(&people)?;
     checks::all(&people)?;
     let (changed, revision) = (!people.drafts.is_empty(), people.stamp.revision);
     let record_revision = if people.drafts.contains_key(&people.first) { revision } else { kept };
@@ -49,7 +49,7 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     for draft in people.drafts.values() {
         numbers.extend(aliases::effects(&people, draft)?);
     }
-    let unusual = doubt::ask(&people)?.into_iter().map(i32::from).collect();
+    let unusual = doubt::check(&people)?.into_iter().map(i32::from).collect();
     let licence = &people.stamp.origin.licence;
     let is_near =
         |draft: &Draft| draft.before().into_iter().chain([&draft.after]).any(|it| licence.covers(it));
@@ -59,7 +59,7 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     for draft in people.drafts.into_values() {
         let Draft { row: previous, mut after, .. } = *draft;
         after.record_revision = revision;
-        // What the sender saw, and could have answered, says nothing about the new version.
+        // `seen_revision` and `interactive` describe the request, not the new version, so they are not stored.
         let context = people.stamp.origin.context.clone();
         let written_by = RequestContext { seen_revision: 0, interactive: false, ..context };
         let row = PersonRow {

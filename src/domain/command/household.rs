@@ -1,4 +1,5 @@
-//! Households after an event: the roles of those who did not take part, and who stays behind.
+//! Updates a household after an event. Roles are relative to the head, so an event can change those of members it does not
+//! mention.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,8 @@ pub(super) fn members<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, Ve
     people.view.holders(&Alias::Household(file.to_owned()), usize::MAX).map_err(Stop::View)
 }
 
-/// Clears the role of a spouse who has parted from the head and still belongs to the household. Both are drafted.
+/// Clears the SPOUSE role of a person who is no longer married to the head but is still in the household. Both people must
+/// already be drafted.
 pub(super) fn part<V: View>(people: &mut Drafts<'_, V>, one: u64, other: u64) {
     if people.stamp.counters.level < CHANGES {
         return;
@@ -34,28 +36,28 @@ pub(super) fn part<V: View>(people: &mut Drafts<'_, V>, one: u64, other: u64) {
     }
 }
 
-/// The head whom the roles of a household were relative to until now.
+/// The head that a household's roles were relative to before this write.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Former {
-    /// Somebody else: the roles follow from the links to the new head, and are open where there is none.
+pub(super) enum PreviousHead {
+    /// A different person. Roles are derived from the links to the new head, and cleared where there is no link.
     Another,
-    /// The same person, whom a mistake at this revision took out: roles that changed since become open if they contradict what
-    /// the records say.
+    /// The same person, who was removed by a mistaken event at this revision. The roles of members who changed since then are
+    /// cleared if they contradict the records.
     Same(u64),
 }
 
-/// Adapts the roles of a household to a drafted head. `stated` are people whose roles the request states.
-pub(super) fn follow<V: View>(
+/// Updates the roles in a household for a drafted head. `stated` lists the people whose roles the request sets explicitly.
+pub(super) fn update_roles<V: View>(
     people: &mut Drafts<'_, V>,
     head: u64,
-    former: Former,
+    former: PreviousHead,
     stated: &BTreeSet<u64>,
     field: &str,
 ) -> Step<V> {
     let (file, facts) = (people.get(head).residence_file_no.clone(), Facts::of(people.get(head)));
     for uid in members(people, &file)? {
         let Some(member) = people.record(uid)?.filter(|it| it.residence_file_no == file) else { continue };
-        // A second head is for the checks to refuse.
+        // A second head is left unchanged, so that `checks.rs` rejects the write.
         if uid == head || stated.contains(&uid) || member.household_role() == HouseholdRole::Head {
             continue;
         }
@@ -67,14 +69,14 @@ pub(super) fn follow<V: View>(
     Ok(())
 }
 
-fn role_towards(head: &Facts, member: &Person, former: Former) -> HouseholdRole {
+fn role_towards(head: &Facts, member: &Person, former: PreviousHead) -> HouseholdRole {
     let (facts, held) = (Facts::of(member), member.household_role());
     match former {
-        Former::Same(mistake) => {
+        PreviousHead::Same(mistake) => {
             let is_wrong = facts.is_no_spouse_of(head) || facts.differs_from_kin_of(head);
             if is_wrong && member.record_revision > mistake { HouseholdRole::Unspecified } else { held }
         }
-        Former::Another => kin(&facts, head).unwrap_or(match held {
+        PreviousHead::Another => kin(&facts, head).unwrap_or(match held {
             HouseholdRole::Unrelated => HouseholdRole::Unrelated,
             _ => HouseholdRole::Unspecified,
         }),

@@ -1,4 +1,4 @@
-//! Moves and new heads, and what they mean for the rest of the household.
+//! Tests how moves and changes of the head affect the rest of a household.
 
 use HouseholdRole::{Child, Head, OtherRelative, Parent, Sibling, Spouse, Unrelated, Unspecified};
 use dancu_proto::registry::event::Event as Life;
@@ -22,7 +22,7 @@ pub(super) fn at(unit_code: &str, detail: &str) -> Option<Address> {
     Some(Address { unit_code: unit_code.into(), unit_edition, detail: detail.into(), country: String::new() })
 }
 
-/// A move into a household; without a role the people leave theirs or keep it.
+/// A move into a household. People without a role leave their household or stay in it.
 pub(super) fn moves(who: &[(u64, HouseholdRole)], file: &str, to: Option<Address>) -> Kind {
     let movers = who.iter().map(|&(uid, role)| Mover { person: key(uid), household_role: role.into() });
     event(Life::Move(Move {
@@ -86,7 +86,7 @@ fn new_head_gives_the_others_their_roles() {
     applied(&run(&mut r, super::doubt_tests::add(person("Đỗ Văn Lạ", Gender::Male, "1980"))));
     applied(&run(&mut r, moves(&[(6, Head)], "HK1", at("00070", "Số 9"))));
     assert_eq!([2, 4, 5, 6].map(|uid| role(&r, uid)), [Unspecified, Unspecified, Unrelated, Head]);
-    // Whose role the request states keeps it, and one head does not replace another.
+    // A role set by the request is kept, and a new head cannot displace the current one.
     applied(&run(&mut r, moves(&[(2, Parent)], "HK1", at("00070", "Số 9"))));
     assert_eq!(
         refused(&run(&mut r, moves(&[(4, Head)], "HK1", at("00070", "Số 9")))).0,
@@ -138,7 +138,7 @@ fn household_lives_together() {
     assert_eq!(doubts(&mut r, context(), joins(at("00004", "Số 9"))), [Doubt::HouseholdAddress]);
     assert_eq!(doubts(&mut r, context(), joins(at("00070", "Số 10"))), [Doubt::HouseholdAddress]);
     assert_eq!(doubts(&mut r, context(), joins(at("00070", "Số 9, tổ 3"))), NONE);
-    // One of them cannot take the household along.
+    // A single member cannot move the whole household.
     let alone = moves(&[(1, Head)], "HK1", at("00004", "Số 1"));
     assert_eq!(doubts(&mut r, context(), alone), [Doubt::HouseholdAddress]);
 }
@@ -185,7 +185,7 @@ fn extended_temporary_residence_replaces_the_one_before() {
         held.iter().map(|it| (it.since, it.until)).collect::<Vec<_>>(),
         [(day(2026, 6, 5), day(2027, 12, 31))]
     );
-    // An extension by its last day alone; another house, and an earlier stay, are others.
+    // An extension that gives only the end date. A different house or an earlier period is a separate residence.
     assert_eq!(doubts(&mut r, context(), stays(here(), None, day(2029, 12, 31))), NONE);
     assert_eq!(record(&r, 1).temporary_residences[0].since, day(2026, 6, 5));
     assert_eq!(doubts(&mut r, context(), stays(at("00070", "Số 2"), day(2026, 6, 1), day(2027, 1, 1))), NONE);
@@ -198,10 +198,10 @@ fn extended_temporary_residence_replaces_the_one_before() {
 }
 
 #[test]
-fn nobody_moves_to_an_abolished_ward_unasked() {
+fn move_to_an_abolished_ward_needs_confirmation() {
     let mut r = family();
     let old = |code: &str| at(code, "Số 1").map(|to| Address { unit_edition: UnitEdition::V63.into(), ..to });
-    // Two wards and a district of before; a code that never was one; provinces say little.
+    // Two former wards, a former district, and a code that never existed. A province is too coarse to raise a warning.
     for (to, is_doubt) in [
         (old("00001"), true),
         (old("001"), true),

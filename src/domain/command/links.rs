@@ -1,8 +1,9 @@
-//! Links: relations that the registry maintains, each stored in the records of both people.
+//! Helpers for links. A link is a relation that the registry maintains in the records of both people. A relation without a uid
+//! is not a link: it only states what a document says about a relative.
 
 use dancu_proto::registry::{PartialDate, Person, RelatedPerson, RelationKind};
 
-/// Whether a relation is a link, rather than a statement from a paper.
+/// Whether a relation is a link, rather than a statement from a document.
 pub(super) fn is_link(relation: &RelatedPerson) -> bool {
     relation.person_uid != 0
 }
@@ -54,7 +55,7 @@ pub(super) fn relink(person: &mut Person, kind: RelationKind, from: u64, to: u64
     }
 }
 
-/// Gives the link to a spouse the day of the marriage, unless it has one.
+/// Sets the marriage date on the link to a spouse, unless the link already has one.
 pub(super) fn date_marriage(person: &mut Person, spouse: u64, since: Option<PartialDate>) {
     let is_theirs =
         |link: &&mut RelatedPerson| link.kind() == RelationKind::Spouse && link.person_uid == spouse;

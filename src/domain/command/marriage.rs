@@ -17,7 +17,7 @@ use crate::law::{MAN_MARRIES, WOMAN_MARRIES};
 use crate::level::{CHANGES, MARRIAGE_DAYS};
 use crate::other_rules;
 
-/// Records a marriage. The second person need not be registered. Recorded again with another day, its day is corrected.
+/// Records a marriage. The second person need not be registered. Recording the same marriage with another date corrects the date.
 pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V> {
     people.not_in_future(marriage.on.as_ref(), "marriage.on")?;
     let on = marriage.on.unwrap_or_default();
@@ -30,7 +30,7 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
         return Stop::rejected(ErrorReason::FieldInvalid, "marriage.other", "name another person");
     }
     if linked(people.get(one), RelationKind::Spouse) == Some(other) {
-        return correct_day(people, &[one, other], &on);
+        return correct_marriage_date(people, &[one, other], &on);
     }
     may_marry(people, one, Some(other), &on, "marriage.one")?;
     may_marry(people, other, Some(one), &on, "marriage.other")?;
@@ -39,7 +39,7 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
         let detail = "a man and a woman marry (law 52/2014/QH13 article 8)";
         return Stop::rejected(ErrorReason::EventConflict, "marriage.other", detail);
     }
-    // A marriage that is recorded after a death ended with it.
+    // If either spouse has died since, the marriage has already ended.
     let is_over = [one, other].iter().any(|uid| people.get(*uid).is_dead());
     if !is_over && has_ended(people, one, other, &on)? {
         people.doubts.push((Doubt::EndedMarriage, "marriage.on"));
@@ -48,7 +48,7 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
     for (uid, spouse) in [(one, other), (other, one)] {
         let person = people.edit(uid);
         if is_over {
-            leave(person);
+            mark_marriage_ended(person);
             continue;
         }
         remove(person, RelationKind::Spouse);
@@ -59,8 +59,8 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
     Ok(())
 }
 
-/// Corrects the day of a marriage that these people's records hold. A day that says less changes nothing.
-fn correct_day<V: View>(people: &mut Drafts<'_, V>, spouses: &[u64], on: &PartialDate) -> Step<V> {
+/// Corrects the date of an existing marriage. A less precise form of the stored date changes nothing.
+fn correct_marriage_date<V: View>(people: &mut Drafts<'_, V>, spouses: &[u64], on: &PartialDate) -> Step<V> {
     let level = people.stamp.counters.level;
     for &uid in spouses {
         let held = relation(people.get(uid), RelationKind::Spouse).and_then(|spouse| spouse.since);
@@ -69,14 +69,14 @@ fn correct_day<V: View>(people: &mut Drafts<'_, V>, spouses: &[u64], on: &Partia
         if level < MARRIAGE_DAYS || is_known {
             continue;
         }
-        of_age(people.get(uid), on, "marriage.on", level)?;
+        check_marriage_age(people.get(uid), on, "marriage.on", level)?;
         let relations = people.edit(uid).relations.iter_mut();
         relations.filter(|it| it.kind() == RelationKind::Spouse).for_each(|it| it.since = Some(*on));
     }
     Ok(())
 }
 
-/// Whether two people were married to each other and have parted since this day: then it is most likely that marriage, sent again.
+/// Whether the two people had a marriage that ended after `on`. If so, the request most likely resends that marriage.
 fn has_ended<V: View>(people: &Drafts<'_, V>, one: u64, other: u64, on: &PartialDate) -> Step<V, bool> {
     let parted = |uid: &u64| people.get(*uid).marital_status() == MaritalStatus::DivorcedOrWidowed;
     if people.stamp.counters.level < CHANGES || ![one, other].iter().all(parted) {
@@ -97,7 +97,7 @@ fn unregistered<V: View>(
         RelatedPerson { kind: RelationKind::Spouse.into(), person_uid: 0, since: None, ..stated.clone() };
     let held = relation(people.get(uid), RelationKind::Spouse).cloned();
     if held.is_some_and(|held| RelatedPerson { since: None, ..held } == stated) {
-        return correct_day(people, &[uid], on);
+        return correct_marriage_date(people, &[uid], on);
     }
     may_marry(people, uid, None, on, "marriage.one")?;
     let counters = people.stamp.counters;
@@ -108,7 +108,7 @@ fn unregistered<V: View>(
     }
     let person = people.edit(uid);
     if person.is_dead() {
-        leave(person);
+        mark_marriage_ended(person);
         return Ok(());
     }
     let since = Some(*on).filter(|_| counters.level >= MARRIAGE_DAYS);
@@ -118,7 +118,8 @@ fn unregistered<V: View>(
     Ok(())
 }
 
-/// Records a divorce. Linked spouses are both named; one whom a paper names may be left out.
+/// Records a divorce. The request must identify both spouses if they are linked. It may omit a spouse who is only stated by a
+/// document.
 pub(super) fn divorce<V: View>(people: &mut Drafts<'_, V>, divorce: &Divorce) -> Step<V> {
     people.not_in_future(divorce.on.as_ref(), "divorce.on")?;
     let one = people.name(divorce.one.as_ref(), "divorce.one", "divorce.one")?;
@@ -154,20 +155,20 @@ pub(super) fn end<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &str) ->
     if spouse.is_none() && relation(people.get(uid), RelationKind::Spouse).is_none() {
         return Ok(());
     }
-    leave(people.edit(uid));
+    mark_marriage_ended(people.edit(uid));
     if let Some(spouse) = spouse {
-        leave(people.take(spouse, field, field)?);
+        mark_marriage_ended(people.take(spouse, field, field)?);
     }
     Ok(())
 }
 
-fn leave(person: &mut Person) {
+fn mark_marriage_ended(person: &mut Person) {
     remove(person, RelationKind::Spouse);
     person.set_marital_status(MaritalStatus::DivorcedOrWidowed);
 }
 
-/// Checks that a person was alive on the day, is unmarried, and was not certainly too young. A spouse whom a paper names is no
-/// obstacle if it is `other`, or has died.
+/// Checks that a person was alive on the date, is unmarried, and was not certainly too young. A spouse who is only stated by a
+/// document does not prevent the marriage if that spouse is `other` or has died.
 fn may_marry<V: View>(
     people: &Drafts<'_, V>,
     uid: u64,
@@ -186,17 +187,17 @@ fn may_marry<V: View>(
         let is_same = |other: u64| spouse::names(spouse, people.get(other));
         let is_free = level >= CHANGES
             && !is_link(spouse)
-            && (other.is_some_and(is_same) || spouse::is_late(people, spouse)?);
+            && (other.is_some_and(is_same) || spouse::is_deceased(people, spouse)?);
         if !is_free {
             return conflict("has a spouse");
         }
     }
-    Ok(of_age(person, on, field, level)?)
+    Ok(check_marriage_age(person, on, field, level)?)
 }
 
-fn of_age(person: &Person, on: &PartialDate, field: &str, level: u32) -> Result<(), Rejection> {
+fn check_marriage_age(person: &Person, on: &PartialDate, field: &str, level: u32) -> Result<(), Rejection> {
     let age = if person.gender() == Gender::Male { MAN_MARRIES } else { WOMAN_MARRIES };
-    // Rules may differ between builds once the leader alone decides.
+    // Rules may differ between builds only in cluster versions in which the leader alone decides.
     let later = if level < CHANGES { 0 } else { other_rules::later_marriage() };
     if younger(person, age + later, on) {
         let detail = "a man marries from 20, a woman from 18 (law 52/2014/QH13 article 8)";

@@ -1,4 +1,4 @@
-//! Marriages that are recorded late, spouses whom papers alone name, and days that cannot be.
+//! Tests marriages that are recorded late, spouses who are only stated by documents, and impossible dates.
 
 use ErrorReason::{EventConflict, PersonInactive};
 use MaritalStatus::{DivorcedOrWidowed, Married};
@@ -65,11 +65,11 @@ fn marriage_can_be_recorded_after_a_death() {
     assert_eq!(doubts(&mut r, context(), marries(1, 2, "1985-10-10")), NONE);
     assert_eq!((status(&r, 1), status(&r, 2)), ((DivorcedOrWidowed, 0), (DivorcedOrWidowed, 0)));
     assert!(!applied(&run(&mut r, marries(2, 1, "1985-10-10"))).2, "recorded once");
-    // The same marriage to a name would bind her to somebody who cannot die.
+    // Recording the same marriage by name would leave her married to someone whose death can never be recorded.
     let by_name = || marries_unregistered(2, "Lê Văn Ông", "1985-10-10");
     assert_eq!(doubts(&mut r, context(), by_name()), [Doubt::EndedMarriage]);
     assert_eq!(doubts(&mut r, context(), marries(2, 3, "2026-06-12")), NONE, "a widow marries again");
-    // Both are dead when it is found.
+    // Both have died by the time the marriage is recorded.
     let mut r = couple();
     applied(&run(&mut r, dies(1, "2020-06-05")));
     applied(&run(&mut r, dies(2, "2021-06-05")));
@@ -88,7 +88,7 @@ fn spouse_who_was_only_named_can_be_registered_later() {
     assert_eq!(status(&r, 2), (DivorcedOrWidowed, 0));
 }
 
-/// People as an import brings them: papers name the spouses.
+/// People as an import creates them, with spouses stated by documents rather than linked.
 fn imported(man: RelatedPerson, woman: Option<RelatedPerson>) -> Register {
     let of = |name: &str, gender, id: &str, role: HouseholdRole, spouse: Option<RelatedPerson>| Person {
         personal_id: id.into(),
@@ -134,13 +134,13 @@ fn death_ends_an_imported_marriage_for_both() {
             let widowed = (DivorcedOrWidowed, 0);
             assert_eq!((status(&r, 1), status(&r, 2)), (widowed, widowed), "case {n}, {dead} dies");
             assert_eq!(status(&r, 3), (Married, 1), "case {n}: another marriage");
-            // A mistake is taken back whole.
+            // Annulling the death restores both records completely.
             applied(&run(&mut r, lives(dead)));
             let now = [record(&r, 1), record(&r, 2)].map(|person| Person { record_revision: 0, ..person });
             assert_eq!(now, before.map(|person| Person { record_revision: 0, ..person }), "case {n}, {dead}");
         }
     }
-    // She names another man.
+    // Her record states a different husband.
     let mut r = imported(numbered("001170000002"), Some(numbered("001070000009")));
     applied(&run(&mut r, dies(1, "2026-06-05")));
     assert_eq!(status(&r, 2), (Married, 1));
@@ -207,13 +207,13 @@ fn refusal_of_a_second_death_says_how_to_correct_the_day() {
     let outcome = run(&mut r, dies(1, "2026-06-04"));
     let Some(Outcome::Rejected(why)) = outcome.outcome else { panic!("refused") };
     assert!(why.detail.contains("patch physical_status"), "{}", why.detail);
-    // That way works, also after a marriage.
+    // The suggested patch works, even after a marriage.
     let status =
         PhysicalStatus { kind: PhysicalStatusKind::Deceased.into(), since: Some(date("2026-06-04")) };
     let right = Person { physical_status: Some(status), ..Person::default() };
     applied(&r.write(patch(Key::PersonUid(1), &["physical_status"], right, 0)));
     assert!(!applied(&run(&mut r, dies(1, "2026-06-04"))).2, "as if it had been recorded so");
-    // Logs of the first levels hold the words of their time.
+    // Earlier cluster versions must keep their original message.
     r.counters.level = CHANGES - 1;
     let Some(Outcome::Rejected(why)) = run(&mut r, dies(1, "2026-06-03")).outcome else { panic!("refused") };
     assert_eq!(why.detail, "the record says DECEASED already, since another day");
@@ -229,14 +229,14 @@ fn day_of_a_marriage_stays_when_an_earlier_client_replaces_the_record() {
     sent.phone_numbers = vec!["0901234567".into()];
     applied(&r.write(update(Key::PersonUid(1), sent, 0)));
     assert_eq!(record(&r, 1).relations[0].since, Some(date("1985-06-01")));
-    // It is not stored while a node may not know it.
+    // The date is not stored while some node may not support it.
     let mut r = couple();
     r.counters.level = CHANGES;
     applied(&run(&mut r, marries(1, 2, "1985-06-01")));
     assert_eq!(record(&r, 1).relations[0].since, None);
 }
 
-/// A clerk typed the wrong day, or leaves out what the first one knew.
+/// A clerk mistyped the date, or a second clerk sends a less precise one.
 #[test]
 fn marriage_recorded_again_has_its_day_corrected() {
     let days = |r: &Register, uid| record(r, uid).relations.iter().map(|it| it.since).collect::<Vec<_>>();
@@ -261,7 +261,7 @@ fn marriage_recorded_again_has_its_day_corrected() {
 
 /// Another officer sends the marriage again, after the divorce.
 #[test]
-fn marriage_that_ended_is_not_recorded_again_unasked() {
+fn resending_an_ended_marriage_needs_confirmation() {
     let divorces =
         || event(Life::Divorce(Divorce { one: key(1), other: key(2), on: Some(date("2026-06-05")) }));
     let mut r = couple();
@@ -271,7 +271,7 @@ fn marriage_that_ended_is_not_recorded_again_unasked() {
         assert_eq!(doubts(&mut r, context(), marries(2, 1, on)), [Doubt::EndedMarriage], "{on}");
     }
     assert_eq!(status(&r, 1), (DivorcedOrWidowed, 0));
-    // They marry again today, others may too, and a marriage that was taken back was none.
+    // No warning if they remarry today, if they marry others, or if the earlier marriage was annulled.
     let mut others = r.clone();
     assert_eq!(doubts(&mut others, context(), marries(2, 3, "2024-12-05")), NONE);
     assert_eq!(doubts(&mut r, context(), marries(1, 2, "2026-06-15")), NONE);

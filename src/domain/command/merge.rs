@@ -33,13 +33,13 @@ pub(super) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -
     in_use(people.get(duplicate), "duplicate")?;
     move_links(people, survivor, duplicate)?;
     let source = people.edit(duplicate);
-    let taken = std::mem::replace(source, emptied(source.clone(), survivor));
+    let taken = std::mem::replace(source, merged_record(source.clone(), survivor));
     take_numbers(people.edit(survivor), taken);
     Ok(())
 }
 
 /// The duplicate's record after the merge.
-fn emptied(mut person: Person, into: u64) -> Person {
+fn merged_record(mut person: Person, into: u64) -> Person {
     person.set_person_status(PersonStatus::Merged);
     person.merged_into = into;
     person.personal_id.clear();
@@ -80,8 +80,7 @@ fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64
         let other = people.take(*relative, "duplicate", "duplicate")?;
         let back = kind.backward().iter().copied().filter(|&back| has_link(other, back, duplicate));
         let back: Vec<_> = back.collect();
-        // A relative who already has the same link to the survivor loses the duplicate's; otherwise that link is
-        // redirected.
+        // Redirect the relative's link from the duplicate to the survivor, or drop it if the relative already has that link.
         for &back in &back {
             unlink(other, back, duplicate);
             if other_parent(other, back, survivor) {
@@ -115,8 +114,7 @@ fn other_parent(child: &Person, kind: RelationKind, parent: u64) -> bool {
     }
 }
 
-/// Gives the survivor a link of the duplicate. The link replaces a father or mother whom the survivor's record names in
-/// text.
+/// Gives the survivor one of the duplicate's links. The link replaces a father or mother who is only stated by a document.
 fn adopt_link<V: View>(
     people: &mut Drafts<'_, V>,
     survivor: u64,
@@ -138,7 +136,7 @@ fn adopt_link<V: View>(
         _ => {}
     }
     if kind == RelationKind::Spouse {
-        married(people.edit(survivor))?;
+        mark_married(people.edit(survivor))?;
     }
     let person = people.edit(survivor);
     if single {
@@ -148,7 +146,7 @@ fn adopt_link<V: View>(
     Ok(())
 }
 
-fn married(survivor: &mut Person) -> Result<(), Rejection> {
+fn mark_married(survivor: &mut Person) -> Result<(), Rejection> {
     if survivor.is_dead() {
         let detail = "the duplicate is married, and the record that stays says DECEASED";
         return Err(rejection(ErrorReason::EventConflict, "survivor", detail));
@@ -157,8 +155,8 @@ fn married(survivor: &mut Person) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Whether two relations mean the same spouse: the same link, the same text, or a text with a number of the linked
-/// person.
+/// Whether two relations refer to the same spouse: they are the same link or the same statement, or one states a personal id of
+/// the person that the other links to.
 fn same_spouse<V: View>(people: &Drafts<'_, V>, one: &RelatedPerson, other: &RelatedPerson) -> Step<V, bool> {
     let (link, stated) = match (is_link(one), is_link(other)) {
         (false, false) => return Ok(one == other),

@@ -1,4 +1,4 @@
-//! Decides writes: a pure function from a command and the state of the register to a [`Decision`].
+//! Decides commands: a pure function from a command and the state of the registry to a [`Decision`].
 //!
 //! ```text
 //!  View (rows)  Counters   Command
@@ -6,63 +6,75 @@
 //!        +------ decide ----+
 //!                  |
 //!    Decision { effects: rows to write, in order
-//!               reply:   stored under the request id, and returned to a repeated request
-//!               counters: their values afterwards }
+//!               reply:   stored under the request id, and returned again if the request is retried
+//!               counters: their new values }
 //! ```
 //!
-//! * A **write** adds a person, replaces a record or some of its fields, records a life event, merges two records,
-//!   takes one out of use, or changes a personal id, a credential or an account. It is atomic over all records that it
-//!   touches: the outcome is `Written` or `Rejected`.
-//! * A **write set** holds several. EACH decides the writes in order; each sees the effects of those before it, and a
-//!   rejected one does not stop the rest. ALL_OR_NOTHING gives all changes one revision and may name a person once. If
-//!   one write is rejected, nothing is written: that write returns its reason, the others BATCH_ABORTED.
-//! * **AllocateNode** and **RetireNode** assign and retire node ids. They change no record and use no revision. The
-//!   same holds for a **checkpoint** of a node's audit log, which may only grow, the **receipt key** of a node, and the
-//!   rows of access control: **policies**, **consents**, **guesses** and **calls**.
+//! * A **write** adds a person, replaces a record or some of its fields, records a life event, merges two records, deactivates a
+//!   record, or changes a personal id, a credential or an account. It is atomic across all records that it touches, and its
+//!   outcome is either `Written` or `Rejected`.
+//! * A **write set** contains several writes. With EACH, the writes are decided in order, each one sees the effects of the
+//!   previous ones, and a rejection does not stop the rest. With ALL_OR_NOTHING, all changes share one revision, and each person
+//!   may appear only once. If one write is rejected, nothing is written: that write reports its reason, and the others report
+//!   BATCH_ABORTED.
+//! * The **other commands** change no record and consume no revision. They allocate and retire node ids, store a checkpoint of a
+//!   node's append-only audit log, store a node's receipt key, or update access control: policies, consents, guess budgets and
+//!   call quotas.
 //!
-//! The command of an agency that authenticated with its certificate is `licensed`: it is rejected as a whole if the
-//! agency's policies do not permit one of its writes.
+//! A command is marked `licensed` if it comes from an agency that authenticated with its certificate. The whole command is
+//! rejected if the agency's policies do not permit one of its writes.
 //!
-//! The revision counts changes: the `record_revision` of a changed record is the counter after that change. Two changes
-//! of one person never share a revision; all people changed by one event or one all-or-nothing batch do. If the record
-//! already has the requested content, the reply says `changed: false` and no counter moves.
+//! The revision counts changes, and the `record_revision` of a changed record is the counter's value after that change. Two
+//! changes to one person never share a revision, but all people changed by one event or one all-or-nothing batch do. If the
+//! record already has the requested content, the reply has `changed: false` and no counter advances.
 //!
-//! A personal id that is removed from `personal_id` moves to `cancelled_personal_ids`, so that it still leads to the
-//! person. It cannot be removed from there (see [`aliases`]).
+//! A personal id that is removed from `personal_id` moves to `cancelled_personal_ids`, so that lookups by it still find the
+//! person. An update cannot remove it from that list (see [`aliases`]).
+//!
+//! # Terms
+//!
+//! * A **link** is a relation that the registry stores in the records of both people. A **stated** relation only repeats what a
+//!   document says about a relative, who may not be registered.
+//! * A **residence file** is the number that identifies a household.
+//! * A record is **in use** unless it has been deactivated or merged into another record.
+//! * A **plausibility warning** (`Doubt`) marks a write that is probably a mistake but may be correct.
+//! * The **writer** is the agency that sent the command.
 //!
 //! # Files
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
-//! | `mod.rs` | the interface, and the counters |
-//! | `set.rs` | several writes |
-//! | `write.rs` | one write: from its kind to the operation |
-//! | `create.rs`, `replace.rs`, `patch.rs` | a record added, replaced whole, or some of its fields by an update mask |
+//! | `mod.rs` | the interface and the counters |
+//! | `set.rs` | write sets |
+//! | `write.rs` | dispatches one write to its operation |
+//! | `create.rs`, `replace.rs`, `patch.rs` | add a record, replace it, or replace the fields in an update mask |
 //! | `birth.rs`, `death.rs`, `marriage.rs`, `residence.rs`, `correction.rs`, `adoption.rs` | life events |
-//! | `spouse.rs`, `household.rs` | the registered spouse, also of imported people; what an event means for the rest of a household |
-//! | `annul/` | annuls a death, a marriage or a merge; revives a personal id |
-//! | `merge.rs`, `status.rs` | two records of one person; a record taken out of use |
-//! | `numbers.rs`, `credential.rs`, `eid.rs` | personal ids that the registry generates, credentials, accounts |
-//! | `context.rs` | the context of a write, and its result |
-//! | `drafts.rs`, `finish.rs` | the records that a write changes; their checks and effects |
-//! | `links.rs`, `protected_fields.rs` | relations stored in both records; fields that callers may not write |
-//! | `checks.rs` | consistency rules between a changed record and the rest of the register |
-//! | `seen.rs` | refuses to replace a value that has changed since the sender saw it |
-//! | `doubt.rs`, `recorded.rs`, `identity.rs` | doubtful writes, which need confirmation; whether two records may be one person |
-//! | `aliases.rs` | the numbers, households and names that lead to a person |
+//! | `spouse.rs` | finds a person's registered spouse, including for imported records |
+//! | `household.rs` | updates the other members of a household after an event |
+//! | `annul/` | annuls a death, a marriage or a merge, and revives a personal id |
+//! | `merge.rs`, `status.rs` | merge duplicate records; deactivate or reactivate a record |
+//! | `numbers.rs`, `credential.rs`, `eid.rs` | generated personal ids, credentials, and electronic identity accounts |
+//! | `context.rs` | the context and the result of a write |
+//! | `drafts.rs`, `finish.rs` | working copies of the records that a write changes; their checks and effects |
+//! | `links.rs`, `protected_fields.rs` | links; fields that callers may not write |
+//! | `checks.rs` | consistency rules between a changed record and the rest of the registry |
+//! | `lost_update.rs` | rejects a write that would overwrite a value that changed after the sender read it |
+//! | `doubt.rs` | plausibility warnings |
+//! | `duplicates.rs`, `identity.rs` | detect records that may belong to the same person |
+//! | `aliases.rs` | the secondary indexes by number, household and name |
 //! | `node.rs` | node ids |
-//! | `policy.rs` | policies, consents, guesses and calls |
+//! | `policy.rs` | policies, consents, guess budgets and call quotas |
 //! | `checkpoint.rs` | checkpoints of the nodes' audit logs |
-//! | `receipt_key.rs` | the nodes' keys for signing receipts |
-//! | `recovery.rs` | a cluster that goes on with the register of an earlier one |
-//! | `overlay.rs` | a view with effects on top |
-//! | `nobody.rs`, `shared_key.rs` | for adding people in any order: an empty view, and which people may conflict |
+//! | `receipt_key.rs` | the keys with which nodes sign receipts |
+//! | `recovery.rs` | starts a cluster that continues the registry of an earlier one |
+//! | `overlay.rs` | a view with pending effects on top |
+//! | `empty_view.rs`, `shared_key.rs` | support for adding people in any order: an empty view, and which people may conflict |
 //!
 //! # Deliberately absent
 //!
-//! Deduplication: storage looks the request id up, and calls `decide` only for a new one. Compaction of the history: it
-//! follows from the tables, and storage does it without a decision. A clock: storage sets `Counters::time_ms` from the
-//! batch, and a decision only copies it.
+//! * Deduplication. Storage looks up the request id and calls `decide` only for a new one.
+//! * History compaction. It depends only on the tables, so storage performs it without a decision.
+//! * A clock. Storage sets `Counters::time_ms` from the batch, and a decision only copies it.
 
 mod adoption;
 mod aliases;
@@ -79,9 +91,11 @@ mod doubt;
 #[cfg(test)]
 mod doubt_tests;
 mod drafts;
+mod duplicates;
 #[cfg(test)]
 mod edition_tests;
 mod eid;
+mod empty_view;
 #[cfg(test)]
 mod event_tests;
 mod finish;
@@ -90,13 +104,13 @@ mod household;
 mod household_tests;
 mod identity;
 mod links;
+mod lost_update;
 mod marriage;
 #[cfg(test)]
 mod marriage_tests;
 mod merge;
 #[cfg(test)]
 mod model;
-mod nobody;
 mod node;
 mod numbers;
 mod overlay;
@@ -110,11 +124,9 @@ mod protected_fields;
 #[cfg(test)]
 mod random_events;
 mod receipt_key;
-mod recorded;
 mod recovery;
 mod replace;
 mod residence;
-mod seen;
 mod set;
 mod shared_key;
 mod spouse;
@@ -135,8 +147,8 @@ pub use aliases::{Alias, aliases_of, leads_to};
 pub use annul::is_annulment;
 use context::{CommandContext, Origin};
 pub use dancu_proto::error::doubt_text;
+pub use empty_view::Nobody;
 pub use identity::may_be_one;
-pub use nobody::Nobody;
 pub use numbers::entropy_bytes;
 pub use overlay::{Layer, Overlay};
 pub use recovery::SKIPPED_UIDS;
@@ -151,8 +163,8 @@ use dancu_proto::store::{
 
 use super::policy::{Licence, Policies, PolicyKey};
 
-/// Read access to the register for `decide`. Every method reads from one consistent state. An error is a fault of this
-/// machine, and ends the decision.
+/// Read access to the registry for `decide`. All methods read from one consistent state. An error is a local fault and aborts
+/// the decision.
 pub trait View {
     /// Why a row could not be read.
     type Error: std::error::Error;
@@ -169,9 +181,9 @@ pub trait View {
     fn holders(&self, alias: &Alias, limit: usize) -> Result<Vec<u64>, Self::Error>;
     /// The row of a node id, if it was assigned.
     fn node(&self, id: u64) -> Result<Option<NodeRow>, Self::Error>;
-    /// The member with this name; none if it has left.
+    /// The id of the member with this name, or `None` if no current member has it.
     fn live_node_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
-    /// The last checkpoint of a node's audit log and its key.
+    /// The latest checkpoint of a node's audit log, with its signing key.
     fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, Self::Error>;
     /// A row of the policy table.
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, Self::Error>;
@@ -181,7 +193,7 @@ pub trait View {
     fn receipt_keys(&self, node_id: u64) -> Result<Option<ReceiptKeysRow>, Self::Error>;
 }
 
-/// The replicated counters. All are 0 in a fresh register; the first uid and the first node id are 1.
+/// The replicated counters. All are 0 in a fresh registry; the first uid and the first node id are 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// The revision of the last change: the number of changes so far.
@@ -190,11 +202,11 @@ pub struct Counters {
     pub next_person_uid: u64,
     /// The id of the next node; 0 counts as 1.
     pub next_node_id: u64,
-    /// The time of the batch being applied, in milliseconds since 1970. It never goes back.
+    /// The timestamp of the batch being applied, in milliseconds since 1970. It never decreases.
     pub time_ms: u64,
-    /// The number of people in the register.
+    /// The number of people in the registry.
     pub persons: u64,
-    /// The [level](super::level) of the cluster, which determines the rules. Storage sets it from the batch; it never falls.
+    /// The [cluster version](super::level), which determines the rules. Storage sets it from the batch. It never decreases.
     pub level: u32,
 }
 
@@ -208,7 +220,7 @@ pub enum Effect {
         /// The version that it replaces.
         previous: Option<Arc<PersonRow>>,
     },
-    /// Writes the alias of a personal id.
+    /// Writes the index row of a personal id.
     PutPersonalId {
         number: String,
         /// Its holder.
@@ -270,17 +282,17 @@ pub struct Decision {
     pub counters: Counters,
 }
 
-/// Decides a command. Equal rows, counters and commands give the same decision on every node. A malformed command is
-/// rejected; the only errors are those of the view.
+/// Decides a command. The same rows, counters and command produce the same decision on every node. A malformed command is
+/// rejected. An error is returned only if the view fails.
 pub fn decide<V: View>(view: &V, counters: Counters, command: &Command) -> Result<Decision, V::Error> {
-    let known = annul::as_known(command, counters.level);
+    let known = annul::as_decoded_by_oldest_build(command, counters.level);
     let command = known.as_ref();
     let mut context = command.context.as_ref().map(Cow::Borrowed).unwrap_or_default();
     if counters.level == 0 && !context.confirmed.is_empty() {
-        // Builds that do not know doubts store no confirmations with a version.
+        // Builds that predate plausibility warnings do not store confirmations with a version.
         context.to_mut().confirmed.clear();
     }
-    match decided(view, counters, command, &context) {
+    match try_decide(view, counters, command, &context) {
         Ok(decision) => Ok(decision),
         Err(Stop::Rejected(rejection)) => {
             Ok(decision(Vec::new(), reply::Reply::Rejected(rejection), counters))
@@ -289,8 +301,8 @@ pub fn decide<V: View>(view: &V, counters: Counters, command: &Command) -> Resul
     }
 }
 
-/// Decides on adding a person, by a writer without limits and with a valid context. The decision is that on a command which adds
-/// the person and accepts existing ones, but the record is not copied: this is for people by the million.
+/// Decides whether to add a person on behalf of an unrestricted writer whose context is already validated. This is equivalent to
+/// a `CreatePerson` with `accept_existing`, but avoids copying the record, which matters when adding millions of people.
 pub fn add<V: View>(
     view: &V,
     counters: Counters,
@@ -306,7 +318,7 @@ pub fn add<V: View>(
     }
 }
 
-fn decided<V: View>(
+fn try_decide<V: View>(
     view: &V,
     counters: Counters,
     command: &Command,
@@ -314,7 +326,7 @@ fn decided<V: View>(
 ) -> Step<V, Decision> {
     let is_known = |op: &&Op| counters.level > 0 || !matches!(op, Op::LiftGuesses(_) | Op::ApplyPolicies(_));
     let Some(op) = command.op.as_ref().filter(is_known) else {
-        // Also the reply of a build that does not know the operation.
+        // This matches the reply of a build that does not know the operation.
         return Stop::rejected(ErrorReason::FieldInvalid, "op", "a command must say what to do");
     };
     let licence = policy::licence(view, counters, context, command.licensed)?;
@@ -344,7 +356,7 @@ fn decided<V: View>(
     }
 }
 
-/// Why a decision ended early: a rejection, which is a decision, or a fault of the view.
+/// Why a decision ended early: a rejection, which becomes the reply, or a failed read of the view.
 enum Stop<E> {
     Rejected(Rejection),
     View(E),
@@ -369,7 +381,7 @@ fn decision(effects: Vec<Effect>, reply: reply::Reply, counters: Counters) -> De
     Decision { effects, reply: Reply { reply: Some(reply), revision: counters.revision }, counters }
 }
 
-/// The uid in a row; 0 in a row without a person, which storage never holds.
+/// The uid in a row. Returns 0 for a row without a person, which storage never contains.
 fn uid_of(row: &PersonRow) -> u64 {
     row.person.as_ref().map_or(0, |person| person.uid)
 }

@@ -1,4 +1,4 @@
-//! An in-memory register: the rows that effects write, and the invariants that must hold after every command.
+//! An in-memory registry for tests. It applies effects and checks the invariants after every command.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -16,7 +16,7 @@ use super::recovery::SKIPPED_UIDS;
 use super::{Alias, Counters, Decision, Effect, View, aliases_of, decide, revision_of, uid_of};
 use crate::policy::{Policies, PolicyKey};
 
-/// The tables and counters of a register.
+/// The tables and counters of a registry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Register {
     pub(super) persons: BTreeMap<u64, Arc<PersonRow>>,
@@ -83,7 +83,7 @@ impl Register {
         self.run_as(Command { context: Some(context()), op: Some(op), ..Command::default() })
     }
 
-    /// The same for a whole command.
+    /// Like [`Self::run`], for a complete command.
     pub(super) fn run_as(&mut self, command: Command) -> Reply {
         self.counters.time_ms += 1;
         let Ok(decision) = decide(self, self.counters, &command);
@@ -158,8 +158,8 @@ impl Register {
         assert!(unused.is_multiple_of(SKIPPED_UIDS), "only a new cluster skips uids");
     }
 
-    /// Exactly the identifiers of the records lead to them. A personal id never changes its holder and never comes
-    /// back.
+    /// Checks that the indexes contain exactly the identifiers in the records, that a personal id never changes its holder, and
+    /// that a cancelled id never becomes active again.
     fn check_aliases(&self, before: &Self) {
         let mut personal_ids = BTreeMap::new();
         let mut holders = BTreeSet::new();
@@ -183,7 +183,7 @@ impl Register {
         }
     }
 
-    /// A record's revision rises with each version, equals the counter, and stays while the record does not change.
+    /// Checks that a record's revision increases with each version, matches the counter, and changes only when the record does.
     fn check_revisions(&self, before: &Self) {
         let mut newest = before.counters.revision;
         for (uid, row) in &self.persons {
@@ -203,7 +203,7 @@ impl Register {
                 newest = newest.max(revision_of(row));
             }
         }
-        // A cluster that goes on with the register of an earlier one begins with a higher revision.
+        // A cluster that continues the registry of an earlier one starts at a higher revision.
         let begins =
             before.policy_rows.get(&PolicyKey::Recovery) != self.policy_rows.get(&PolicyKey::Recovery);
         assert!(newest == self.counters.revision || begins, "the counter is the newest record's revision");

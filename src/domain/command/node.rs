@@ -1,7 +1,7 @@
-//! Node ids: assigned from a replicated counter, so that no id is ever used by two nodes.
+//! Allocates node ids from a replicated counter, so that no two nodes ever have the same id.
 //!
-//! A node's row stays when the node leaves: its id is never reused, its name is free again. These commands come from
-//! the cluster itself, so their context may lack an agency and is not checked.
+//! When a node leaves, its row remains. Its id is never reused, but its name becomes available again. These commands come from
+//! the cluster itself, so their context may lack an agency and is not validated.
 
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::reply::Reply;

@@ -1,12 +1,12 @@
 //! Generates and cancels personal ids.
 //!
 //! ```text
-//! SHA-256( entropy of the command | position of the write | try ) -> 000001..=999999 -> free? -> the number
+//! SHA-256( entropy of the command | position of the write | attempt ) -> 000001..=999999 -> unused? -> the number
 //! ```
 //!
-//! Every node that decides the command tries the same numbers in the same order, and takes the first that was never
-//! assigned. If nearly all numbers of a place, gender and year are used, a linear search from the last try finds a free
-//! one nearby.
+//! Every node that decides the command tries the same numbers in the same order, and takes the first one that has never been
+//! assigned. If all random attempts fail because nearly all numbers for a place, gender and year are taken, a linear search from
+//! one more random position looks for a free number nearby.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::event::Event as Life;
@@ -26,14 +26,14 @@ use crate::policy::KEY_BYTES;
 
 /// Bytes of entropy in a command that generates numbers.
 const ENTROPY_BYTES: usize = 16;
-/// Random tries before the linear search.
-const TRIES: u32 = 32;
+/// The number of random attempts before the linear search.
+const RANDOM_ATTEMPTS: u32 = 32;
 /// Length of the linear search.
-const SEARCH: u32 = 10_000;
-/// How many numbers a place, gender and year have: the last six digits are never all zero.
+const SEARCH_LENGTH: u32 = 10_000;
+/// The number of ids for one place, gender and year. The last six digits are never all zero.
 const NUMBERS: u32 = 999_999;
 
-/// The number of random bytes that the leader must add to a command: for numbers, or for the keys of tokens.
+/// The number of random bytes that the leader must add to a command, to generate personal ids or token keys.
 pub fn entropy_bytes(command: &Command) -> usize {
     let makes = |write: &Write| match &write.write {
         Some(Kind::AssignPersonalId(_)) => true,
@@ -59,7 +59,7 @@ pub(super) fn assign<V: View>(people: &mut Drafts<'_, V>, assign: &AssignPersona
         return Stop::rejected(ErrorReason::EventConflict, "replace", detail);
     }
     let new = assign.new_personal_id.clone().unwrap_or_default();
-    give(people, uid, &new, "new_personal_id")
+    generate(people, uid, &new, "new_personal_id")
 }
 
 /// Cancels an active personal id.
@@ -74,11 +74,11 @@ pub(super) fn cancel<V: View>(people: &mut Drafts<'_, V>, cancel: &CancelPersona
     let person = people.edit(uid);
     let before = person.clone();
     person.personal_id.clear();
-    Ok(aliases::keep_past(&before, person)?)
+    Ok(aliases::keep_cancelled_ids(&before, person)?)
 }
 
-/// Generates a number for a drafted person. An active one is cancelled.
-pub(super) fn give<V: View>(
+/// Generates a personal id for a drafted person, and cancels the active one if there is one.
+pub(super) fn generate<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     new: &NewPersonalId,
@@ -93,7 +93,7 @@ pub(super) fn give<V: View>(
     let start = identifier::start(&new.place_code, person.gender(), year)
         .map_err(|detail| rejection(ErrorReason::EventConflict, field, detail))?;
     let origin = people.stamp.origin;
-    let number = free(
+    let number = find_unused_id(
         people.view,
         &start,
         Randomness { entropy: origin.entropy, position: people.stamp.position },
@@ -103,10 +103,10 @@ pub(super) fn give<V: View>(
     let before = person.clone();
     person.personal_id.clone_from(&number);
     people.new_personal_id = number;
-    Ok(aliases::keep_past(&before, people.edit(uid))?)
+    Ok(aliases::keep_cancelled_ids(&before, people.edit(uid))?)
 }
 
-/// The seed of the tries of one write.
+/// The seed for one write's attempts.
 #[derive(Clone, Copy)]
 struct Randomness<'a> {
     entropy: &'a [u8],
@@ -126,14 +126,14 @@ impl Randomness<'_> {
     }
 }
 
-/// The first number that was never assigned.
-fn free<V: View>(view: &V, start: &str, random: Randomness<'_>, field: &str) -> Step<V, String> {
+/// Finds the first candidate that has never been assigned.
+fn find_unused_id<V: View>(view: &V, start: &str, random: Randomness<'_>, field: &str) -> Step<V, String> {
     if random.entropy.len() != ENTROPY_BYTES {
         return Err(no_entropy().into());
     }
-    let last = random.digits(TRIES);
-    let tries = (0..TRIES).map(|attempt| random.digits(attempt));
-    let search = (0..SEARCH).map(|step| (last - 1 + step) % NUMBERS + 1);
+    let last = random.digits(RANDOM_ATTEMPTS);
+    let tries = (0..RANDOM_ATTEMPTS).map(|attempt| random.digits(attempt));
+    let search = (0..SEARCH_LENGTH).map(|step| (last - 1 + step) % NUMBERS + 1);
     for digits in tries.chain(search) {
         let number = format!("{start}{digits:06}");
         if view.personal_id(&number).map_err(Stop::View)?.is_none() {
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
     use crate::policy::{Policies, PolicyKey};
 
-    /// A register in which every number is taken.
+    /// A registry in which every number is taken.
     struct Full(Register);
 
     impl View for Full {

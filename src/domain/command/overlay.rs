@@ -1,8 +1,7 @@
-//! A view with pending effects: the register as it will be once they are written.
+//! A view with pending effects on top. It shows the registry as it will be once those effects are written.
 //!
-//! In a write set, it shows each write the effects of those before it. Storage uses one while it gathers the effects of
-//! a log entry into a single batch of rows. A leader stacks several: a [`Layer`] for each entry that is not applied
-//! yet.
+//! A write set uses an overlay so that each write sees the effects of the previous ones. Storage uses one while it collects the
+//! effects of a log entry into a single batch of rows. The leader stacks one [`Layer`] for each entry that is not yet applied.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -14,7 +13,7 @@ use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyR
 use super::{Alias, Effect, View, revision_of, uid_of};
 use crate::policy::{Policies, PolicyKey};
 
-/// Rows by key, unordered. The hasher is not randomised, because the domain must be deterministic.
+/// Rows by key, unordered. The hasher is not randomized, because the domain must be deterministic.
 type ByKey<K, V> = HashMap<K, V, BuildHasherDefault<DefaultHasher>>;
 
 /// A [`View`] of a base and the effects applied since.
@@ -68,8 +67,8 @@ impl<'a, V: View> Overlay<'a, V> {
         Self::over(base, Vec::new())
     }
 
-    /// An overlay over a base and earlier layers, oldest first. The base may already contain some of their effects, and
-    /// must contain their policies.
+    /// An overlay over a base and earlier layers, oldest first. The base may already contain some of the layers' effects, and it
+    /// must already contain their policies.
     pub fn over(base: &'a V, below: Vec<&'a Layer>) -> Self {
         Self { base, below, top: Layer::default(), policies: base.policies() }
     }
@@ -79,7 +78,7 @@ impl<'a, V: View> Overlay<'a, V> {
         self.absorb(effects.to_vec());
     }
 
-    /// The same, taking ownership of the effects.
+    /// Like [`Self::apply`], but takes ownership of the effects.
     pub fn absorb(&mut self, effects: Vec<Effect>) {
         for effect in &effects {
             if let Effect::PutPolicy { key, row } = effect
@@ -96,7 +95,7 @@ impl<'a, V: View> Overlay<'a, V> {
         self.top
     }
 
-    /// Newest first.
+    /// The layers, newest first.
     fn layers(&self) -> impl Iterator<Item = &Layer> {
         std::iter::once(&self.top).chain(self.below.iter().rev().copied())
     }
@@ -179,8 +178,8 @@ impl<V: View> View for Overlay<'_, V> {
             Cow::Owned(both)
         });
         let Holders { added, removed } = changed.as_ref();
-        // A node that catches up collects thousands of people in one overlay, and they may share a name. Only the first
-        // holders of each part are read.
+        // A node that is catching up collects thousands of people in one overlay, and they may share a name. So read only the
+        // first `limit` holders from the base and from the layers.
         let base = self.base.holders(alias, limit.saturating_add(removed.len()))?;
         let kept = base.into_iter().filter(|uid| !removed.contains(uid)).take(limit);
         let first: BTreeSet<u64> = kept.chain(added.iter().copied().take(limit)).collect();

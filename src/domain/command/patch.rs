@@ -1,4 +1,5 @@
-//! The paths of an update mask, and the field that each copies from the patch to the record: see `kept` in proto/dancu/options.proto.
+//! Update masks: which paths callers may write, and how each is copied from the patch to the record. Fields marked `kept` (see
+//! proto/dancu/options.proto) cannot be patched.
 //!
 //! A path replaces its whole field: lists are replaced, not extended, and a message that is missing from the patch is
 //! removed from the record. A name may also be patched by its parts.
@@ -9,8 +10,8 @@ use dancu_proto::registry::{Person, PersonName};
 /// The parts of a name.
 const PARTS: [&str; 3] = ["birth_name.family", "birth_name.middle", "birth_name.given"];
 
-/// The fields of `Person` except those maintained by the registry or by other operations. The path of relations covers those
-/// stated by papers; links stay.
+/// The fields of `Person`, except those maintained by the registry or by other operations. The `relations` path covers only
+/// relations stated by documents; links are preserved.
 fn fields() -> impl Iterator<Item = &'static Field> {
     Person::MESSAGE.fields.iter().filter(|field| !field.is_kept)
 }
@@ -30,7 +31,7 @@ pub(super) fn apply(to: &mut Person, from: &Person, paths: &[String]) {
     paths.iter().for_each(|path| copy(path, to, from));
 }
 
-/// Copies what is at a path.
+/// Copies the field at a path.
 pub(super) fn copy(path: &str, to: &mut Person, from: &Person) {
     match path {
         "birth_name.family" => part(to).family = read_part(from).family,

@@ -1,4 +1,4 @@
-//! Commands on access control: policies, consents and budgets.
+//! Access control commands, which change policies, consents, guess budgets and call quotas.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use super::{Counters, Decision, Effect, Step, Stop, View, decision};
 use crate::level::CHANGES;
 use crate::policy::{Licence, PolicyKey, budget, change, check};
 
-/// Puts an agency, a procedure or a policy.
+/// Creates or replaces an agency, a procedure, a policy or a change feed, or deletes a change feed.
 pub(super) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> Step<V, Decision> {
     let knows_feeds = at.counters.level >= CHANGES;
     let (key, row) = match &put.item {
@@ -43,7 +43,7 @@ pub(super) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> S
     replace(at, rows)
 }
 
-/// Puts and deletes several, atomically.
+/// Applies several changes and deletions atomically.
 pub(super) fn apply<V: View>(at: &CommandContext<'_, V>, asked: &ApplyPoliciesRequest) -> Step<V, Decision> {
     let policies = at.view.policies();
     replace(at, change::with_token_keys(&policies, change::all(&policies, asked)?, at.origin.entropy)?)
@@ -61,7 +61,7 @@ pub(super) fn suspend<V: View>(
     replace(at, [(PolicyKey::Agency(asked.agency_id.clone()), Row::Agency(agency))])
 }
 
-/// How an agency that is unknown is refused: one that an operator names, and one whose budgets a command concerns.
+/// The rejection for an unknown agency: `NAMED` if an operator specified it, `CHARGED` if the command charges its budgets.
 const NAMED: (ErrorReason, &str) = (ErrorReason::FieldInvalid, "agency_id");
 const CHARGED: (ErrorReason, &str) = (ErrorReason::AgencyUnknown, "context.agency_id");
 
@@ -90,7 +90,7 @@ fn replace<V: View>(
     Ok(decision(effects, Reply::PolicyChanged(changed), at.counters))
 }
 
-/// The licence of a command's agency. A caller that did not authenticate as an agency may do everything.
+/// The permissions of a command's agency. A caller that did not authenticate as an agency is unrestricted.
 pub(super) fn licence<V: View>(
     view: &V,
     counters: Counters,
@@ -106,7 +106,7 @@ pub(super) fn licence<V: View>(
     };
     let policies = view.policies();
     let licence = policies.licence(&context.agency_id, context, |_| named, counters.time_ms)?;
-    // Up to level 1 all builds decide alike, also those that know no kinds of papers.
+    // In cluster versions 0 and 1, all builds must decide identically, including those without permissions by document type.
     Ok(if counters.level < CHANGES { licence.of_all_papers() } else { licence })
 }
 
@@ -131,7 +131,7 @@ pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
     let granted_at_ms = if at.counters.level >= CHANGES { at.counters.time_ms } else { 0 };
     let record = ConsentRecord { person_uid, granted_by, withdrawn_at_ms: 0, granted_at_ms, ..asked.clone() };
     match consent(at.view, &record.consent_id)? {
-        None => Ok(decision(both(&record), Reply::Consent(record), at.counters)),
+        None => Ok(decision(consent_effects(&record), Reply::Consent(record), at.counters)),
         Some(there) if ConsentRecord { withdrawn_at_ms: 0, granted_at_ms, ..there.clone() } == record => {
             Ok(decision(Vec::new(), Reply::Consent(there), at.counters))
         }
@@ -142,7 +142,7 @@ pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
     }
 }
 
-/// Ends a consent.
+/// Withdraws a consent.
 pub(super) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V, Decision> {
     let unknown = || {
         let detail = "there is no such consent that this agency may see";
@@ -160,11 +160,11 @@ pub(super) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V,
         return Ok(decision(Vec::new(), Reply::Consent(there), at.counters));
     }
     let record = ConsentRecord { withdrawn_at_ms: at.counters.time_ms.max(1), ..there };
-    Ok(decision(both(&record), Reply::Consent(record), at.counters))
+    Ok(decision(consent_effects(&record), Reply::Consent(record), at.counters))
 }
 
-/// Both rows of a consent: by its id, and by its person.
-fn both(record: &ConsentRecord) -> Vec<Effect> {
+/// The effects that write both rows of a consent: one keyed by its id, and one keyed by its person.
+fn consent_effects(record: &ConsentRecord) -> Vec<Effect> {
     let row = PolicyRow { row: Some(Row::Consent(record.clone())) };
     let id = &record.consent_id;
     [PolicyKey::Consent(id.clone()), PolicyKey::ConsentOf(record.person_uid, id.clone())]
@@ -172,7 +172,7 @@ fn both(record: &ConsentRecord) -> Vec<Effect> {
         .to_vec()
 }
 
-/// Counts wrong claims.
+/// Charges failed verification attempts to an agency's guess budgets.
 pub(super) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses) -> Step<V, Decision> {
     let agency = agency(at, &at.origin.context.agency_id, CHARGED)?;
     let most = budget::guesses_of(&agency);
@@ -204,8 +204,8 @@ fn guesses<V: View>(at: &CommandContext<'_, V>, key: &PolicyKey) -> Step<V, Opti
     }))
 }
 
-/// Resets the wrong claims of an agency about a person. An unknown person has none, and the reply is the same, so an
-/// operator does not learn whether the person exists.
+/// Resets an agency's guess budget for a person. An unknown person gets the same reply as a person without failed attempts, so
+/// that the operator does not learn whether the person exists.
 pub(super) fn lift<V: View>(at: &CommandContext<'_, V>, asked: &LiftGuessesRequest) -> Step<V, Decision> {
     check::lift(asked)?;
     let agency = agency(at, &asked.agency_id, NAMED)?;

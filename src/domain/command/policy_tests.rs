@@ -1,4 +1,4 @@
-//! Policies, consents and budgets as commands, and the writes that a licence permits.
+//! Tests the commands for policies, consents and budgets, and the authorization of writes.
 
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
@@ -55,7 +55,7 @@ fn lives(person: Person, province: &str) -> Person {
     Person { permanent_residence: Some(permanent_residence), ..person }
 }
 
-/// A register with one person in each of two provinces, and the agency with a policy.
+/// A registry with one person in each of two provinces, and the agency with a policy.
 fn register(operations: &[Operation], write: &[PersonField], agency: Agency) -> Register {
     let mut register = Register::default();
     register.write(create(lives(plain_person("Lan", A), "79")));
@@ -106,9 +106,9 @@ fn licence_limits_writes() {
     assert!(register.persons[&2].person.as_ref().is_some_and(|person| person.phone_numbers.is_empty()));
 }
 
-/// The licence to record deaths includes their annulment; cards need a licence of their own.
+/// Permission to record deaths includes annulling them. Reinstating cards needs a separate permission.
 #[test]
-fn a_mistake_is_taken_back_by_who_may_make_it() {
+fn permission_for_an_event_includes_its_annulment() {
     let person = || Some(PersonKey { key: Some(Key::PersonUid(1)) });
     let day = Some(PartialDate { year: 2020, month: 1, day: 1 });
     let write = |life| {
@@ -130,10 +130,10 @@ fn a_mistake_is_taken_back_by_who_may_make_it() {
     assert_eq!(licensed(&mut register, lives(Vec::new())), "OPERATION_NOT_PERMITTED ");
 }
 
-/// The licence for a name covers its parts. Sources, which are no readable field, need the licence to replace whole
-/// records.
+/// Permission to write a name covers its parts. Provenance is not a readable field, so writing it needs permission to replace
+/// whole records.
 #[test]
-fn no_path_of_a_mask_passes_by_default() {
+fn every_mask_path_is_denied_by_default() {
     let mut register = register(&[Operation::Patch], &[], agency());
     for path in super::patch::paths() {
         let refusal =
@@ -143,7 +143,7 @@ fn no_path_of_a_mask_passes_by_default() {
     }
 }
 
-/// A card number leads to its holder, and a writer who may not name the holder does not learn that.
+/// A card number identifies its holder. A writer who may not access the holder must not learn that the number exists.
 #[test]
 fn a_province_changes_the_credentials_of_its_own_people() {
     let card = |number: &str| Credential {
@@ -192,7 +192,7 @@ fn new_record_cannot_contain_credentials_that_its_writer_may_not_issue() {
 
 /// Otherwise repeated attempts to create a record would reveal its content.
 #[test]
-fn a_record_that_is_there_is_accepted_from_who_may_know_it() {
+fn existing_record_is_matched_only_for_writers_who_may_know_it() {
     let mut register = register(&[Operation::Create], &[], agency());
     let lan = lives(plain_person("Lan", A), "79");
     let again = |person: &Person| Op::Write(import(person.clone()));
@@ -208,7 +208,7 @@ fn a_record_that_is_there_is_accepted_from_who_may_know_it() {
     };
     assert_eq!(asks(&mut register, "OTHER", import(lan.clone())), ErrorReason::IdentifierTaken);
 
-    // Whoever changed one field does not know the others.
+    // An agency that changed one field does not thereby know the others.
     register.counters.level = HIGHEST;
     let called = Person { phone_numbers: vec!["0900000000".into()], ..lan };
     let calls = patch(Key::PersonUid(1), &["phone_numbers"], called.clone(), 0);
@@ -226,7 +226,7 @@ fn a_record_that_is_there_is_accepted_from_who_may_know_it() {
 
 /// For people elsewhere, a reply reveals neither uid nor number.
 #[test]
-fn a_write_tells_a_province_of_its_own_people_alone() {
+fn reply_reveals_only_people_in_the_writers_provinces() {
     let scoped = Agency { provinces: vec!["79".into()], ..agency() };
     let mut register = register(&[Operation::Death, Operation::Patch], &[PersonField::PhoneNumbers], scoped);
     let uid = |uid| Some(PersonKey { key: Some(Key::PersonUid(uid)) });
@@ -348,9 +348,9 @@ fn consent_is_recorded_once_and_withdrawn_for_good() {
     assert_ne!(kept(&register).withdrawn_at_ms, 0);
 }
 
-/// A doubt reveals that a person is registered.
+/// A plausibility warning would reveal that the person is registered.
 #[test]
-fn a_province_is_not_asked_about_people_elsewhere() {
+fn people_in_other_provinces_raise_no_warning() {
     let scoped = Agency { provinces: vec!["79".into()], ..agency() };
     let mut register = register(&[Operation::Create], &[], scoped);
     register.counters.level = HIGHEST;
@@ -430,7 +430,7 @@ fn operator_resets_the_wrong_claims_of_an_agency() {
     assert_eq!([charge(&mut register, &[12]), charge(&mut register, &[10])], [(true, 0); 2]);
     assert_eq!(lift(&mut register, &id, lan(), ""), Err("because".into()));
     assert_eq!(lift(&mut register, "OTHER", lan(), "typing errors"), Err("agency_id".into()));
-    // An unknown person gives the same reply as one without wrong claims.
+    // An unknown person gets the same reply as one without failed verification attempts.
     let nobody = Key::PersonalId("001090000009".into());
     assert_eq!(lift(&mut register, &id, nobody, "typing errors"), Ok((0, false)));
     assert_eq!(lift(&mut register, &id, lan(), "typing errors"), Ok((1, true)));
@@ -520,7 +520,7 @@ fn tokens_last_as_long_as_the_licence() {
     assert_eq!(licensed(&mut register, by("person_1")), "PERSON_NOT_FOUND key");
     assert_eq!(licensed(&mut register, Op::Write(phone(1))), "ATTRIBUTE_NOT_PERMITTED key");
 
-    // A policy that was changed by mistake costs no token.
+    // A mistaken policy change does not invalidate tokens permanently.
     with_entropy(&mut register, 3, put(Item::Policy(policy(&[Operation::Patch], phones))));
     assert_eq!(licensed(&mut register, by(&first)), "PERSON_NOT_FOUND key");
     assert_eq!(
@@ -530,7 +530,7 @@ fn tokens_last_as_long_as_the_licence() {
     with_entropy(&mut register, 4, gives());
     assert_eq!(token(&register, 1), first);
 
-    // The end of the licence does.
+    // Removing all of the agency's policies does.
     let licence = |policies| ApplyPoliciesRequest {
         agencies: vec![Agency { policies, ..agency() }],
         ..ApplyPoliciesRequest::default()

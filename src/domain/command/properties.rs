@@ -1,8 +1,8 @@
-//! Random commands against the in-memory register, whose invariants `model.rs` checks after each, and against a second,
-//! independent statement of the rules.
+//! Property tests that run random commands against the in-memory registry. `model.rs` checks the invariants after each command,
+//! and the outcomes are compared with an independent implementation of the rules.
 //!
-//! A failed property prints the command that repeats it, with its seed: `PROPTEST_RNG_SEED=<seed> cargo test
-//! --lib command::properties`. Drafts print only their uid, in tests too.
+//! A failed property test prints the command and the seed that reproduce it: `PROPTEST_RNG_SEED=<seed> cargo test --lib
+//! command::properties`. `Debug` prints only the uid of a record, even in tests.
 
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
@@ -56,8 +56,8 @@ fn any_write() -> impl Strategy<Value = Write> {
     prop_oneof![
         2 => any_person().prop_map(create),
         1 => any_person().prop_map(import),
-        2 => (any_key(), any_person(), expected()).prop_map(|(k, p, e)| update(way(k), p, e)),
-        4 => (any_key(), paths, any_person(), expected()).prop_map(|(k, m, p, e)| patch(way(k), &m, p, e)),
+        2 => (any_key(), any_person(), expected()).prop_map(|(k, p, e)| update(inner_key(k), p, e)),
+        4 => (any_key(), paths, any_person(), expected()).prop_map(|(k, m, p, e)| patch(inner_key(k), &m, p, e)),
     ]
 }
 
@@ -158,12 +158,12 @@ proptest! {
     }
 }
 
-fn way(key: PersonKey) -> Key {
+fn inner_key(key: PersonKey) -> Key {
     key.key.expect("every key made here has a way")
 }
 
-/// An independent statement of the rules that shares only `validate` with the tested code: the uid that a write
-/// returns, or `None` if it must be rejected.
+/// An independent implementation of the rules, which shares only `validate` with the code under test. Returns the uid that a
+/// write must return, or `None` if the write must be rejected.
 fn expectation(register: &Register, write: &Write) -> Option<u64> {
     validate::write(write).ok()?;
     let holder = |number: &String| register.personal_ids.get(number).cloned();

@@ -1,7 +1,7 @@
 //! Protects the fields that the registry maintains when a caller replaces a record.
 //!
-//! Each has an operation of its own, so an update or a patch leaves it unchanged: a request may omit the field, or must
-//! state its current value.
+//! Each of these fields has its own operation, so an update or a patch cannot change it. The request must either omit the field
+//! or repeat its current value.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{
@@ -10,7 +10,7 @@ use dancu_proto::registry::{
 
 use super::links::is_link;
 
-/// Copies the protected fields from `before` into `after`, the record that the caller wants.
+/// Copies the protected fields from `before` into `after`, the record that the caller sent.
 pub(super) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection> {
     after.uid = before.uid;
     after.record_revision = before.record_revision;
@@ -36,7 +36,7 @@ pub(super) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection>
         return refuse("eid_account");
     }
     keep_links(before, after)?;
-    state_status(Some(before), after)
+    default_physical_status(Some(before), after)
 }
 
 fn keep_links(before: &Person, after: &mut Person) -> Result<(), Rejection> {
@@ -50,7 +50,7 @@ fn keep_links(before: &Person, after: &mut Person) -> Result<(), Rejection> {
         person.relations.iter().filter(|relation| !is_link(relation)).cloned().collect()
     };
     let (held, stated) = (links(before), links(after));
-    // The day of a marriage is the registry's too, and clients of earlier versions do not send it back.
+    // The registry also maintains the marriage date, which older clients do not send back.
     let ends = |links: &[RelatedPerson]| -> Vec<RelatedPerson> {
         links.iter().map(|link| RelatedPerson { since: None, ..link.clone() }).collect()
     };
@@ -77,7 +77,7 @@ fn in_use(status: PersonStatus) -> PersonStatus {
     if status == PersonStatus::Unspecified { PersonStatus::Active } else { status }
 }
 
-/// The record without the protected fields: equal in two imports of one person.
+/// The caller-supplied content of a record, without the protected fields. It is equal for two imports of the same person.
 pub(super) fn stated(person: &Person) -> Person {
     Person {
         uid: 0,
@@ -91,9 +91,9 @@ pub(super) fn stated(person: &Person) -> Person {
     }
 }
 
-/// Fills in a physical status that the request omits. The default is ALIVE, but an omission never revives a person: if
-/// the record says DECEASED or MISSING, the request must state the status.
-pub(super) fn state_status(before: Option<&Person>, after: &mut Person) -> Result<(), Rejection> {
+/// Fills in the physical status if the request omits it. The default is ALIVE, but an omission must never bring a person back to
+/// life: if the record says DECEASED or MISSING, the request must specify the status.
+pub(super) fn default_physical_status(before: Option<&Person>, after: &mut Person) -> Result<(), Rejection> {
     use PhysicalStatusKind::{Alive, Unspecified};
     let status = after.physical_status.get_or_insert_default();
     if status.kind != Unspecified as i32 {

@@ -1,6 +1,8 @@
-//! Runs random events, 10,000 unless `DANCU_EVENTS` says more, against the model in [`dancu_testkit::events`], which implements the rules
-//! without any code of this folder. Each event must have the outcome that the model expects and leave the records consistent
-//! with each other ([`crate::consistency`]), and at the end the register must equal the model.
+//! Runs random events against the registry and against the model in [`dancu_testkit::events`], which implements the rules
+//! without using any code in this directory. `DANCU_EVENTS` overrides the default of 10,000 events.
+//!
+//! Each event must have the outcome that the model predicts and must leave the records consistent with each other
+//! ([`crate::consistency`]). At the end, the registry must equal the model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,13 +27,13 @@ pub(super) const NOW_MS: u64 = 1_780_272_000_000;
 fn events_and_the_final_register_match_the_model() {
     let count =
         std::env::var("DANCU_EVENTS").map_or(EVENTS, |count| count.parse().expect("a number of events"));
-    let (applied, refused) = end_as_foreseen(seed("random_events"), count);
+    let (applied, refused) = run_against_model(seed("random_events"), count);
     assert!(applied > count * 6 / 10, "most events are possible");
     assert!(refused.len() > 4, "and some of them for every kind of reason are not");
 }
 
-/// The number of events of a seed that were applied, and of those rejected, by reason.
-fn end_as_foreseen(seed: u64, count: usize) -> (usize, BTreeMap<&'static str, usize>) {
+/// Runs the events of a seed. Returns how many were applied, and how many were rejected for each reason.
+fn run_against_model(seed: u64, count: usize) -> (usize, BTreeMap<&'static str, usize>) {
     let mut register = Register::default();
     register.counters.time_ms = NOW_MS;
     register.counters.level = HIGHEST;
@@ -46,7 +48,7 @@ fn end_as_foreseen(seed: u64, count: usize) -> (usize, BTreeMap<&'static str, us
         }
         if let Some(outcome) = &foreseen.outcome {
             let changed = outcome.others.iter().copied().chain([outcome.person_uid]);
-            agree(&register, &mut records, changed, n, &foreseen);
+            check_consistency(&register, &mut records, changed, n, &foreseen);
         }
         if n % CHECK == 0 {
             check(&register);
@@ -62,9 +64,9 @@ fn end_as_foreseen(seed: u64, count: usize) -> (usize, BTreeMap<&'static str, us
     (applied, refused)
 }
 
-/// Holds the people whom an event changed against the list of what must hold between records. The events move people only to
-/// where their household lives.
-fn agree(
+/// Checks the consistency rules for the people that an event changed. `Rule::Home` must hold too, because the events move people
+/// only to their household's address.
+fn check_consistency(
     register: &Register,
     records: &mut Records,
     changed: impl Iterator<Item = u64> + Clone,
@@ -112,7 +114,7 @@ pub(super) fn outcome(
     }
 }
 
-/// Invariants of the records alone.
+/// Checks the invariants that do not depend on the model.
 pub(super) fn check(register: &Register) {
     let mut numbers = BTreeSet::new();
     let mut credentials = BTreeSet::new();
@@ -159,7 +161,7 @@ pub(super) fn check(register: &Register) {
         for relation in &person.relations {
             let other = register.persons[&relation.person_uid].person.as_ref().expect("a row has a person");
             assert!(
-                other.relations.iter().any(|back| answers(relation, back, uid)),
+                other.relations.iter().any(|back| is_reverse_link(relation, back, uid)),
                 "person {uid}: links are symmetric"
             );
         }
@@ -171,7 +173,7 @@ pub(super) fn check(register: &Register) {
 }
 
 /// Whether a relation is the counterpart of one in the record of `uid`.
-fn answers(relation: &RelatedPerson, back: &RelatedPerson, uid: u64) -> bool {
+fn is_reverse_link(relation: &RelatedPerson, back: &RelatedPerson, uid: u64) -> bool {
     use RelationKind::{Child, Father, Mother, Spouse};
     let fits = match relation.kind() {
         Spouse => back.kind() == Spouse,

@@ -1,7 +1,8 @@
-//! Keys with which nodes sign receipts: one at a time for each node, replicated before the first receipt.
+//! The keys with which nodes sign receipts. Each node has one current key, which is replicated before it signs its first receipt.
 //!
-//! A new key starts when the previous one ends, by the node's own clock, which also dates its receipts: so only one key
-//! can have signed a receipt. Keys are never removed, because receipts are kept longer than keys are used.
+//! A new key's validity starts when the previous key's ends. Both times come from the node's own clock, which also timestamps
+//! its receipts, so only one key can have signed a given receipt. Keys are never removed, because receipts are kept long after
+//! their key is replaced.
 
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::reply::Reply;
@@ -9,10 +10,10 @@ use dancu_proto::store::{Blank, NewReceiptKey, ReceiptKey, ReceiptKeysRow};
 
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
 
-/// The most keys that a node may ever have: every node stores them all and returns them to callers.
+/// The maximum number of keys over a node's lifetime. Every node stores all keys and returns them to callers.
 const MAX_KEYS: usize = 1_000;
 
-/// Records a node's new key. The current key changes nothing.
+/// Records a node's new key. Repeating the current key changes nothing.
 pub(super) fn take<V: View>(view: &V, counters: Counters, given: &NewReceiptKey) -> Step<V, Decision> {
     if given.public_key.len() != 32 {
         return Stop::rejected(ErrorReason::FieldInvalid, "public_key", "must be 32 bytes");

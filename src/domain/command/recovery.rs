@@ -1,12 +1,12 @@
-//! A cluster that goes on with the register of another one: after its majority was lost, or from a backup.
+//! Starts a cluster that continues the registry of an earlier one, after a permanent loss of quorum or a restore from backup.
 //!
 //! ```text
-//! ended   .. 8,811 8,812 | 8,813 8,814                        what came after 8,812 is lost
-//! new     .. 8,811 8,812 | 1,000,000,008,813 ..               no revision ever means two things
+//! old     .. 8,811 8,812 | 8,813 8,814                        the changes after 8,812 are lost
+//! new     .. 8,811 8,812 | 1,000,000,008,813 ..               no revision is ever reused
 //! ```
 //!
-//! Agencies are not served until an operator has confirmed the recovery: what was withdrawn or suspended after the last revision
-//! holds again.
+//! The new cluster does not serve agencies until an operator confirms the recovery. Withdrawals and suspensions after the last
+//! surviving revision are lost too, so the access that they revoked is valid again.
 
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::policy_row::Row;
@@ -16,21 +16,21 @@ use dancu_proto::store::{BeginCluster, PolicyRow, Recovery};
 use super::{Counters, Decision, Effect, Step, Stop, View, decision, next};
 use crate::policy::PolicyKey;
 
-/// So many revisions are skipped: more than the cluster that ended can have given out since, at 6,000 a second for five years.
-/// Numbers stay below 2^53, which JSON holds exactly, for some 9,000 recoveries.
-const SKIPPED: u64 = 1_000_000_000_000;
+/// The number of revisions to skip. It exceeds what the old cluster can have assigned since, even at 6,000 a second for five
+/// years. Revisions stay below 2^53, the limit for exact integers in JSON, for about 9,000 recoveries.
+const SKIPPED_REVISIONS: u64 = 1_000_000_000_000;
 
-/// So many uids are skipped as well, more than a country has people: agencies keep uids, and one from a lost write must not lead to
-/// another person.
+/// The number of uids to skip, which exceeds the population of the country. Agencies store uids, so a uid from a lost write must
+/// not be assigned to another person.
 pub const SKIPPED_UIDS: u64 = 1_000_000_000;
 
-/// Begins the cluster: the first command of its log.
+/// Starts the new cluster. This is the first command in its log.
 pub(super) fn begin<V: View>(counters: Counters, begin: &BeginCluster) -> Step<V, Decision> {
     let mut lineage = begin.lineage.clone().unwrap_or_default();
     let Some(fork) = lineage.forks.last_mut() else {
         return Stop::rejected(ErrorReason::FieldInvalid, "lineage", "must name the earlier cluster");
     };
-    let revision = counters.revision.saturating_add(SKIPPED);
+    let revision = counters.revision.saturating_add(SKIPPED_REVISIONS);
     fork.revision = Some(counters.revision);
     fork.resumed_at = revision;
     let recovery = Recovery {
@@ -44,7 +44,7 @@ pub(super) fn begin<V: View>(counters: Counters, begin: &BeginCluster) -> Step<V
     Ok(decision(vec![put(recovery)], Reply::PolicyChanged(true), counters))
 }
 
-/// Lets agencies in. Done again, it changes nothing.
+/// Confirms the recovery, so that the cluster serves agencies. Repeating it changes nothing.
 pub(super) fn confirm<V: View>(view: &V, counters: Counters) -> Step<V, Decision> {
     let Some(recovery) = view.policies().recovery().cloned() else {
         let detail = "this cluster was neither recovered nor restored: there is nothing to confirm";
@@ -85,27 +85,27 @@ mod tests {
         assert!(matches!(register.run(begun(Vec::new())).reply, Some(Reply::Rejected(_))));
         register.run(begun(vec![ended("a")]));
         register.write(create(plain_person("Hoa", "001090000002")));
-        assert_eq!(register.counters.revision, 1 + SKIPPED + 1);
+        assert_eq!(register.counters.revision, 1 + SKIPPED_REVISIONS + 1);
         assert_eq!(register.persons.keys().copied().collect::<Vec<_>>(), [1, 2 + SKIPPED_UIDS]);
 
         let recovery = register.policies().recovery().cloned().expect("it was recovered");
         let lineage = recovery.lineage.clone().unwrap();
         let lost = |lineage: &Lineage, revision| lineage.lost(revision).map(|fork| fork.cluster_id.clone());
         assert_eq!(
-            [1, 1 + SKIPPED, 2 + SKIPPED].map(|revision| lost(&lineage, revision)),
+            [1, 1 + SKIPPED_REVISIONS, 2 + SKIPPED_REVISIONS].map(|revision| lost(&lineage, revision)),
             [None, None, None]
         );
         assert_eq!(
-            [2, SKIPPED].map(|revision| lost(&lineage, revision)),
+            [2, SKIPPED_REVISIONS].map(|revision| lost(&lineage, revision)),
             [Some("a".into()), Some("a".into())]
         );
 
-        // And once more: both gaps stay.
+        // After a second recovery, both gaps remain.
         register.run(begun(lineage.forks.into_iter().chain([ended("b")]).collect()));
         let lineage = register.policies().recovery().unwrap().lineage.clone().unwrap();
         assert_eq!(lost(&lineage, 2), Some("a".into()));
-        assert_eq!(lost(&lineage, 3 + SKIPPED), Some("b".into()));
-        assert_eq!(lost(&lineage, 2 + SKIPPED), None);
+        assert_eq!(lost(&lineage, 3 + SKIPPED_REVISIONS), Some("b".into()));
+        assert_eq!(lost(&lineage, 2 + SKIPPED_REVISIONS), None);
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub(super) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
 fn keep(before: Option<&PersonRow>, after: &mut Person) -> Result<(), Rejection> {
     let Some(before) = before.and_then(|row| row.person.as_ref()) else { return Ok(()) };
     protected_fields::keep(before, after)?;
-    aliases::keep_past(before, after)
+    aliases::keep_cancelled_ids(before, after)
 }
 
 fn expect_revision(person: &Person, expected: u64) -> Result<(), Rejection> {

@@ -1,10 +1,11 @@
-//! A move: people get a new address and, if it is the permanent one, its household.
+//! Records a move, which gives people a new address. A move of the permanent residence can also change their household, which
+//! is identified by a residence file number:
 //!
 //! ```text
-//! file named         they join that household or found it; a new head gives the others new roles
-//! no file named      the same home, typed again            they stay in their household
-//!                    all members move                      the household moves
-//!                    some of them move elsewhere           they leave it
+//! with a file number      they join or found that household; if the head changes, the others' roles are updated
+//! without a file number   the same home, entered again          they stay in their household
+//!                         all members move                      the household moves with them
+//!                         some members move elsewhere           they leave the household
 //! ```
 
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use dancu_proto::registry::{
 };
 
 use super::drafts::Drafts;
-use super::household::{Former, follow, members};
+use super::household::{PreviousHead, members, update_roles};
 use super::{Step, Stop, View};
 use crate::consistency::{exists_today, is_one_home, is_within_term, overlap};
 use crate::date::{day_of, surely_before};
@@ -39,7 +40,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     }
     let counters = people.stamp.counters;
     if counters.level < CHANGES {
-        movers.iter().for_each(|(uid, role)| settle_before(people.edit(*uid), change, *role));
+        movers.iter().for_each(|(uid, role)| move_under_old_rules(people.edit(*uid), change, *role));
         return Ok(());
     }
     let today = day_of(counters.time_ms);
@@ -47,10 +48,10 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         people.doubts.push((Doubt::FormerUnit, "move.to"));
     }
     match change.kind() {
-        ResidenceKind::Permanent => settle(people, change, &movers)?,
+        ResidenceKind::Permanent => move_permanently(people, change, &movers)?,
         ResidenceKind::Temporary => {
             for (uid, _) in movers {
-                if !stay(people.edit(uid), change, today) {
+                if !add_temporary_residence(people.edit(uid), change, today) {
                     people.doubts.push((Doubt::TemporaryTerm, "move.until"));
                 }
             }
@@ -64,8 +65,8 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     Ok(())
 }
 
-/// A new permanent residence, with the household.
-fn settle<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: &[(u64, i32)]) -> Step<V> {
+/// Changes the permanent residence and the household of the people who move.
+fn move_permanently<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: &[(u64, i32)]) -> Step<V> {
     let (to, file) = (change.to.clone().unwrap_or_default(), &change.residence_file_no);
     let moving: BTreeSet<u64> = movers.iter().map(|(uid, _)| *uid).collect();
     let mut new_head = None;
@@ -96,7 +97,7 @@ fn settle<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: &[(u64, i3
         }
     }
     if let Some(head) = new_head {
-        follow(people, head, Former::Another, &moving, FILE)?;
+        update_roles(people, head, PreviousHead::Another, &moving, FILE)?;
     }
     for uid in members(people, file)?.into_iter().filter(|member| !moving.contains(member)) {
         let home = people.record(uid)?.and_then(|member| member.permanent_residence);
@@ -108,9 +109,9 @@ fn settle<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: &[(u64, i3
     Ok(())
 }
 
-/// Adds a temporary residence, or replaces the one at this address that it extends or corrects. False if it has no last day
-/// within the legal time.
-fn stay(person: &mut Person, change: &Move, today: PartialDate) -> bool {
+/// Adds a temporary residence, or replaces the one at the same address that it extends or corrects. Returns false if it has no
+/// end date or exceeds the legal maximum.
+fn add_temporary_residence(person: &mut Person, change: &Move, today: PartialDate) -> bool {
     let Move { to: address, since, until, .. } = change.clone();
     let new = TemporaryResidence { address, since, until };
     let is_same = |held: &&mut TemporaryResidence| {
@@ -131,8 +132,8 @@ fn stay(person: &mut Person, change: &Move, today: PartialDate) -> bool {
     is_within
 }
 
-/// The rules until [`CHANGES`].
-fn settle_before(person: &mut Person, change: &Move, role: i32) {
+/// Applies a move under the rules of cluster versions before [`CHANGES`].
+fn move_under_old_rules(person: &mut Person, change: &Move, role: i32) {
     match change.kind() {
         ResidenceKind::Permanent => {
             person.permanent_residence.clone_from(&change.to);

@@ -12,7 +12,7 @@ use super::context::{Applied, CommandContext, WriteContext};
 use super::{Counters, Decision, Effect, Overlay, Step, Stop, View, decision, next, write};
 use crate::validate;
 
-/// Decides a single write. A rejected write is its outcome; a rejected context is the reply to the command.
+/// Decides a single write. A rejected write is reported as the write's outcome. An invalid context rejects the whole command.
 pub(super) fn one<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Decision> {
     validate::context_for_write(at.origin.context)?;
     at.origin.licence.may_do(write, "")?;
@@ -59,7 +59,7 @@ fn each<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decide
     let mut bytes = 0;
     for (position, write) in writes.iter().enumerate() {
         if bytes > validate::BATCH_ROW_BYTES {
-            outcomes.push(too_much().into());
+            outcomes.push(batch_too_large().into());
             continue;
         }
         let now = CommandContext { view: &overlay, counters, origin: at.origin };
@@ -80,7 +80,11 @@ fn all<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decided
     let mut bytes = 0;
     for (position, write) in writes.iter().enumerate() {
         if bytes > validate::BATCH_ROW_BYTES {
-            return Ok((WriteOutcome::aborted(writes.len(), position, too_much()), Vec::new(), at.counters));
+            return Ok((
+                WriteOutcome::aborted(writes.len(), position, batch_too_large()),
+                Vec::new(),
+                at.counters,
+            ));
         }
         let stamp = WriteContext { counters, named: Some(&named), ..at.write_context(position) };
         let applied = match write::decide(&overlay, &stamp, write) {
@@ -124,7 +128,8 @@ fn row_bytes(effects: &[Effect]) -> usize {
     effects.iter().map(bytes).sum()
 }
 
-/// A small write to a large record creates a large row on every node, so the output of a command is bounded.
-fn too_much() -> Rejection {
+/// The rejection for a batch that produces too many bytes. The output of a command is bounded because a small write to a large
+/// record creates a large row on every node.
+fn batch_too_large() -> Rejection {
     rejection(ErrorReason::TooLarge, "", "the writes before this one changed too much: split the batch")
 }

@@ -1,15 +1,15 @@
-//! Keys that several new people share, and whether one of these people may cause another's rejection.
+//! Determines which new people may conflict with each other because they share an index key.
 //!
-//! When a person is added, the rules read other records only in these cases: the holders of one of the new record's
-//! numbers, the members of the household, and namesakes if one side has no personal id. People who share no such key
-//! can be added in any order, each as if into an empty register.
+//! When a person is added, the rules read only these other records: the holders of the new record's numbers, the members of its
+//! household, and namesakes if either side has no personal id. People who share no such key can be added in any order, each as
+//! if into an empty registry.
 
 use dancu_proto::registry::{HouseholdRole, Person};
 
 use super::Alias;
 use super::checks::household_limit;
 
-/// A kind of key that leads to people.
+/// A kind of index key that several people may share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SharedKey {
     /// A personal id, active or cancelled.
@@ -35,8 +35,8 @@ impl SharedKey {
         }
     }
 
-    /// Whether a person may conflict with others that share the key: heads of a household, and namesakes without a
-    /// personal id.
+    /// Whether a person may conflict with others with this key. This is true for a personal id or credential, for the head of a
+    /// household, and for a namesake without a personal id.
     pub fn is_claimed_by(self, person: &Person) -> bool {
         match self {
             Self::PersonalId | Self::Credential => true,

@@ -1,7 +1,9 @@
-//! The registered spouse of a person: linked by an event, or named by papers alone, as in imported records.
+//! Finds the record of a person's spouse. A marriage event links the two records, but an imported record only states what a
+//! document says about the spouse.
 //!
-//! A paper names a spouse by personal id, by CMND number, or by name; one who is only named must live in the same household. Two
-//! people are a couple if what each record says fits the other: a record that says MARRIED and names nobody fits too.
+//! A document identifies the spouse by personal id, CMND number or name. A spouse identified only by name must live in the same
+//! household. Two people are a couple if each record is consistent with the other person. A record that says MARRIED without
+//! stating a spouse also counts as consistent.
 
 use dancu_proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
 
@@ -12,15 +14,15 @@ use crate::command::Stop;
 use crate::level::CHANGES;
 use crate::matching;
 
-/// The most holders of a CMND number that are compared.
+/// The maximum number of holders of a CMND number to compare.
 const HOLDERS: usize = 10;
 
-/// The uid of the registered spouse. Until [`CHANGES`] only a link counts.
+/// The uid of the registered spouse. In cluster versions before [`CHANGES`], only a link counts.
 pub(super) fn registered<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<u64>> {
     registered_in(people, person, |uid| people.record(uid))
 }
 
-/// The same for another version of the record, with the records of others as `read` returns them.
+/// Like [`registered`], but reads other people's records with `read`, for example as of an earlier revision.
 pub(super) fn registered_in<V: View>(
     people: &Drafts<'_, V>,
     person: &Person,
@@ -35,14 +37,17 @@ pub(super) fn registered_in<V: View>(
     }
     for uid in candidates(people, person, spouse)? {
         let Some(other) = read(uid)? else { continue };
-        if uid != person.uid && spouse.is_none_or(|spouse| names(spouse, &other)) && answers(&other, person) {
+        if uid != person.uid
+            && spouse.is_none_or(|spouse| names(spouse, &other))
+            && confirms_marriage(&other, person)
+        {
             return Ok(Some(uid));
         }
     }
     Ok(None)
 }
 
-/// Whether a spouse whom a paper states is this person.
+/// Whether a spouse stated by a document is this person.
 pub(super) fn names(stated: &RelatedPerson, person: &Person) -> bool {
     use MatchStrength::{Canonical, Exact, Variant};
     if !stated.personal_id.is_empty() {
@@ -54,8 +59,8 @@ pub(super) fn names(stated: &RelatedPerson, person: &Person) -> bool {
     matches!(matching::strength(&stated.name, &person.full_name()), Exact | Canonical | Variant)
 }
 
-/// Whether somebody whom a paper states as a spouse is registered as dead: then that marriage is over.
-pub(super) fn is_late<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -> Step<V, bool> {
+/// Whether a spouse stated by a document is registered as dead, which means that the marriage has ended.
+pub(super) fn is_deceased<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -> Step<V, bool> {
     if is_link(stated) || stated.personal_id.is_empty() {
         return Ok(false);
     }
@@ -64,7 +69,7 @@ pub(super) fn is_late<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -
     Ok(people.record(holder.person_uid)?.is_some_and(|spouse| spouse.is_dead()))
 }
 
-/// The people who may be meant.
+/// The uids of the people who may be the spouse.
 fn candidates<V: View>(
     people: &Drafts<'_, V>,
     person: &Person,
@@ -84,15 +89,15 @@ fn candidates<V: View>(
     })
 }
 
-/// Whether the record of a possible spouse says the same about this person.
-fn answers(other: &Person, person: &Person) -> bool {
+/// Whether the record of the candidate `other` is consistent with being married to `person`.
+fn confirms_marriage(other: &Person, person: &Person) -> bool {
     if other.marital_status() != MaritalStatus::Married {
         return false;
     }
     match relation(other, RelationKind::Spouse) {
         Some(link) if is_link(link) => link.person_uid == person.uid,
         Some(stated) => names(stated, person),
-        // Two records that name nobody are not known to be a couple.
+        // If neither record states a spouse, there is no evidence that they are a couple.
         None => relation(person, RelationKind::Spouse).is_some(),
     }
 }

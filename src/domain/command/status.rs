@@ -1,4 +1,4 @@
-//! Takes a record out of use, or back into use.
+//! Deactivates or reactivates a record.
 
 use dancu_proto::registry::{PersonStatus, SetPersonStatus};
 

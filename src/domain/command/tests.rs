@@ -1,4 +1,4 @@
-//! The semantics of each command as a short story, against the in-memory register.
+//! Scenario tests for the semantics of each command, run against the in-memory registry.
 
 use ErrorReason::*;
 use dancu_proto::registry::person_key::Key;
@@ -81,7 +81,7 @@ pub(super) fn refused(outcome: &WriteOutcome) -> (ErrorReason, &str) {
     }
 }
 
-/// A register with Lan (uid 1, id A), Mai (uid 2, id B) and Nga (uid 3, no id).
+/// A registry with Lan (uid 1, id A), Mai (uid 2, id B) and Nga (uid 3, no id).
 fn three() -> Register {
     let mut register = Register::default();
     for (given, number) in [("Lan", A), ("Mai", B), ("Nga", "")] {
@@ -146,7 +146,7 @@ fn people_without_a_personal_id_are_added_once() {
     let another = create(moved.clone()).write.expect("it says what to write");
     assert_eq!(applied(&run_as(&mut r, looked_into, another)), (2, 2, true));
     assert_eq!(applied(&r.write(import(moved))), (2, 2, false));
-    // Once she has a personal id, a list without it still means her; another id means another person.
+    // Once she has a personal id, an import without it still matches her. A different id means a different person.
     r.write(patch(uid(1), &["personal_id"], plain_person("", A), 0));
     r.write(patch(uid(2), &["personal_id"], plain_person("", B), 0));
     assert_eq!(applied(&r.write(import(lan.clone()))), (1, 3, false));

@@ -1,5 +1,5 @@
-//! Events as clients of the first releases send them. They know none of the later doubts, so that only records which contradict
-//! each other may stop them.
+//! Tests events as sent by clients of the first releases. Those clients cannot confirm the plausibility warnings added later, so
+//! only contradictions between records may block their writes.
 
 use Gender::{Female, Male};
 use HouseholdRole::{Head, Spouse, Unrelated, Unspecified};
@@ -19,7 +19,7 @@ use super::model::Register;
 use super::tests::applied;
 use crate::level::{HIGHEST, MARRIAGE_DAYS};
 
-/// A wife (1) and her husband (2) in HK1 at Số 9, a neighbour (3), and a girl of 17 (4).
+/// A wife (1) and her husband (2) in HK1 at Số 9, a neighbor (3), and a girl of 17 (4).
 fn village(level: u32) -> Register {
     let mut r = register([
         person("Ngô Thị Vợ", Female, "1995-05-17"),
@@ -41,7 +41,7 @@ fn stays(to: Option<Address>, kind: ResidenceKind) -> Kind {
     event(Life::Move(Move { movers, to, kind: kind.into(), ..Move::default() }))
 }
 
-/// The unusual doubts that the reply to an applied write names.
+/// The non-blocking warnings in the reply to an applied write.
 fn named(r: &mut Register, write: Kind) -> Vec<Doubt> {
     match run_as(r, context(), write).outcome {
         Some(Outcome::Written(written)) => written.unusual().collect(),
@@ -50,7 +50,7 @@ fn named(r: &mut Register, write: Kind) -> Vec<Doubt> {
 }
 
 #[test]
-fn unusual_event_is_written_and_named_where_nobody_can_answer() {
+fn non_interactive_unusual_event_is_written_and_reported() {
     let before =
         |code: &str| at(code, "Số 1").map(|to| Address { unit_edition: UnitEdition::V63.into(), ..to });
     let adoption = Adoption { child: key(4), father: key(3), ..Adoption::default() };
@@ -65,7 +65,7 @@ fn unusual_event_is_written_and_named_where_nobody_can_answer() {
     for (write, doubt) in cases {
         let mut r = village(HIGHEST);
         assert_eq!(doubts(&mut r, context(), write.clone()), [doubt], "an officer is asked");
-        // Nodes of earlier versions do not know the names.
+        // Older builds do not know this field of the reply.
         assert_eq!(named(&mut village(MARRIAGE_DAYS - 1), write.clone()), NONE);
         assert_eq!(named(&mut r, write), [doubt]);
         assert!(r.persons.values().all(|row| row.written_by == Some(context())));

@@ -1,4 +1,4 @@
-//! Views: one that fails, and an overlay over another view.
+//! Tests with a failing view, and tests of overlays.
 
 use std::collections::BTreeSet;
 

@@ -46,7 +46,7 @@ fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
         Some(Life::Marriage(m)) => marriage::marriage(people, m),
         Some(Life::Divorce(d)) => marriage::divorce(people, d),
         Some(Life::Move(m)) => {
-            // A person who moves in still belongs to the other province.
+            // A person who moves into the writer's province is still registered in another one, so the lookup must find them.
             people.from_anywhere =
                 m.to.as_ref().is_some_and(|to| people.stamp.origin.licence.covers_address(to));
             residence::change(people, m)

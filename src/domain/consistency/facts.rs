@@ -1,4 +1,4 @@
-//! The part of a record that the rules between records need, and who is what to whom.
+//! The part of a record that the consistency rules need, and kinship between two people.
 
 use dancu_proto::registry::{
     Address, HouseholdRole, MaritalStatus, PartialDate, Person, RelatedPerson, RelationKind,
@@ -6,16 +6,16 @@ use dancu_proto::registry::{
 
 use crate::date::surely_before;
 
-/// A few hundred bytes of a record, so that those of a whole register fit in memory.
+/// A summary of a record in a few hundred bytes, so that the summaries of a whole registry fit in memory.
 #[derive(Clone)]
 pub struct Facts {
     pub(super) uid: u64,
     pub(super) born: PartialDate,
     pub(super) is_dead: bool,
     pub(super) marital: MaritalStatus,
-    /// Whether the record has a spouse, linked or stated by a paper.
+    /// Whether the record has a spouse, linked or stated by a document.
     pub(super) has_spouse: bool,
-    /// The personal id of a spouse whom a paper states.
+    /// The personal id of a spouse whom a document states.
     pub(super) spouse_number: String,
     /// The person's own personal ids, cancelled ones included.
     pub(super) numbers: Vec<String>,
@@ -59,7 +59,7 @@ impl Facts {
     }
 
     /// Whether this record has the counterpart of a link of this kind in the record of `uid`.
-    pub(super) fn answers(&self, kind: RelationKind, uid: u64) -> bool {
+    pub(super) fn has_reverse_link(&self, kind: RelationKind, uid: u64) -> bool {
         kind.backward().iter().any(|back| self.has(*back, uid))
     }
 
@@ -68,7 +68,7 @@ impl Facts {
         !matches!(self.marital, MaritalStatus::NeverMarried | MaritalStatus::DivorcedOrWidowed)
     }
 
-    /// Whether the record calls the person the spouse of a head to whom they are not married.
+    /// Whether the person has the role SPOUSE but is not married to the head.
     pub fn is_no_spouse_of(&self, head: &Self) -> bool {
         let is_linked = [self, head].iter().any(|one| one.linked(RelationKind::Spouse).is_some());
         self.role == HouseholdRole::Spouse
@@ -76,7 +76,8 @@ impl Facts {
             && (is_linked || !self.may_be_married() || !head.may_be_married())
     }
 
-    /// Whether another near role contradicts the links or the ages of the two. Distant relatives and lodgers never do.
+    /// Whether the role of a close relative other than the spouse contradicts the links to the head or their ages. The roles of
+    /// distant relatives and lodgers never do.
     pub fn differs_from_kin_of(&self, head: &Self) -> bool {
         use HouseholdRole::{Child, Grandchild, Grandparent, Parent, Sibling};
         match (self.role, kin(self, head)) {
@@ -88,7 +89,7 @@ impl Facts {
     }
 }
 
-/// What a person is to another one, the head of a household, as far as the links of the two tell.
+/// The person's role relative to the head of a household, if their links determine it.
 pub fn kin(person: &Facts, head: &Facts) -> Option<HouseholdRole> {
     use RelationKind::{Child, Father, Mother, Spouse};
     let parents =

@@ -1,4 +1,4 @@
-//! Whether two addresses may be one home, and whether a unit exists today.
+//! Determines whether two addresses may be the same home, and whether an address is in an administrative unit that still exists.
 
 use dancu_proto::registry::{Address, PartialDate, UnitEdition};
 
@@ -7,8 +7,8 @@ use crate::law::MERGER;
 use crate::text;
 use crate::units::{Coverage, covers, find};
 
-/// Whether two addresses may be one home: the units overlap, and one detail begins with the words of the other, as "Số 12, Hàng
-/// Bài, tổ 3" does with "12 Hàng Bài". An address without a detail may be any in its unit.
+/// Whether two addresses may be the same home. Their units must overlap, and one detail must begin with the words of the other,
+/// as "Số 12, Hàng Bài, tổ 3" does with "12 Hàng Bài". An address without a detail matches any address in its unit.
 pub fn is_one_home(one: &Address, other: &Address) -> bool {
     if one == other {
         return true;
@@ -19,16 +19,16 @@ pub fn is_one_home(one: &Address, other: &Address) -> bool {
     !is_apart && long.starts_with(&short)
 }
 
-/// The words of a detail without case and diacritics. Many people leave out "số".
+/// The words of an address detail, without case and diacritics. "số" (number) is dropped, because many people omit it.
 fn words(detail: &str) -> Vec<String> {
-    // 12/3 and 12A are other houses than 12.
+    // Houses 12/3 and 12A are different from house 12.
     let parts = detail.split(|c: char| !c.is_alphanumeric() && c != '/');
     let words = parts.filter(|part| !part.is_empty()).map(|part| text::plain(part).collect::<String>());
     words.filter(|word| word != "so").collect()
 }
 
-/// Whether an address lies in a unit that exists on this day. Countries abroad do; so does a province of V63 alone, which says
-/// little, and a commune of V63 that kept its code and its name.
+/// Whether an address is in a unit that exists on `today`. Also true for an address abroad, for a V63 province alone (which is
+/// too coarse to tell), and for a V63 commune that kept its code and name.
 pub fn exists_today(address: &Address, today: &PartialDate) -> bool {
     let code = address.unit_code.as_str();
     let now = find(UnitEdition::V34, code);

@@ -1,26 +1,28 @@
-//! What must hold between records: one list, for tests after each random event and for a whole register that was loaded.
+//! Invariants between records. Tests check them after each random event, and the same checks can audit a whole registry after
+//! it has been loaded.
 //!
 //! ```text
-//! records, in any order --> Records::put --> Records::findings          all of them
-//!                                        --> Records::findings_about    those who changed, and whom they are related to
+//! records, in any order --> Records::put --> Records::findings          checks everyone
+//!                                        --> Records::findings_about    checks the given people and their relatives
 //! ```
 //!
-//! Each [`Rule`] is a line of the list. Some are *certain*: no right register breaks them, so an event that would is refused
-//! or adapts the other records. The others have exceptions in life or in law, such as twins that are born days apart: an event
-//! that breaks them raises a doubt (`command::doubt`), and what was confirmed stays on the list.
+//! Each invariant is a [`Rule`]. Some rules are *certain*: a correct registry never violates them, so an event that would
+//! violate one is either rejected or also updates the other records. The remaining rules have real or legal exceptions, such as
+//! twins born days apart. An event that violates one of those raises a plausibility warning (`command::doubt`), and the
+//! violation is still reported here after an officer has confirmed it.
 //!
-//! A [`Finding`] names people by uid alone, so that it may be printed and logged.
+//! A [`Finding`] identifies a person only by uid, so it is safe to print and log.
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
-//! | `mod.rs` | the list, and the records that it is held against |
-//! | `facts.rs` | the part of a record that the rules need; who is what to whom |
-//! | `home.rs` | whether two addresses may be one home, and whether a unit exists today |
+//! | `mod.rs` | the rules, and the set of records to check |
+//! | `facts.rs` | the part of a record that the rules need, and kinship between two people |
+//! | `home.rs` | whether two addresses may be the same home, and whether an administrative unit still exists |
 //!
 //! # Deliberately absent
 //!
-//! Rules within one field or record that every write checks (`validate`), and the indexes (`command::aliases`). Whether a
-//! birth belongs to an adopted child: the record does not say, so that rules about births are never certain.
+//! * Rules within one field or record, which every write checks (`validate`), and checks of the indexes (`command::aliases`).
+//! * Distinguishing adopted from biological children. A record does not say which a child is, so no rule about births is certain.
 
 mod facts;
 mod home;
@@ -39,9 +41,9 @@ use dancu_proto::registry::{
 use super::date::{days_between, surely_before, years_after};
 use super::law::TEMPORARY_YEARS;
 
-/// Two children of one mother that are born at most this many days apart come from one birth.
+/// Two children of one mother who are born at most this many days apart count as twins.
 pub const TWINS: u32 = 3;
-/// Two births of one mother lie at least this many days apart: nine months.
+/// The minimum number of days between two separate births to one mother: nine months.
 pub const PREGNANCY: u32 = 270;
 
 macro_rules! rules {
@@ -51,20 +53,20 @@ macro_rules! rules {
         pub enum Rule { $($(#[doc = $doc])+ $rule,)+ }
 
         impl Rule {
-            /// All of them: the certain ones first.
+            /// All rules, the certain ones first.
             pub const ALL: &[Self] = &[$(Self::$rule),+];
 
-            /// Its name, for programs.
+            /// The rule's machine-readable name.
             pub fn name(self) -> &'static str {
                 match self { $(Self::$rule => $name,)+ }
             }
 
-            /// Whether no right register breaks it.
+            /// Whether the rule has no exceptions, so that a correct registry never violates it.
             pub fn is_certain(self) -> bool {
                 match self { $(Self::$rule => $is_certain,)+ }
             }
 
-            /// What is wrong with a person who breaks it.
+            /// A description of the violation, phrased to follow the person as its subject.
             pub fn text(self) -> &'static str {
                 match self { $(Self::$rule => $text,)+ }
             }
@@ -73,7 +75,7 @@ macro_rules! rules {
 }
 
 rules! {
-    /// A link stands in both records.
+    /// A link is stored in both records.
     Link = "link", true, "is not named in the record of a relative";
     /// Spouses name each other, and both are married.
     Spouses = "spouses", true, "has a spouse whose record says something else";
@@ -83,41 +85,41 @@ rules! {
     Parent = "parent", true, "is not younger than a parent";
     /// A household has one head.
     TwoHeads = "two_heads", true, "lives in a household with several heads";
-    /// The spouse of the head is married to the present one.
+    /// A member with the role SPOUSE is married to the current head.
     Role = "role", true, "is recorded as the spouse of the head, and not married to them";
-    /// No paper is older than its holder.
+    /// No document was issued before its holder was born.
     Paper = "paper", true, "has a paper from before the birth";
     /// A temporary residence is listed once.
     StayTwice = "stay_twice", true, "has the same temporary residence twice";
-    /// The dead live nowhere.
+    /// A dead person belongs to no household.
     Buried = "buried", true, "is dead and belongs to a household";
-    /// Other roles in the household fit the relation to the present head.
+    /// The other roles in a household are consistent with each member's relation to the current head.
     Kin = "kin", false, "has a role in the household that contradicts the relation to its head, or the ages";
     /// A household has a head, except after a death or a move, until the next one is recorded.
     NoHead = "no_head", false, "lives in a household without a head";
     /// A household lives together.
     Home = "home", false, "lives elsewhere than the head of the household";
-    /// Births of one mother lie nine months apart, except twins.
+    /// Births to one mother are at least nine months apart, except for twins.
     Births = "births", false, "is the mother of two children born less than nine months apart";
-    /// A temporary residence has a last day within the legal time.
+    /// A temporary residence has an end date within the legal maximum.
     Stay = "stay", false, "has a temporary residence without a last day, or for more than two years";
     /// A residence lies in a unit that exists.
     Unit = "unit", false, "lives in a unit that was abolished or never existed";
 }
 
-/// A broken rule.
+/// A violation of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
     pub rule: Rule,
-    /// The person who breaks it.
+    /// The person whose record violates the rule.
     pub uid: u64,
 }
 
-/// Records to hold against the list.
+/// A set of records to check against the rules.
 #[derive(Clone, Default)]
 pub struct Records {
     people: BTreeMap<u64, Facts>,
-    /// Rules that records break by themselves.
+    /// The violations that involve only one record, by uid.
     alone: BTreeMap<u64, Vec<Rule>>,
     /// The holders of personal ids.
     ids: BTreeMap<String, u64>,
@@ -125,7 +127,7 @@ pub struct Records {
 }
 
 impl Records {
-    /// Adds a record, or replaces its earlier version. `today` decides which units exist.
+    /// Adds a record, or replaces its earlier version. `today` determines which administrative units exist.
     pub fn put(&mut self, person: &Person, today: &PartialDate) {
         let facts = Facts::of(person);
         let uid = facts.uid;
@@ -139,7 +141,7 @@ impl Records {
                 self.households.entry(facts.household.clone()).or_default().insert(uid);
             }
         }
-        let alone = broken_alone(person, today);
+        let alone = single_record_violations(person, today);
         if alone.is_empty() {
             self.alone.remove(&uid);
         } else {
@@ -161,8 +163,8 @@ impl Records {
     /// All findings: by rule, then by uid.
     pub fn findings(&self) -> BTreeSet<Finding> {
         let mut found = BTreeSet::new();
-        self.people.values().for_each(|facts| self.hold(facts, &mut found));
-        self.households.keys().for_each(|file| self.hold_household(file, &mut found));
+        self.people.values().for_each(|facts| self.check_person(facts, &mut found));
+        self.households.keys().for_each(|file| self.check_household(file, &mut found));
         found
     }
 
@@ -170,20 +172,20 @@ impl Records {
     pub fn findings_about(&self, uids: impl IntoIterator<Item = u64>) -> BTreeSet<Finding> {
         let mut found = BTreeSet::new();
         for facts in uids.into_iter().filter_map(|uid| self.people.get(&uid)) {
-            self.hold(facts, &mut found);
+            self.check_person(facts, &mut found);
             let relatives = facts.links.iter().filter_map(|(_, uid)| self.people.get(uid));
-            relatives.for_each(|relative| self.hold(relative, &mut found));
-            self.hold_household(&facts.household, &mut found);
+            relatives.for_each(|relative| self.check_person(relative, &mut found));
+            self.check_household(&facts.household, &mut found);
         }
         found
     }
 
-    /// Holds one record against the rules about relatives.
-    fn hold(&self, facts: &Facts, found: &mut BTreeSet<Finding>) {
+    /// Checks one record against the rules about relatives, and adds the violations that involve only that record.
+    fn check_person(&self, facts: &Facts, found: &mut BTreeSet<Finding>) {
         let mut broken = self.alone.get(&facts.uid).cloned().unwrap_or_default();
         for (kind, uid) in &facts.links {
             let Some(other) = self.people.get(uid) else { continue };
-            if !other.answers(*kind, facts.uid) {
+            if !other.has_reverse_link(*kind, facts.uid) {
                 broken.push(Rule::Link);
             }
             let is_parent = matches!(kind, RelationKind::Father | RelationKind::Mother);
@@ -198,7 +200,7 @@ impl Records {
         found.extend(broken.into_iter().map(|rule| Finding { rule, uid: facts.uid }));
     }
 
-    /// The rule that a marriage breaks. A spouse whom a paper names by number is held to the same as a linked one.
+    /// The rule that a person's marriage violates, if any. A spouse stated by personal id is checked like a linked one.
     fn marriage(&self, facts: &Facts) -> Option<Rule> {
         let linked = facts.linked(RelationKind::Spouse);
         if facts.is_dead && (linked.is_some() || facts.marital == MaritalStatus::Married && facts.has_spouse)
@@ -227,7 +229,7 @@ impl Records {
         (1..born.len()).any(is_close)
     }
 
-    fn hold_household(&self, file: &str, found: &mut BTreeSet<Finding>) {
+    fn check_household(&self, file: &str, found: &mut BTreeSet<Finding>) {
         let members = self.households.get(file).into_iter().flatten().filter_map(|uid| self.people.get(uid));
         let members: Vec<&Facts> = members.collect();
         let heads: Vec<&Facts> =
@@ -255,25 +257,25 @@ impl Records {
     }
 }
 
-/// Whether two children of one mother are certainly neither of one birth nor of two possible ones.
+/// Whether two births to one mother are certainly too far apart for twins and too close for separate pregnancies.
 pub fn are_close_births(one: &PartialDate, other: &PartialDate) -> bool {
     let [least, most] = days_between(one, other);
     least > TWINS && most < PREGNANCY
 }
 
-/// Whether a temporary residence that begins or is extended on a day has a last one within the legal time.
+/// Whether a temporary residence that begins or is extended on `from` has an end date within the legal maximum.
 pub fn is_within_term(from: &PartialDate, until: Option<&PartialDate>) -> bool {
     until.is_some_and(|until| !surely_before(&years_after(from, TEMPORARY_YEARS), until))
 }
 
-/// The rules that a record breaks by itself.
-fn broken_alone(person: &Person, today: &PartialDate) -> Vec<Rule> {
+/// The rules that a record violates regardless of other records.
+fn single_record_violations(person: &Person, today: &PartialDate) -> Vec<Rule> {
     let born = person.birth_date.unwrap_or_default();
     let stays = &person.temporary_residences;
     let is_again = |n: usize| {
         stays[..n].iter().any(|other| other.address == stays[n].address && overlap(other, &stays[n]))
     };
-    // The last extension began today at the latest, unless the whole stay begins later.
+    // The latest extension began no later than today, unless the residence itself begins in the future.
     let begins =
         |stay: &TemporaryResidence| stay.since.filter(|since| surely_before(today, since)).unwrap_or(*today);
     let is_too_long = |stay: &TemporaryResidence| !is_within_term(&begins(stay), stay.until.as_ref());
@@ -292,7 +294,7 @@ fn broken_alone(person: &Person, today: &PartialDate) -> Vec<Rule> {
     broken.into_iter().filter(|(_, is_broken)| *is_broken).map(|(rule, _)| rule).collect()
 }
 
-/// Whether two stays have a day in common, as far as their dates tell.
+/// Whether two temporary residences may overlap, as far as their dates show.
 pub fn overlap(one: &TemporaryResidence, other: &TemporaryResidence) -> bool {
     let ends_before = |one: &TemporaryResidence, other: &TemporaryResidence| {
         one.until.zip(other.since).is_some_and(|(until, since)| surely_before(&until, &since))

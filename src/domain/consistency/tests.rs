@@ -1,4 +1,5 @@
-//! Each rule has a register that breaks it and nothing else, and made-up people break none that is certain.
+//! Tests each rule with a set of records that violates only that rule, and checks that the synthetic population violates no
+//! certain rule.
 
 use RelationKind::{Child, Father, Mother, Spouse};
 use dancu_proto::registry::{
@@ -53,7 +54,7 @@ fn findings(people: &[Person]) -> Vec<(Rule, u64)> {
     found.into_iter().map(|finding| (finding.rule, finding.uid)).collect()
 }
 
-/// What is found after a change of the family.
+/// The findings after a change to the family.
 fn after(change: impl FnOnce(&mut Vec<Person>)) -> Vec<(Rule, u64)> {
     let mut people = family();
     change(&mut people);
@@ -75,7 +76,7 @@ fn broken_links_and_marriages_are_found() {
     let found = after(|p| p[1].set_marital_status(MaritalStatus::DivorcedOrWidowed));
     assert_eq!(found, [(Rule::Spouses, 1), (Rule::Spouses, 2)]);
     assert_eq!(after(|p| p[2].birth_date = Some(date(1981, 1, 1))), [(Rule::Parent, 3)]);
-    // The husband died, and nobody told the wife.
+    // The husband died, but the wife's record was not updated.
     let found = after(|p| {
         p[0].physical_status = dead();
         p[0].relations.remove(0);
@@ -87,7 +88,7 @@ fn broken_links_and_marriages_are_found() {
 }
 
 #[test]
-fn spouses_whom_papers_name_are_held_to_the_same() {
+fn stated_spouses_are_checked_like_linked_ones() {
     let stated = |uid: u64| RelatedPerson { personal_id: format!("00100000000{uid}"), ..link(Spouse, 0) };
     let imported = |change: &dyn Fn(&mut Vec<Person>)| {
         after(|p| {
@@ -108,7 +109,7 @@ fn spouses_whom_papers_name_are_held_to_the_same() {
 }
 
 #[test]
-fn households_are_held_together() {
+fn inconsistent_households_are_found() {
     assert_eq!(after(|p| p[3].set_household_role(HouseholdRole::Head)), [(Rule::TwoHeads, 1)]);
     assert_eq!(after(|p| p[0].set_household_role(HouseholdRole::OtherRelative)), [(Rule::NoHead, 1)]);
     assert_eq!(after(|p| p[3].set_household_role(HouseholdRole::Spouse)), [(Rule::Role, 4)]);
@@ -163,7 +164,7 @@ fn impossible_births_papers_and_stays_are_found() {
 }
 
 #[test]
-fn made_up_people_contradict_each_other_nowhere() {
+fn synthetic_population_is_consistent() {
     let (population, mut records) = (Population::new(7), Records::default());
     for index in 0..10_000 {
         records.put(&Person { uid: index + 1, ..population.person(index) }, &TODAY);

@@ -1,4 +1,4 @@
-//! Consents of a feed: which hold for it, and which began or ended between two moments.
+//! Determines which consents apply to a change feed, and which of them may have begun or ended between two scans.
 
 use dancu_proto::registry::{ConsentRecord, Feed, FeedMoment};
 
@@ -9,10 +9,10 @@ pub fn holds_for(consent: &ConsentRecord, feed: &Feed) -> bool {
     consent.agency_id == feed.agency_id && consent.purposes.contains(&feed.purpose)
 }
 
-/// Whether a consent may have begun or ended after one moment and up to another.
+/// Whether a consent may have begun or ended after `since` and up to `until`.
 ///
-/// Grants and withdrawals bear the time of their log entry. Several entries may bear the same one, so that time itself is looked at
-/// again unless no entry came since.
+/// A grant or withdrawal has the timestamp of its log entry, and several entries can share a timestamp. The range of log
+/// timestamps therefore includes that of `since`, unless the log has not advanced.
 pub fn may_have_changed(consent: &ConsentRecord, since: &FeedMoment, until: &FeedMoment) -> bool {
     let was_written = |ms| since.log_index != until.log_index && (since.log_ms..=until.log_ms).contains(&ms);
     let has_come = |ms| (since.clock_ms + 1..=until.clock_ms).contains(&ms);
@@ -21,7 +21,7 @@ pub fn may_have_changed(consent: &ConsentRecord, since: &FeedMoment, until: &Fee
         || has_come(consent.until_ms)
 }
 
-/// The fields to which the consents of a person extend at an instant.
+/// The fields that a person's consents cover for this feed at `now_ms`.
 pub(super) fn consented(consents: &[ConsentRecord], feed: &Feed, now_ms: u64) -> Vec<i32> {
     let valid = consents.iter().filter(|consent| holds_for(consent, feed) && in_force(consent, now_ms));
     valid.flat_map(|consent| consent.fields.iter().copied()).collect()

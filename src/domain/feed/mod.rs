@@ -1,30 +1,30 @@
-//! Change feeds: the part of each change that an agency receives.
+//! Change feeds: computes the part of each change that an agency receives.
 //!
 //! ```text
-//! feed + the licence in force now ─> Scope ─┐
-//! a person's version before and after ──────┴─> an item: the fields of the feed, "left", or nothing
+//! feed + the agency's current permissions ─> Scope ─┐
+//! a person's record before and after a change ──────┴─> an item: the feed's fields, "left", or nothing
 //! ```
 //!
-//! A [`Scope`] is made for each message, so a policy, a suspension or a narrower feed holds from the next one on. A person is *in*
-//! scope where the licence covers their province and the record was not merged:
+//! A new [`Scope`] is built for each message, so a policy change, a suspension or a narrower feed takes effect with the next
+//! message. A person is *in* scope if the agency's permissions cover their province and their record has not been merged:
 //!
-//! | before the change | after it, and now | sent |
+//! | before the change | after the change, and now | item sent |
 //! |---|---|---|
-//! | in | in | the fields of the feed, if one of them changed |
-//! | out | in | the fields of the feed |
+//! | in | in | the feed's fields, if one of them changed |
+//! | out | in | the feed's fields |
 //! | in | out | `left`, without values |
 //! | out | out | nothing |
 //!
-//! A consumer that catches up receives changes of last month under the licence of today. So the current version of the person must be
-//! in scope too: the earlier values of a person who has moved away since are not sent.
+//! A consumer that is catching up receives old changes under today's permissions. The person's current record must therefore be
+//! in scope too, so that the earlier values of someone who has since moved away are not sent.
 //!
-//! With the legal basis CONSENT, a person's own consents limit the fields as well. They begin and end without a change of the record,
-//! some by the clock alone, so they are looked through from time to time (`consents.rs`).
+//! If the feed's legal basis is CONSENT, each person's consents also limit the fields. Consents begin and end without a change to
+//! the record, some merely because time passes, so they are scanned periodically (`consents.rs`).
 //!
 //! # Known limit
 //!
-//! A temporary residence ends on its last day without a change of the record, too. The consumer goes on holding such a person until
-//! the next change.
+//! A temporary residence also expires without a change to the record. The consumer keeps such a person until the record next
+//! changes.
 
 mod consents;
 mod scope;
@@ -46,18 +46,19 @@ pub struct PersonChange {
     pub after: PersonRow,
 }
 
-/// The reads that a scope needs.
+/// The read access to the registry that a [`Scope`] needs.
 pub trait Sight {
     /// The error of a failed read.
     type Error;
 
     /// The current version of a person.
     fn person(&self, uid: u64) -> Result<Option<PersonRow>, Self::Error>;
-    /// All consents of a person, ended ones too.
+    /// All consents of a person, including those that have ended.
     fn consents(&self, uid: u64) -> Result<Vec<ConsentRecord>, Self::Error>;
 }
 
-/// The context of whatever is sent over a feed; the rest is the request's.
+/// The request context for data sent over a feed. Agency, purpose, legal basis and procedure come from the feed, the consent id
+/// is empty, and the rest comes from `asked`.
 pub fn context(feed: &Feed, asked: Option<&RequestContext>) -> RequestContext {
     RequestContext {
         agency_id: feed.agency_id.clone(),

@@ -1,4 +1,4 @@
-//! The people and fields that the agency of a feed may receive under the licence of one moment.
+//! The scope of a change feed: the people and fields that its agency may receive under its current permissions.
 
 use std::borrow::Cow;
 
@@ -16,23 +16,24 @@ use crate::access;
 use crate::fields::Fields;
 use crate::policy::Licence;
 
-/// See the folder's documentation.
+/// The people and fields that a feed's agency may receive. See the documentation of the `feed` module.
 #[derive(Clone, Debug)]
 pub struct Scope {
     feed: Feed,
     licence: Licence,
-    /// The same without an end of temporary residences: whom the agency may have seen at some time.
+    /// The same permissions, ignoring the expiry of temporary residences. They cover everyone the agency may have seen earlier.
     ever: Licence,
-    /// Those of the feed that the licence permits, ascending.
+    /// The feed's fields that the agency may read, in ascending order.
     fields: Vec<PersonField>,
     now_ms: u64,
 }
 
 impl Scope {
-    /// The part of a feed that a licence permits.
+    /// Restricts a feed to what the agency's permissions allow.
     ///
     /// # Errors
-    /// `ATTRIBUTE_NOT_PERMITTED` when it permits none of the fields or provinces, or the agency knows people by tokens alone.
+    /// `ATTRIBUTE_NOT_PERMITTED` if they allow none of the feed's fields or none of its provinces, or if the agency identifies
+    /// people only by tokens.
     pub fn new(feed: Feed, licence: Licence, now_ms: u64) -> Result<Self, Rejection> {
         let nowhere = || {
             let detail = "the agency may look into none of the provinces of the feed";
@@ -54,7 +55,7 @@ impl Scope {
         Ok(Self { ever: licence.clone().at_any_time(), feed, licence, fields, now_ms })
     }
 
-    /// Tells scopes apart: a consumer that holds the people of another one begins anew.
+    /// A fingerprint of the scope. A consumer whose copy was built under a different fingerprint must start over.
     pub fn digest(&self) -> u64 {
         let mut provinces: Vec<_> = self.licence.provinces().collect();
         provinces.sort_unstable();
@@ -83,12 +84,12 @@ impl Scope {
         &self.fields
     }
 
-    /// The fields that are read of a record.
+    /// The fields that must be read from a record to build its item.
     pub fn looks_at(&self) -> Fields {
         self.licence.looks_at(self.fields.iter().fold(Fields::IDENTITY, |all, field| all.with(*field)))
     }
 
-    /// Whether people are in it by their own consent.
+    /// Whether the feed includes only people who have consented.
     pub fn is_by_consent(&self) -> bool {
         self.feed.legal_basis() == LegalBasis::Consent
     }
@@ -97,7 +98,7 @@ impl Scope {
         person.merged_into == 0 && self.licence.covers(person)
     }
 
-    /// The fields that may be sent of a person.
+    /// The fields of this person that may be sent.
     fn fields_of<S: Sight>(&self, uid: u64, sight: &S) -> Result<Cow<'_, [PersonField]>, S::Error> {
         if !self.is_by_consent() {
             return Ok(Cow::Borrowed(&self.fields));
@@ -106,10 +107,10 @@ impl Scope {
         Ok(self.fields.iter().copied().filter(|field| consented.contains(&i32::from(*field))).collect())
     }
 
-    /// The item for a change; `None` when the agency receives nothing of it.
+    /// The feed item for a change, or `None` if the agency receives nothing.
     ///
     /// # Errors
-    /// Those of `sight`.
+    /// Any read error of `sight`.
     pub fn item<S: Sight>(&self, change: Cow<PersonChange>, sight: &S) -> Result<Option<FeedItem>, S::Error> {
         let written_at_ms = change.after.written_at_ms;
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
@@ -119,7 +120,7 @@ impl Scope {
             // The end of a consent is reported by the periodic check of consents.
             return Ok(None);
         }
-        let is_in = self.has(after) && self.is_still_there(after.uid, sight)?;
+        let is_in = self.has(after) && self.is_currently_covered(after.uid, sight)?;
         if !is_in {
             let was_in = |before: &Person| before.merged_into == 0 && self.ever.covers(before);
             let left = before.is_some_and(was_in);
@@ -145,7 +146,7 @@ impl Scope {
     /// The item for a person whose consents began or ended.
     ///
     /// # Errors
-    /// Those of `sight`.
+    /// Any read error of `sight`.
     pub fn item_by_consent<S: Sight>(&self, uid: u64, sight: &S) -> Result<Option<FeedItem>, S::Error> {
         let Some(PersonRow { person: Some(person), written_at_ms, .. }) = sight.person(uid)? else {
             return Ok(None);
@@ -157,8 +158,8 @@ impl Scope {
         self.left(&person, written_at_ms, sight).map(Some)
     }
 
-    /// Whether a person is in a province of the licence as they are now.
-    fn is_still_there<S: Sight>(&self, uid: u64, sight: &S) -> Result<bool, S::Error> {
+    /// Whether the person's current record is in one of the permitted provinces.
+    fn is_currently_covered<S: Sight>(&self, uid: u64, sight: &S) -> Result<bool, S::Error> {
         if !self.licence.is_of_provinces() {
             return Ok(true);
         }

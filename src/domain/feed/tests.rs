@@ -1,4 +1,4 @@
-//! Items of a feed, by cases.
+//! Tests which item a feed produces for each kind of change.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -74,7 +74,7 @@ fn row(person: &Person) -> PersonRow {
     PersonRow { person: Some(person.clone()), written_at_ms: 1, ..PersonRow::default() }
 }
 
-/// The register as it is now.
+/// The registry as it is now.
 #[derive(Default)]
 struct Now {
     people: BTreeMap<u64, Person>,
@@ -191,7 +191,7 @@ fn temporary_residence_that_has_ended_counts_as_once_sent() {
 }
 
 #[test]
-fn scope_is_what_the_licence_leaves_of_the_feed() {
+fn scope_is_the_permitted_part_of_the_feed() {
     let by_law = || feed(LegalBasis::Law);
     let of = |feed, licence| Scope::new(feed, licence, NOW_MS);
     let narrowed = of(by_law(), licence(&[], &BOTH[..1])).unwrap();
@@ -226,7 +226,7 @@ fn consent(fields: &[PersonField]) -> ConsentRecord {
 }
 
 #[test]
-fn feed_by_consent_holds_who_consented_and_what_to() {
+fn consent_feed_has_only_consenting_people_and_consented_fields() {
     let here = person(HA_NOI, "111");
     let at = |now_ms| Scope::new(feed(LegalBasis::Consent), licence(&[], &BOTH), now_ms).unwrap();
     let with = |consents: &[ConsentRecord]| Now { consents: consents.to_vec(), ..now(&[&here]) };
@@ -246,7 +246,7 @@ fn feed_by_consent_holds_who_consented_and_what_to() {
 }
 
 #[test]
-fn no_beginning_or_end_of_a_consent_lies_between_two_looks() {
+fn consecutive_scans_miss_no_consent_change() {
     let moment = |log_index, log_ms, clock_ms| FeedMoment { log_index, log_ms, clock_ms };
     let looks =
         [moment(1, 10, 12), moment(5, 20, 21), moment(5, 20, 40), moment(6, 20, 50), moment(9, 60, 61)];

@@ -1,39 +1,39 @@
-//! Compares numbers and codes, which are equal or not, and ethnicities, which have a code and names.
+//! Compares numbers and codes, which must be exactly equal, and ethnicities, which match by code or by name.
 
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{MatchStrength, Person};
 use unicode_normalization::char::is_combining_mark;
 
-use super::finding::{self, Finding, Judged};
+use super::finding::{self, Comparison, Finding};
 use super::profile::strength;
 use super::{ethnicity, spellings};
 use crate::level::HIGHEST;
 use crate::validate::{self, RESIDENCE_FILE_CHARS};
 use crate::{identifier, text};
 
-/// The active personal id only: a cancelled one still leads to the person, but is no longer valid.
-pub(super) fn personal_id(held: &str, value: Option<&Value>) -> Judged {
+/// Matches only the active personal id. A cancelled id still finds the person, but it is no longer valid.
+pub(super) fn personal_id(held: &str, value: Option<&Value>) -> Comparison {
     code(as_one(held), value, identifier::is_personal_id, "a personal id has 12 digits")
 }
 
-/// Any of the CMND numbers.
-pub(super) fn old_id(held: &[String], value: Option<&Value>) -> Judged {
+/// Matches any of the person's CMND numbers.
+pub(super) fn old_id(held: &[String], value: Option<&Value>) -> Comparison {
     code(held.iter().map(String::as_str), value, identifier::is_old_id, "a CMND number has 9 digits")
 }
 
-/// Any of the nationalities. A record without one means VN.
-pub(super) fn nationality(held: &[String], value: Option<&Value>) -> Judged {
+/// Matches any of the person's nationalities. A record without one means VN.
+pub(super) fn nationality(held: &[String], value: Option<&Value>) -> Comparison {
     let default = held.is_empty().then_some("VN");
     let expected = "two capital letters of ISO 3166-1 alpha-2";
     code(held.iter().map(String::as_str).chain(default), value, validate::is_alpha2, expected)
 }
 
-pub(super) fn religion(held: &str, value: Option<&Value>) -> Judged {
+pub(super) fn religion(held: &str, value: Option<&Value>) -> Comparison {
     let valid = |code: &str| identifier::is_digits(code, 2);
     code(as_one(held), value, valid, "the code of a religion has two digits")
 }
 
-pub(super) fn residence_file(held: &str, value: Option<&Value>) -> Judged {
+pub(super) fn residence_file(held: &str, value: Option<&Value>) -> Comparison {
     let valid = |text: &str| {
         validate::is_residence_file(text, HIGHEST) && (1..=RESIDENCE_FILE_CHARS).contains(&text.len())
     };
@@ -45,8 +45,13 @@ pub(super) fn residence_file(held: &str, value: Option<&Value>) -> Judged {
     )
 }
 
-/// By code, or by name: the name on the official list in any usual spelling, or the one in the record.
-pub(super) fn ethnicity(person: &Person, value: Option<&Value>, least: MatchStrength, level: u32) -> Judged {
+/// Matches by code or by name. The name may be the official one in any common spelling, or the one stored in the record.
+pub(super) fn ethnicity(
+    person: &Person,
+    value: Option<&Value>,
+    least: MatchStrength,
+    level: u32,
+) -> Comparison {
     let claimed = finding::text(value)?;
     if claimed.bytes().any(|byte| byte.is_ascii_digit()) {
         let valid = |code: &str| ethnicity::name(code, level).is_some();
@@ -60,8 +65,8 @@ pub(super) fn ethnicity(person: &Person, value: Option<&Value>, least: MatchStre
     Ok(finding::any(names.map(|held| Finding::text(likeness(&claimed, held), least))))
 }
 
-/// How closely two names of an ethnicity match. Spaces, hyphens and apostrophes do not count, because spellings differ
-/// only in these.
+/// The match strength of two ethnicity names. Spaces, hyphens and apostrophes are ignored, because spellings often differ only
+/// in those.
 fn likeness(claimed: &str, held: &str) -> MatchStrength {
     use MatchStrength::{Canonical, Exact};
     let letters = |name: &str| name.replace(|c: char| !c.is_alphabetic() && !is_combining_mark(c), "");
@@ -74,18 +79,18 @@ fn likeness(claimed: &str, held: &str) -> MatchStrength {
     }
 }
 
-/// A non-empty text as a list of one item.
+/// Yields the string once, or nothing if it is empty.
 fn as_one(text: &str) -> impl Iterator<Item = &str> {
     Some(text).filter(|text| !text.is_empty()).into_iter()
 }
 
-/// Compares a claim with any of the codes in the record, all of one form.
+/// Compares a claim with each of the stored codes. `valid` checks the claim's format, and `expected` describes that format.
 fn code<'a>(
     held: impl Iterator<Item = &'a str>,
     value: Option<&Value>,
     valid: impl Fn(&str) -> bool,
     expected: &'static str,
-) -> Judged {
+) -> Comparison {
     let claimed = finding::text(value)?;
     if !valid(&claimed) {
         return Err(expected.into());

@@ -1,18 +1,18 @@
-//! Birth dates, and predicates on age.
+//! Compares birth dates, and evaluates claims of a minimum age.
 
 use std::cmp::Ordering;
 
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{AgeClaim, DatePrecision, PartialDate, Verdict};
 
-use super::finding::{Finding, Judged};
+use super::finding::{Comparison, Finding};
 use crate::date;
 
 /// The ages that a claim may name, in years.
 const AGES: std::ops::RangeInclusive<u32> = 1..=150;
 
 /// The birth date, compared at the lower of the two precisions, which is part of the verdict.
-pub(super) fn birth_date(held: Option<&PartialDate>, value: Option<&Value>) -> Judged {
+pub(super) fn birth_date(held: Option<&PartialDate>, value: Option<&Value>) -> Comparison {
     let Some(Value::Date(claimed)) = value else { return Err("takes a date".into()) };
     date::check(claimed)?;
     Ok(held.map_or(Finding::NOT_AVAILABLE, |held| {
@@ -21,9 +21,9 @@ pub(super) fn birth_date(held: Option<&PartialDate>, value: Option<&Value>) -> J
     }))
 }
 
-/// Whether the person has reached an age on a day: yes if the latest possible birthday has passed, no if the earliest
-/// has not, undetermined between them.
-pub(super) fn age(held: Option<&PartialDate>, value: Option<&Value>) -> Judged {
+/// Whether the person has reached an age on a date. The verdict is MATCH if the latest possible birthday has passed, NO_MATCH if
+/// the earliest possible one has not, and NOT_AVAILABLE otherwise.
+pub(super) fn age(held: Option<&PartialDate>, value: Option<&Value>) -> Comparison {
     let Some(Value::Age(AgeClaim { at_least, on })) = value else { return Err("takes an age".into()) };
     if !AGES.contains(at_least) {
         return Err("at_least must be from 1 to 150 years".into());
@@ -45,7 +45,7 @@ pub(super) fn age(held: Option<&PartialDate>, value: Option<&Value>) -> Judged {
     } else {
         ""
     };
-    Ok(Finding { precision: date::precision(held), ..Finding::of(verdict) }.noted(note))
+    Ok(Finding { precision: date::precision(held), ..Finding::of(verdict) }.with_note(note))
 }
 
 /// Whether a birthday has been reached on a day. In a common year, 29 February counts as 1 March.

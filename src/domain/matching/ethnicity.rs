@@ -1,15 +1,15 @@
-//! The ethnicities: their names and codes, 01 to 55.
+//! The names and codes (01 to 55) of the ethnicities.
 //!
-//! The codes are those of the list of 2008 (decision 1019/QD-TCTK of the General Statistics Office), which annex E of
-//! QCVN 109:2017/BTTTT uses for MaDanToc:
-//! <http://qcvn109.gov.vn/noi-dung/phu-luc-e-tham-khao-danh-muc-dan-toc-viet-nam.html>. The first edition of the rules
-//! used the list of 1979 (decision 121-TCTK/PPCD), where 37 ethnicities have a different code;
-//! [`crate::editions`] translates records from then.
+//! The codes follow the 2008 list (decision 1019/QD-TCTK of the General Statistics Office), which annex E of QCVN 109:2017/BTTTT
+//! uses for MaDanToc: <http://qcvn109.gov.vn/noi-dung/phu-luc-e-tham-khao-danh-muc-dan-toc-viet-nam.html>.
+//!
+//! Cluster version 0 uses the 1979 list (decision 121-TCTK/PPCD), in which 37 ethnicities have a different code.
+//! [`crate::editions`] translates records written under that version.
 
 use crate::identifier::is_digits;
 use crate::level::HIGHEST;
 
-/// Sorted by code, from 01, each with its code of 1979.
+/// The ethnicities in the order of their 2008 codes, starting at 01, each with its 1979 code.
 const LIST: [(&str, usize); 55] = [
     ("Kinh", 1),
     ("Tày", 2),
@@ -68,20 +68,19 @@ const LIST: [(&str, usize); 55] = [
     ("Người nước ngoài", 55),
 ];
 
-/// The name for a code under these [level](crate::level), if the code exists. The last one means
-/// foreigners.
+/// The name for a code in the given [cluster version](crate::level), if the code exists. The last code means foreigners.
 pub(super) fn name(code: &str, level: u32) -> Option<&'static str> {
     let number = number(code)?;
     let at = if level == 0 { of_1979(number)? } else { number };
     Some(LIST.get(at - 1)?.0)
 }
 
-/// The name for a code of 2008, if the code exists.
+/// The name for a code of the 2008 list, if the code exists.
 pub fn ethnicity_name(code: &str) -> Option<&'static str> {
     name(code, HIGHEST)
 }
 
-/// The code of 2008 for an ethnicity's code of 1979.
+/// Converts a code of the 1979 list to the code of the 2008 list.
 pub fn ethnicity_of_1979(code: &str) -> Option<String> {
     number(code).and_then(of_1979).map(|number| format!("{number:02}"))
 }

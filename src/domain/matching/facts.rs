@@ -1,6 +1,6 @@
-//! Compares attributes with a few possible values.
+//! Compares enumerated attributes, such as gender and marital status.
 //!
-//! If the register has UNKNOWN, it matches the claim UNKNOWN, and any other claim is NOT_AVAILABLE.
+//! A stored value of UNKNOWN matches the claim UNKNOWN, and makes any other claim NOT_AVAILABLE.
 
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{
@@ -8,46 +8,47 @@ use dancu_proto::registry::{
     PhysicalStatusKind,
 };
 
-use super::finding::{Finding, Judged};
+use super::finding::{Comparison, Finding};
 
-pub(super) fn gender(held: Gender, value: Option<&Value>) -> Judged {
+pub(super) fn gender(held: Gender, value: Option<&Value>) -> Comparison {
     let Some(Value::Gender(claimed)) = value else { return Err("takes a gender".into()) };
     let held = stated(held, Gender::Unspecified, Gender::Unknown);
     one_of(held, *claimed, Gender::Unspecified, "MALE, FEMALE or UNKNOWN")
 }
 
-pub(super) fn blood_type(held: BloodType, value: Option<&Value>) -> Judged {
+pub(super) fn blood_type(held: BloodType, value: Option<&Value>) -> Comparison {
     let Some(Value::BloodType(claimed)) = value else { return Err("takes a blood type".into()) };
     let held = stated(held, BloodType::Unspecified, BloodType::Unknown);
     one_of(held, *claimed, BloodType::Unspecified, "A, B, AB, O or UNKNOWN")
 }
 
-pub(super) fn marital_status(held: MaritalStatus, value: Option<&Value>) -> Judged {
+pub(super) fn marital_status(held: MaritalStatus, value: Option<&Value>) -> Comparison {
     let Some(Value::MaritalStatus(claimed)) = value else { return Err("takes a marital status".into()) };
     let held = stated(held, MaritalStatus::Unspecified, MaritalStatus::Unknown);
     let expected = "NEVER_MARRIED, MARRIED, DIVORCED_OR_WIDOWED or UNKNOWN";
     one_of(held, *claimed, MaritalStatus::Unspecified, expected)
 }
 
-pub(super) fn household_role(held: HouseholdRole, value: Option<&Value>) -> Judged {
+pub(super) fn household_role(held: HouseholdRole, value: Option<&Value>) -> Comparison {
     let Some(Value::HouseholdRole(claimed)) = value else { return Err("takes a household role".into()) };
-    let held = if held == HouseholdRole::Unspecified { Held::Nothing } else { Held::Stated(held) };
+    let held =
+        if held == HouseholdRole::Unspecified { StoredValue::Nothing } else { StoredValue::Stated(held) };
     one_of(held, *claimed, HouseholdRole::Unspecified, "a role of HouseholdRole")
 }
 
 /// A record without a physical status means ALIVE.
-pub(super) fn physical_status(person: &Person, value: Option<&Value>) -> Judged {
+pub(super) fn physical_status(person: &Person, value: Option<&Value>) -> Comparison {
     use PhysicalStatusKind::{Alive, Unspecified};
     let Some(Value::PhysicalStatus(claimed)) = value else { return Err("takes a physical status".into()) };
     let held = match person.physical_status.map_or(Unspecified, |status| status.kind()) {
         Unspecified => Alive,
         stated => stated,
     };
-    one_of(Held::Stated(held), *claimed, Unspecified, "ALIVE, DECEASED or MISSING")
+    one_of(StoredValue::Stated(held), *claimed, Unspecified, "ALIVE, DECEASED or MISSING")
 }
 
 /// Whether there is a usable account of at least this level. No account means NO_MATCH, not NOT_AVAILABLE.
-pub(super) fn eid_level(held: Option<&EidAccountState>, value: Option<&Value>) -> Judged {
+pub(super) fn eid_level(held: Option<&EidAccountState>, value: Option<&Value>) -> Comparison {
     let Some(Value::EidLevel(claimed)) = value else { return Err("takes a level of an account".into()) };
     if !matches!(EidLevel::try_from(*claimed), Ok(EidLevel::EidLevel1 | EidLevel::EidLevel2)) {
         return Err("EID_LEVEL_1 or EID_LEVEL_2".into());
@@ -55,33 +56,33 @@ pub(super) fn eid_level(held: Option<&EidAccountState>, value: Option<&Value>) -
     Ok(Finding::yes(held.is_some_and(|held| held.state() == EidState::Unlocked && held.level >= *claimed)))
 }
 
-/// The value of such an attribute in a record.
-enum Held<E> {
+/// The stored value of an enumerated attribute.
+enum StoredValue<E> {
     Nothing,
     Unknown(E),
     Stated(E),
 }
 
-fn stated<E: PartialEq>(held: E, unspecified: E, unknown: E) -> Held<E> {
+fn stated<E: PartialEq>(held: E, unspecified: E, unknown: E) -> StoredValue<E> {
     if held == unspecified {
-        Held::Nothing
+        StoredValue::Nothing
     } else if held == unknown {
-        Held::Unknown(held)
+        StoredValue::Unknown(held)
     } else {
-        Held::Stated(held)
+        StoredValue::Stated(held)
     }
 }
 
 fn one_of<E: TryFrom<i32> + PartialEq>(
-    held: Held<E>,
+    held: StoredValue<E>,
     claimed: i32,
     unspecified: E,
     expected: &'static str,
-) -> Judged {
+) -> Comparison {
     let claimed = E::try_from(claimed).ok().filter(|claimed| *claimed != unspecified).ok_or(expected)?;
     Ok(match held {
-        Held::Stated(held) => Finding::yes(held == claimed),
-        Held::Unknown(held) if held == claimed => Finding::yes(true),
-        Held::Unknown(_) | Held::Nothing => Finding::NOT_AVAILABLE,
+        StoredValue::Stated(held) => Finding::yes(held == claimed),
+        StoredValue::Unknown(held) if held == claimed => Finding::yes(true),
+        StoredValue::Unknown(_) | StoredValue::Nothing => Finding::NOT_AVAILABLE,
     })
 }

@@ -1,4 +1,4 @@
-//! The result of comparing one claim, and the checks of a claim's text and required strength.
+//! The result of comparing one claim, and validation of a claim's string value and required strength.
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ pub(super) struct Finding {
 }
 
 /// A finding, or the reason why the claim is invalid.
-pub(super) type Judged = Result<Finding, Note>;
+pub(super) type Comparison = Result<Finding, Note>;
 
 /// An explanation for the caller.
 pub(super) type Note = Cow<'static, str>;
@@ -44,7 +44,7 @@ impl Finding {
         Self { strength, ..Self::yes(equal) }
     }
 
-    /// The result for texts of this match strength; a match from `least` on.
+    /// The result for strings that match with `strength`. It is a MATCH if that is at least as strong as `least`.
     pub fn text(strength: MatchStrength, least: MatchStrength) -> Self {
         let enough = strength != MatchStrength::Unspecified && strength <= least;
         Self { strength, ..Self::yes(enough) }
@@ -56,7 +56,7 @@ impl Finding {
     }
 
     /// Adds a note.
-    pub fn noted(self, note: &'static str) -> Self {
+    pub fn with_note(self, note: &'static str) -> Self {
         Self { note: note.into(), ..self }
     }
 
@@ -72,7 +72,7 @@ impl Finding {
     }
 }
 
-/// The best of several findings, of which one match suffices; NOT_AVAILABLE if there are none.
+/// The best of several findings, for claims where any one match is enough. NOT_AVAILABLE if there are no findings.
 pub(super) fn any(findings: impl Iterator<Item = Finding>) -> Finding {
     let rank = |found: &Finding| match found.verdict {
         Verdict::Match => 0,
@@ -96,7 +96,7 @@ pub(super) fn required(claim: &Claim, weakest: Weakest<'_>) -> Result<MatchStren
     Err("required_strength may be EXACT or CANONICAL; a weaker one needs a policy that permits it".into())
 }
 
-/// A claimed text, normalised. The length limit applies to the normalised text.
+/// The claim's string value, normalized. The length limit applies after normalization.
 pub(super) fn text(value: Option<&Value>) -> Result<Cow<'_, str>, Note> {
     let Some(Value::Text(claimed)) = value else { return Err("takes a text".into()) };
     let claimed = text::nfc_trimmed(claimed);

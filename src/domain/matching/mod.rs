@@ -1,38 +1,40 @@
-//! Compares claims with a record. The verdicts never contain the record's values.
+//! Compares claims with a record. A claim is a value that a caller wants verified. The verdict never contains the stored value.
 //!
 //! ```text
 //! this build does not know the attribute                                 UNSUPPORTED
 //! the claim is malformed, or has the wrong type for the attribute        INVALID_INPUT
 //! the record has no value, or one too imprecise to decide                NOT_AVAILABLE
-//! the claim equals the record's value, or holds for it                   MATCH
-//! it does not                                                            NO_MATCH
+//! the claim equals the record's value, or is true of it                  MATCH
+//! otherwise                                                              NO_MATCH
 //! ```
 //!
-//! The first row that applies decides, so a malformed claim is INVALID_INPUT whatever the record contains. If several
-//! parts must all match, NO_MATCH of one part decides, then NOT_AVAILABLE. If one match among several values suffices,
-//! the order is reversed.
+//! The first row that applies wins, so a malformed claim is INVALID_INPUT whatever the record contains. If all parts of a claim
+//! must match, the verdicts take precedence in the order NO_MATCH, NOT_AVAILABLE, MATCH. If a match with any one of several
+//! values is enough, the order is reversed.
 //!
-//! Texts match with a strength (`profile`), and a claim states the required one: CANONICAL by default, EXACT, or a
-//! weaker one if the caller's policies permit it. The verdict reports the strength even if it is too weak. Notes
-//! explain what a claim must look like or why the verdict is undetermined; they never repeat values of the claim or the
-//! record.
+//! Strings match with a strength (see `profile`), and each claim specifies the strength that it requires. The default is
+//! CANONICAL. A caller may require EXACT, or a weaker strength if its policies permit that. The verdict reports the actual
+//! strength even if it is too weak.
 //!
-//! | file | compares |
+//! A verdict may have a note that explains the expected format or why the result is undetermined. A note never repeats a value
+//! from the claim or the record.
+//!
+//! | file | contents |
 //! |---|---|
-//! | `profile` | two texts: EXACT, CANONICAL, VARIANT, FOLDED |
-//! | `names` | names, whole and in parts |
-//! | `codes` | numbers and codes, and ethnicities by their names |
-//! | `dates` | birth dates and ages |
-//! | `places` | addresses |
-//! | `facts` | attributes with a few values, such as gender and marital status |
-//! | `ethnicity`, `spellings` | tables: ethnicities by code, and the usual spellings of their names |
-//! | `finding` | the result type of all of these |
-//! | `spec/` | the specification by example: claims and verdicts side by side |
+//! | `profile` | compares two strings: EXACT, CANONICAL, VARIANT, FOLDED |
+//! | `names` | compares full names and their parts |
+//! | `codes` | compares numbers and codes, and ethnicities by name |
+//! | `dates` | compares birth dates and ages |
+//! | `places` | compares addresses |
+//! | `facts` | compares enumerated attributes, such as gender and marital status |
+//! | `ethnicity`, `spellings` | tables of ethnicity codes and of the common spellings of their names |
+//! | `finding` | the result type of all comparisons |
+//! | `spec/` | the specification by example, with claims and verdicts side by side |
 //!
 //! # Deliberately absent
 //!
-//! * Similarity by edit distance or sound: a verdict must be explainable to the person concerned.
-//! * Other orders of a name: given, middle, family is a different name.
+//! * Phonetic or edit-distance matching. A verdict must be explainable to the person concerned.
+//! * Reordering the parts of a name. "Given, middle, family" is a different name.
 
 mod codes;
 mod dates;
@@ -58,23 +60,24 @@ pub use self::profile::{PROFILE, strength};
 pub use self::spellings::ethnicity_named;
 pub use dancu_proto::person::full_name;
 
-use self::finding::{Finding, Judged};
+use self::finding::{Comparison, Finding};
 
-/// The verdicts on claims about one person, in the order of the claims. Claims are compared separately, except that the
-/// parts of a name are also compared joined, because systems divide a name in different places.
+/// Returns the verdicts on claims about one person, in the order of the claims. Each claim is compared separately. The parts of
+/// a name are also compared joined together, because systems split a name in different places.
 pub fn verify(person: &Person, claims: &[Claim]) -> Vec<AttributeVerdict> {
     verify_within(person, claims, &|_| MatchStrength::Canonical, HIGHEST)
 }
 
-/// The same for a caller whose policies may permit weaker matches: `weakest` gives the limit for each attribute. Codes
-/// are those of `rules`.
+/// Like [`verify`], for a caller whose policies may permit weaker matches. `weakest` returns the limit for each attribute.
+/// Ethnicity codes are interpreted according to the cluster version `level`.
 pub fn verify_within(
     person: &Person,
     claims: &[Claim],
     weakest: Weakest<'_>,
     level: u32,
 ) -> Vec<AttributeVerdict> {
-    let mut findings: Vec<_> = claims.iter().map(|claim| judge(person, claim, weakest, level)).collect();
+    let mut findings: Vec<_> =
+        claims.iter().map(|claim| compare_claim(person, claim, weakest, level)).collect();
     names::join_parts(person, claims, &mut findings, weakest);
     claims.iter().zip(findings).map(|(claim, found)| found.verdict_on(claim.attribute)).collect()
 }
@@ -82,7 +85,7 @@ pub fn verify_within(
 /// The weakest match strength that a claim on an attribute may require: CANONICAL or weaker.
 pub type Weakest<'a> = &'a dyn Fn(Attribute) -> MatchStrength;
 
-/// The fields of a record that these claims concern: [`verify`] reads no others.
+/// The fields of a record that these claims refer to. [`verify`] reads no other fields.
 pub fn fields_of<'a>(claims: impl IntoIterator<Item = &'a Claim>) -> Fields {
     let held = claims.into_iter().flat_map(|claim| held_in(claim.attribute()));
     held.fold(Fields::IDENTITY, |all, field| all.with(*field))
@@ -118,22 +121,22 @@ pub fn held_in(attribute: Attribute) -> &'static [PersonField] {
     }
 }
 
-fn judge(person: &Person, claim: &Claim, weakest: Weakest<'_>, level: u32) -> Finding {
+fn compare_claim(person: &Person, claim: &Claim, weakest: Weakest<'_>, level: u32) -> Finding {
     let Ok(attribute) = Attribute::try_from(claim.attribute) else {
         return Finding::of(Verdict::Unsupported);
     };
     finding::required(claim, weakest)
-        .and_then(|least| judge_value(person, attribute, claim, least, level))
+        .and_then(|least| compare_value(person, attribute, claim, least, level))
         .unwrap_or_else(Finding::invalid)
 }
 
-fn judge_value(
+fn compare_value(
     person: &Person,
     attribute: Attribute,
     claim: &Claim,
     least: MatchStrength,
     level: u32,
-) -> Judged {
+) -> Comparison {
     use Attribute as A;
     let (p, value) = (person, claim.value.as_ref());
     let name = p.birth_name.as_ref();

@@ -1,9 +1,9 @@
-//! Compares names: the whole name, its parts, and other names.
+//! Compares full names, parts of names, and a person's other names.
 //!
-//! Some systems store a name as one string, and those with three parts divide it in different places: a name with the
-//! compound family name "Nguyễn Phúc | Minh | An" may be "Nguyễn | Phúc Minh | An" elsewhere. So neighbouring parts
-//! that are claimed together are also compared joined, and match if either the parts or the joined text match. A part
-//! that is claimed alone is compared only with the same part.
+//! Some systems store a name as one string, and those that store three parts split it in different places. For example, a name
+//! with a compound family name may be "Nguyễn Phúc | Minh | An" in one system and "Nguyễn | Phúc Minh | An" in another. Adjacent
+//! parts that are claimed together are therefore also compared joined, and they match if either comparison does. A part that is
+//! claimed alone is compared only with the same part of the stored name.
 
 use std::borrow::Cow;
 
@@ -12,16 +12,16 @@ use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{Attribute, Claim, MatchStrength, Person, PersonName, Verdict};
 
 use super::Weakest;
-use super::finding::{self, Finding, Judged, Note};
+use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::text;
 
-/// The note for a part that was compared together with its neighbours.
+/// The note for a part that was compared together with its neighbors.
 const DIVIDED: &str =
     "compared together with the neighbouring parts, because the register divides the name elsewhere";
 
 /// The whole name.
-pub(super) fn full(held: Option<&PersonName>, value: Option<&Value>, least: MatchStrength) -> Judged {
+pub(super) fn full(held: Option<&PersonName>, value: Option<&Value>, least: MatchStrength) -> Comparison {
     let claimed = name(value)?;
     let Some(held) = held else { return Ok(Finding::NOT_AVAILABLE) };
     let strength = if is_full_name(&claimed, held) {
@@ -32,7 +32,7 @@ pub(super) fn full(held: Option<&PersonName>, value: Option<&Value>, least: Matc
     Ok(Finding::text(strength, least))
 }
 
-/// Whether the text is the whole name, without allocating that.
+/// Whether the string equals the full name. Avoids allocating the joined name.
 fn is_full_name(text: &str, name: &PersonName) -> bool {
     let parts = [&name.family, &name.middle, &name.given].into_iter().filter(|part| !part.is_empty());
     let mut rest = Some(text);
@@ -44,12 +44,12 @@ fn is_full_name(text: &str, name: &PersonName) -> bool {
 }
 
 /// The family name, or the given name.
-pub(super) fn part(held: Option<&str>, value: Option<&Value>, least: MatchStrength) -> Judged {
+pub(super) fn part(held: Option<&str>, value: Option<&Value>, least: MatchStrength) -> Comparison {
     Ok(compare(held, &name(value)?, least))
 }
 
 /// The middle name. An empty middle name is a value, and is compared as one.
-pub(super) fn middle(held: Option<&str>, value: Option<&Value>, least: MatchStrength) -> Judged {
+pub(super) fn middle(held: Option<&str>, value: Option<&Value>, least: MatchStrength) -> Comparison {
     let claimed = finding::text(value)?;
     if !claimed.is_empty() {
         text::check_name_characters(&claimed)?;
@@ -58,7 +58,7 @@ pub(super) fn middle(held: Option<&str>, value: Option<&Value>, least: MatchStre
 }
 
 /// Any of the other names.
-pub(super) fn other(held: &[String], value: Option<&Value>, least: MatchStrength) -> Judged {
+pub(super) fn other(held: &[String], value: Option<&Value>, least: MatchStrength) -> Comparison {
     let claimed = name(value)?;
     Ok(finding::any(held.iter().map(|held| compare(Some(held), &claimed, least))))
 }
@@ -73,7 +73,7 @@ fn compare(held: Option<&str>, claimed: &str, least: MatchStrength) -> Finding {
     held.map_or(Finding::NOT_AVAILABLE, |held| Finding::text(strength(claimed, held), least))
 }
 
-/// Compares neighbouring parts joined if one of them did not match by itself: first all three, then pairs.
+/// Compares adjacent parts of a name joined together if one of them did not match alone. Tries all three parts, then pairs.
 pub(super) fn join_parts(person: &Person, claims: &[Claim], findings: &mut [Finding], weakest: Weakest<'_>) {
     let Some(held) = &person.birth_name else { return };
     if findings.iter().all(|found| found.verdict == Verdict::Match) {
@@ -81,7 +81,7 @@ pub(super) fn join_parts(person: &Person, claims: &[Claim], findings: &mut [Find
     }
     let held = [&held.family, &held.middle, &held.given];
     let places = [Attribute::FamilyName, Attribute::MiddleName, Attribute::GivenName]
-        .map(|attribute| only(claims, findings, attribute));
+        .map(|attribute| sole_claim(claims, findings, attribute));
     for run in [0..3, 0..2, 1..3] {
         let places: Vec<usize> = places[run.clone()].iter().flatten().copied().collect();
         if places.len() < run.len() {
@@ -98,14 +98,14 @@ pub(super) fn join_parts(person: &Person, claims: &[Claim], findings: &mut [Find
             if found.verdict != Verdict::Match && whole != MatchStrength::Unspecified && stronger {
                 // The claim was compared before, so its required strength is valid.
                 let least = finding::required(&claims[at], weakest).unwrap_or(MatchStrength::Exact);
-                *found = Finding::text(whole, least).noted(DIVIDED);
+                *found = Finding::text(whole, least).with_note(DIVIDED);
             }
         }
     }
 }
 
-/// The index of the only valid claim on an attribute; `None` if there are several, which cannot be joined.
-fn only(claims: &[Claim], findings: &[Finding], attribute: Attribute) -> Option<usize> {
+/// The index of the only claim on an attribute. `None` if that claim is invalid, or if there are several, which cannot be joined.
+fn sole_claim(claims: &[Claim], findings: &[Finding], attribute: Attribute) -> Option<usize> {
     let mut places = (0..claims.len()).filter(|&at| claims[at].attribute() == attribute);
     let place = places.next().filter(|_| places.next().is_none())?;
     Some(place).filter(|&at| findings[at].verdict != Verdict::InvalidInput)

@@ -1,17 +1,17 @@
-//! Compares addresses: the country, the unit in either edition, and the detail if the claim has one.
+//! Compares addresses by country, by administrative unit in either edition, and by detail if the claim has one.
 
 use std::borrow::Cow;
 
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{Address, MatchStrength, Verdict};
 
-use super::finding::{self, Finding, Judged, Note};
+use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::units::{Coverage, covers_former};
 use crate::{text, validate};
 
 /// The note if the unit neither certainly matches nor certainly differs.
-const OPEN_UNIT: &str = "undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list";
+const UNDETERMINED_UNIT: &str = "undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list";
 /// The note if only the claim has a detail.
 const NO_DETAIL: &str = "the record has no detail of this address: claim the unit alone";
 
@@ -20,13 +20,13 @@ pub(super) fn address<'a>(
     held: impl IntoIterator<Item = &'a Address>,
     value: Option<&Value>,
     least: MatchStrength,
-) -> Judged {
+) -> Comparison {
     let Some(Value::Address(claimed)) = value else { return Err("takes an address".into()) };
     let claimed = valid(claimed)?;
     Ok(finding::any(held.into_iter().map(|held| compare(held, &claimed, least))))
 }
 
-/// The claim with its detail normalised, or the reason why it is invalid.
+/// The claim with its detail normalized, or the reason why it is invalid.
 fn valid(claimed: &Address) -> Result<Cow<'_, Address>, Note> {
     let detail = text::nfc_trimmed(&claimed.detail);
     let claimed = if detail == claimed.detail {
@@ -39,18 +39,22 @@ fn valid(claimed: &Address) -> Result<Cow<'_, Address>, Note> {
     Ok(claimed)
 }
 
-/// Compares unit and detail: NO_MATCH of either decides, then NOT_AVAILABLE.
+/// Compares the unit and the detail. NO_MATCH for either takes precedence, followed by NOT_AVAILABLE.
 fn compare(held: &Address, claimed: &Address, least: MatchStrength) -> Finding {
     let place = match covers_former(claimed, held) {
         Coverage::Covers => Finding::yes(true),
         Coverage::Apart => Finding::yes(false),
-        Coverage::Undetermined => Finding::NOT_AVAILABLE.noted(OPEN_UNIT),
+        Coverage::Undetermined => Finding::NOT_AVAILABLE.with_note(UNDETERMINED_UNIT),
     };
     if place.verdict == Verdict::NoMatch || claimed.detail.is_empty() {
         return place;
     }
     if held.detail.is_empty() {
-        return if place.verdict == Verdict::Match { Finding::NOT_AVAILABLE.noted(NO_DETAIL) } else { place };
+        return if place.verdict == Verdict::Match {
+            Finding::NOT_AVAILABLE.with_note(NO_DETAIL)
+        } else {
+            place
+        };
     }
     let detail = Finding::text(strength(&claimed.detail, &held.detail), least);
     if detail.verdict == Verdict::NoMatch { detail } else { Finding { strength: detail.strength, ..place } }

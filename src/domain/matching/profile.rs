@@ -1,5 +1,5 @@
-//! Match strengths of texts: the classes of [`PROFILE`]. Two texts match in a class if their keys of that class are
-//! equal.
+//! Match strengths for strings, as defined by [`PROFILE`]. Each strength is a class with its own normalized key. Two strings
+//! match in a class if their keys for that class are equal.
 //!
 //! ```text
 //! EXACT      code points after NFC and trimming
@@ -9,26 +9,28 @@
 //! FOLDED     letters and digits alone, without diacritics: domain::text::fold
 //! ```
 //!
-//! Each key is derived from the one above, so texts that match in one class match in all classes below, and each class
-//! is an equivalence relation. Words stay separate down to VARIANT, because "Ngọc Hân" and "Ngọ Chân" are two names.
+//! Each key is derived from the one above it, so strings that match in one class match in all weaker classes, and each class is
+//! an equivalence relation. Words stay separate down to VARIANT, because "Ngọc Hân" and "Ngọ Chân" are different names.
 //!
 //! # The tone of an open syllable
 //!
-//! A syllable is an onset, one or more vowels, and an optional coda; the tone mark stands on one vowel. If a syllable
-//! ends in oa, oe or uy and has no other vowel, the older spelling marks the first vowel (hòa, khỏe, thúy) and the
-//! newer one the second (hoà, khoẻ, thuý). Both are one word and get one key. In all other syllables the tone has a
-//! fixed place: before a coda (Hoàn, Huỳnh), among three vowels (Ngoáy, Khuỷu), on a vowel with a mark of its own (Huế,
-//! Thuở), and where the letter belongs to the onset: the u of qu (Quý), the i of gi.
+//! A syllable consists of an onset, one or more vowels, and an optional coda. The tone mark is placed on one vowel. If a syllable
+//! ends in oa, oe or uy and has no other vowel, the older spelling marks the first vowel (hòa, khỏe, thúy) and the newer one
+//! marks the second (hoà, khoẻ, thuý). Both spellings are the same word and get the same key.
+//!
+//! In all other syllables the position of the tone mark is fixed: if there is a coda (Hoàn, Huỳnh), if there are three vowels
+//! (Ngoáy, Khuỷu), if a vowel has its own diacritic (Huế, Thuở), or if the first vowel letter belongs to the onset, like the u
+//! of qu (Quý) and the i of gi.
 //!
 //! # i and y
 //!
 //! As the only vowel of a syllable, i and y are interchangeable (Quí and Quý, Lí and Lý, Kì and Kỳ). Among several
 //! vowels they are not (Mai and May, Thúi and Thúy, Kiên), nor is the i of gi (Gìn).
 //!
-//! # A consonant alone
+//! # Single consonants
 //!
-//! No word of these languages is a single consonant, so a consonant that stands alone belongs to the next word: H Hen
-//! is H'Hen, and K' Brêu is K'Brêu. Y Blim keeps its space.
+//! No word in the languages of these names is a single consonant, so a consonant that stands alone belongs to the next word: H
+//! Hen matches H'Hen, and K' Brêu matches K'Brêu. Y Blim keeps its space, because Y is a vowel.
 
 use dancu_proto::registry::MatchStrength;
 use unicode_normalization::UnicodeNormalization;
@@ -36,8 +38,8 @@ use unicode_normalization::char::is_combining_mark;
 
 use crate::text::{self, APOSTROPHES};
 
-/// The name of these rules in `ResponseMeta.normalization_profile`. A change of the rules needs a new name and a new
-/// edition of the rules for commands, which use them to detect duplicates.
+/// The name of these rules in `ResponseMeta.normalization_profile`. Changing the rules requires a new name. It also changes the
+/// rules for commands (see `level`), which use this profile to detect duplicates.
 pub const PROFILE: &str = "vi-names/2";
 
 /// Vowels without their marks.
@@ -46,8 +48,8 @@ const VOWELS: [char; 6] = ['a', 'e', 'i', 'o', 'u', 'y'];
 /// Grave, acute, tilde, hook above, dot below, as combining marks.
 const TONES: [char; 5] = ['\u{0300}', '\u{0301}', '\u{0303}', '\u{0309}', '\u{0323}'];
 
-/// The strongest class in which two texts match; UNSPECIFIED if there is none. Nearly all texts are equal as given,
-/// which needs no copy of either; texts without common letters are nearly as cheap.
+/// The strongest class in which two strings match, or UNSPECIFIED if there is none. The common case of identical strings copies
+/// neither of them, and strings with different letters are nearly as cheap.
 pub fn strength(one: &str, other: &str) -> MatchStrength {
     if one == other {
         return MatchStrength::Exact;
@@ -76,7 +78,7 @@ fn canonical(text: &str) -> Vec<char> {
     for c in text.nfd().flat_map(char::to_lowercase) {
         let c = match c {
             _ if c.is_whitespace() => ' ',
-            // Telephones and word processors insert the second form automatically.
+            // Phones and word processors insert the typographic apostrophe automatically.
             _ if APOSTROPHES.contains(&c) => APOSTROPHES[0],
             _ => c,
         };
@@ -106,7 +108,7 @@ fn variant(canonical: &[char]) -> Vec<char> {
     if key.last() == Some(&' ') {
         key.pop();
     }
-    syllables(&mut key).for_each(write_i);
+    syllables(&mut key).for_each(replace_sole_y);
     key
 }
 
@@ -127,7 +129,7 @@ fn move_tone(syllable: &mut [char]) {
 }
 
 /// Replaces a y that is the only vowel after the onset by i.
-fn write_i(syllable: &mut [char]) {
+fn replace_sole_y(syllable: &mut [char]) {
     let onset = if syllable.starts_with(&['q', 'u']) { 2 } else { 0 };
     let mut vowels = (onset..syllable.len()).filter(|&at| VOWELS.contains(&syllable[at]));
     let (Some(at), None) = (vowels.next(), vowels.next()) else { return };
@@ -143,7 +145,7 @@ fn is_lone_consonant(word: &[char]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    //! Properties of all texts. The scripts in `spec/` show the meaning of the classes.
+    //! Properties of all strings. The scripts in `spec/` show the meaning of the classes.
 
     use dancu_testkit::fixtures::random_cases;
     use proptest::prelude::*;
@@ -166,7 +168,7 @@ mod tests {
         "Zoë Müller",
     ];
 
-    /// Numbered ways to rewrite a text. Most keep it in a class with the original.
+    /// Numbered ways to rewrite a string. Most keep it in a class with the original.
     fn rewritten(text: &str, way: u8) -> String {
         let replaced = |from: &[char], to: &str| text.replace(from, to);
         match way {
@@ -226,7 +228,7 @@ mod tests {
             prop_assert_eq!(strength(&one, &other), strength(&one.nfd().collect::<String>(), &other));
         }
 
-        /// Each class is transitive and contains the stronger ones: the distance between two texts is at most the
+        /// Each class is transitive and contains the stronger ones: the distance between two strings is at most the
         /// greater of their distances to a third.
         #[test]
         fn classes_are_nested_and_transitive((one, other) in any_pair(), way in 0u8..=16, third in any_name()) {
@@ -249,7 +251,7 @@ mod tests {
             prop_assert!(found == MatchStrength::Unspecified || text::folded(&one) == text::folded(&other));
         }
 
-        /// Keys are idempotent, so normalising a text repeatedly changes nothing.
+        /// Keys are idempotent, so normalizing a string repeatedly changes nothing.
         #[test]
         fn a_key_is_the_key_of_itself(text in any_name()) {
             let key = canonical(&text);

@@ -1,4 +1,4 @@
-//! Finds ethnicities by the usual spellings of their names.
+//! Looks up ethnicities by the common spellings of their names.
 
 use super::ethnicity;
 use crate::level::HIGHEST;

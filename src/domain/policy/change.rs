@@ -1,4 +1,4 @@
-//! Changes of access control: validates them and returns the rows to write. Several changes are atomic.
+//! Validates changes to access control and returns the rows to write. The changes in one request are applied atomically.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,13 @@ use dancu_proto::store::policy_row::Row;
 use super::{Policies, PolicyKey, check, token};
 use crate::feed;
 
-/// The most items of a kind in one change.
-const MOST: usize = 1000;
+/// The maximum number of items of each kind in one request.
+const MAX_ITEMS: usize = 1000;
 
 type Put = (PolicyKey, Row);
 
-/// An agency, checked against the existing policies. A suspended agency stays suspended, because the caller may not
-/// know of the suspension.
+/// Validates an agency against the existing policies and returns its row. A suspended agency stays suspended, because the caller
+/// may be unaware of the suspension.
 ///
 /// # Errors
 /// The first rule that it breaks.
@@ -27,7 +27,7 @@ pub fn agency(policies: &Policies, agency: &Agency) -> Result<Put, Rejection> {
     Ok((PolicyKey::Agency(agency.agency_id.clone()), Row::Agency(agency)))
 }
 
-/// A procedure.
+/// Validates a procedure and returns its row.
 ///
 /// # Errors
 /// The first rule that it breaks.
@@ -36,7 +36,7 @@ pub fn procedure(procedure: &Procedure) -> Result<Put, Rejection> {
     Ok((PolicyKey::Procedure(procedure.procedure_code.clone()), Row::Procedure(procedure.clone())))
 }
 
-/// A policy.
+/// Validates a policy and returns its row.
 ///
 /// # Errors
 /// The first rule that it breaks.
@@ -45,10 +45,10 @@ pub fn policy(policy: &AccessPolicy) -> Result<Put, Rejection> {
     Ok((PolicyKey::Policy(policy.name.clone()), Row::Policy(policy.clone())))
 }
 
-/// A change feed, which its agency must be licensed for.
+/// Validates a change feed, checks that its agency is authorized to receive it, and returns its row.
 ///
 /// # Errors
-/// What is wrong with it, or not permitted to its agency.
+/// The first rule that the feed breaks, or the permission that its agency lacks.
 pub fn feed(policies: &Policies, asked: &Feed, now_ms: u64) -> Result<Put, Rejection> {
     check::feed(asked, policies)?;
     let licence = policies.covering(&asked.agency_id, &feed::context(asked, None), now_ms)?;
@@ -57,32 +57,32 @@ pub fn feed(policies: &Policies, asked: &Feed, now_ms: u64) -> Result<Put, Rejec
     Ok((PolicyKey::Feed(asked.name.clone()), Row::Feed(asked.clone())))
 }
 
-/// The deletion of a change feed.
+/// The tombstone row for a deleted change feed.
 pub fn deleted_feed(name: &str) -> Put {
     (PolicyKey::Feed(name.to_owned()), Row::Feed(Feed { name: name.to_owned(), ..Feed::default() }))
 }
 
-/// Whether a row says that the feed of this name was deleted: one that is put has an agency.
+/// Whether a feed row is a tombstone. An existing feed always has an agency.
 pub fn is_deleted_feed(feed: &Feed) -> bool {
     feed.agency_id.is_empty()
 }
 
-/// Whether a row marks a deleted policy: an existing policy covers at least one purpose.
+/// Whether a policy row is a tombstone. An existing policy always covers at least one purpose.
 pub fn is_deleted(policy: &AccessPolicy) -> bool {
     policy.purposes.is_empty()
 }
 
-/// The rows of several changes, each key once. Procedures and policies come before the agencies that use them,
-/// deletions last.
+/// Returns the rows for several changes, one for each key. Procedures and policies are processed before the agencies that use
+/// them, and deletions last.
 ///
 /// # Errors
 /// The rejection of the first invalid item, with its name.
 pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap<PolicyKey, Row>, Rejection> {
     let ApplyPoliciesRequest { procedures, policies: put, agencies, deleted_policies } = asked;
-    check::count("procedures", procedures.len(), 0, MOST)?;
-    check::count("policies", put.len(), 0, MOST)?;
-    check::count("agencies", agencies.len(), 0, MOST)?;
-    check::count("deleted_policies", deleted_policies.len(), 0, MOST)?;
+    check::count("procedures", procedures.len(), 0, MAX_ITEMS)?;
+    check::count("policies", put.len(), 0, MAX_ITEMS)?;
+    check::count("agencies", agencies.len(), 0, MAX_ITEMS)?;
+    check::count("deleted_policies", deleted_policies.len(), 0, MAX_ITEMS)?;
     let (mut after, mut rows) = (policies.clone(), BTreeMap::new());
     let mut take = |after: &mut Policies, (key, row): Put| {
         after.insert(&row);
@@ -116,8 +116,8 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
     Ok(rows)
 }
 
-/// The rows of a change with the keys of tokens that it brings about: new ones for agencies that get tokens by it, and none for agencies
-/// whose licence it ends.
+/// Adds the token key rows that a change implies. It creates a key for each agency that now needs one, and deletes the key of
+/// each agency that has no policies left.
 ///
 /// # Errors
 /// `FIELD_INVALID` if a new key is needed and the command has no entropy for it.

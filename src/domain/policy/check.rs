@@ -20,14 +20,14 @@ const CONSENT_MS: u64 = 3653 * 24 * 60 * 60 * 1000;
 /// The longest time for which accesses are withheld from the person: ten years.
 const WITHHELD_DAYS: u32 = 3650;
 
-/// Change feeds of one agency.
+/// The maximum number of change feeds of one agency.
 const FEEDS: usize = 16;
 
 pub(super) fn refuse<T>(field: impl Into<String>, detail: impl Into<String>) -> Result<T, Rejection> {
     Err(rejection(ErrorReason::FieldInvalid, field, detail))
 }
 
-/// A printable text of limited length.
+/// Checks that a string is printable and has `least` to `most` characters.
 fn line(value: &str, field: &str, least: usize, most: usize) -> Checked {
     let long = text::longer_than(value, most);
     if value.chars().count() < least || long || text::check_free(value).is_err() {
@@ -40,7 +40,7 @@ pub(super) fn count(field: &str, items: usize, least: usize, most: usize) -> Che
     if (least..=most).contains(&items) { Ok(()) } else { refuse(field, format!("{least} to {most} items")) }
 }
 
-/// Enum values, each known and specified.
+/// Checks that each enum value is known and is not UNSPECIFIED.
 fn known<E: TryFrom<i32>>(numbers: &[i32], field: &str) -> Checked {
     match numbers.iter().position(|number| *number == 0 || E::try_from(*number).is_err()) {
         Some(i) => refuse(format!("{field}[{i}]"), "not a known value"),
@@ -48,7 +48,7 @@ fn known<E: TryFrom<i32>>(numbers: &[i32], field: &str) -> Checked {
     }
 }
 
-/// The licence of an agency, checked against the existing policies.
+/// Validates an agency against the existing policies.
 pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
     line(&agency.agency_id, "agency.agency_id", 1, AGENCY_CHARS)?;
     line(&agency.name, "agency.name", 0, 200)?;
@@ -73,7 +73,7 @@ fn provinces(codes: &[String], field: &str) -> Checked {
     }
 }
 
-/// A change feed, as far as it depends on no licence.
+/// Validates a change feed. Does not check its agency's permissions.
 pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     name(&feed.name, "feed.name")?;
     line(&feed.agency_id, "feed.agency_id", 1, AGENCY_CHARS)?;
@@ -93,7 +93,7 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     Ok(())
 }
 
-/// The name of a policy or a feed.
+/// Validates the name of a policy or a feed.
 fn name(name: &str, field: &str) -> Checked {
     line(name, field, 1, 40)?;
     if name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.')) {
@@ -169,14 +169,14 @@ pub fn suspension(request: &SuspendAgencyRequest) -> Checked {
     line(&request.because, "because", usize::from(request.suspended), 200)
 }
 
-/// A reset of wrong claims.
+/// Validates a request to reset a guess budget.
 pub fn lift(request: &LiftGuessesRequest) -> Checked {
     line(&request.agency_id, "agency_id", 1, AGENCY_CHARS)?;
     line(&request.because, "because", 1, 200)?;
     validate::key(request.key.as_ref(), "key")
 }
 
-/// The parts of a consent that can be checked without the register.
+/// Validates the parts of a consent that can be checked without reading the registry.
 pub fn consent(consent: &ConsentRecord) -> Checked {
     consent_id(&consent.consent_id, "consent.consent_id")?;
     line(&consent.agency_id, "consent.agency_id", 1, AGENCY_CHARS)?;

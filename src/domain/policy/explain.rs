@@ -8,7 +8,7 @@ use dancu_proto::registry::{
 use super::licence::name;
 use super::{Licence, Policies, Uncovered};
 
-/// Whether a call of an agency would pass, and why. `consent` finds a consent by its id.
+/// Reports whether an agency's call would be authorized, and why. `consent` looks up a consent by its id.
 pub fn explain(
     policies: &Policies,
     agency_id: &str,
@@ -18,32 +18,35 @@ pub fn explain(
 ) -> ExplainResponse {
     let absent = RequestContext::default();
     let context = request.context.as_ref().unwrap_or(&absent);
-    let mut told = Told::default();
-    let Some(agency) = told.check("agency", policies.licensed(agency_id), "licensed and not suspended")
+    let mut explanation = Explanation::default();
+    let Some(agency) =
+        explanation.check("agency", policies.licensed(agency_id), "licensed and not suspended")
     else {
-        return told.answer();
+        return explanation.into_response();
     };
     if agency.policies.is_empty() {
-        told.note("policies", false, "the agency has none");
+        explanation.add_step("policies", false, "the agency has none");
     }
     for name in &agency.policies {
         let Some(policy) = policies.policies.get(name) else { continue };
         let what = format!("policy {name}");
         match policy.uncovered(context) {
-            None => told.note(&what, true, &format!("covers the call, under {}", policy.policy.law)),
-            Some(uncovered) => told.note(&what, false, &why(uncovered, context)),
+            None => {
+                explanation.add_step(&what, true, &format!("covers the call, under {}", policy.policy.law))
+            }
+            Some(uncovered) => explanation.add_step(&what, false, &why(uncovered, context)),
         }
     }
     let licence = policies.licence(agency_id, context, consent, now_ms);
     let covered = "at least one policy covers the call, and the consent holds where that is the basis";
-    let Some(licence) = told.check("purpose, legal basis, procedure", licence, covered) else {
-        return told.answer();
+    let Some(licence) = explanation.check("purpose, legal basis, procedure", licence, covered) else {
+        return explanation.into_response();
     };
-    told.each_part(&licence, request);
+    explanation.check_requested_access(&licence, request);
     if !licence.agency().is_none_or(|agency| agency.provinces.is_empty()) {
-        told.note("provinces", true, "people who live elsewhere are not found");
+        explanation.add_step("provinces", true, "people who live elsewhere are not found");
     }
-    told.answer()
+    explanation.into_response()
 }
 
 /// Why a policy does not cover a call.
@@ -61,13 +64,13 @@ fn why(uncovered: Uncovered, context: &RequestContext) -> String {
 
 /// The results so far.
 #[derive(Default)]
-struct Told {
+struct Explanation {
     steps: Vec<ExplainStep>,
     reason: ErrorReason,
 }
 
-impl Told {
-    fn note(&mut self, what: &str, passes: bool, because: &str) {
+impl Explanation {
+    fn add_step(&mut self, what: &str, passes: bool, because: &str) {
         self.steps.push(ExplainStep { what: what.to_owned(), passes, because: because.to_owned() });
     }
 
@@ -75,11 +78,11 @@ impl Told {
     fn check<T>(&mut self, what: &str, checked: Result<T, Rejection>, passes: &str) -> Option<T> {
         match checked {
             Ok(found) => {
-                self.note(what, true, passes);
+                self.add_step(what, true, passes);
                 Some(found)
             }
             Err(refused) => {
-                self.note(what, false, &refused.detail);
+                self.add_step(what, false, &refused.detail);
                 if self.reason == ErrorReason::Unspecified {
                     self.reason = refused.reason();
                 }
@@ -88,7 +91,7 @@ impl Told {
         }
     }
 
-    fn each_part(&mut self, licence: &Licence, request: &ExplainRequest) {
+    fn check_requested_access(&mut self, licence: &Licence, request: &ExplainRequest) {
         const PERMITTED: &str = "permitted by a policy that covers the call";
         for field in request.read() {
             self.check(&format!("read {}", name(field)), licence.may_read(&[field], ""), PERMITTED);
@@ -104,7 +107,7 @@ impl Told {
             if wanted > MatchStrength::Canonical {
                 let passes = wanted <= weakest;
                 let because = if passes { PERMITTED } else { "no policy lets so weak a likeness count" };
-                self.note(&what, passes, because);
+                self.add_step(&what, passes, because);
                 if !passes && self.reason == ErrorReason::Unspecified {
                     self.reason = ErrorReason::AttributeNotPermitted;
                 }
@@ -118,7 +121,7 @@ impl Told {
         }
     }
 
-    fn answer(self) -> ExplainResponse {
+    fn into_response(self) -> ExplainResponse {
         ExplainResponse {
             meta: None,
             permitted: self.reason == ErrorReason::Unspecified,

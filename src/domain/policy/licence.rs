@@ -1,4 +1,4 @@
-//! The licence of a call: the fields, attributes and operations that it may use.
+//! The permissions of a call ([`Licence`]): the fields, attributes and operations that it may use.
 
 use std::sync::Arc;
 
@@ -14,12 +14,12 @@ use crate::fields::{Fields, Set};
 use crate::units::{self, Coverage};
 use crate::{date, matching};
 
-/// Whether a policy must permit a field explicitly as sensitive.
+/// Whether a field is sensitive, so that only a policy marked `sensitive` may permit it.
 pub fn is_sensitive(field: PersonField) -> bool {
     Person::MESSAGE.fields.iter().any(|known| known.is_sensitive && known.number == field as u32)
 }
 
-/// The same for an attribute, by the fields that answer for it.
+/// Whether an attribute is stored in a sensitive field.
 pub fn is_sensitive_attribute(attribute: Attribute) -> bool {
     matching::held_in(attribute).iter().any(|field| is_sensitive(*field))
 }
@@ -30,7 +30,7 @@ pub struct Licence {
     /// The agency; `None` if callers are not authenticated.
     agency: Option<Arc<Agency>>,
     pub(super) permits: Permissions,
-    /// The units to which the agency is limited; empty: no limit.
+    /// The provinces to which the agency is limited. Empty means no limit.
     provinces: Arc<[Address]>,
     /// The day of the call in Viet Nam.
     today: PartialDate,
@@ -38,14 +38,15 @@ pub struct Licence {
     consenting: Option<u64>,
     /// The number of days for which the access is withheld from the person.
     withheld_days: u32,
-    /// Whether the agency knows people by tokens alone: see `token.rs`.
+    /// Whether the agency identifies people only by tokens. See `token.rs`.
     by_tokens_alone: bool,
-    /// The agency's policies for the purpose of the call that do not cover its legal basis or procedure. Refusals name that.
+    /// The agency's policies that cover the call's purpose but not its legal basis or procedure. Rejections use them to tell the
+    /// caller what is missing.
     uncovered: Vec<(Uncovered, Arc<Compiled>)>,
 }
 
 impl Licence {
-    /// The licence of an unauthenticated caller on a plaintext listener: everything is permitted.
+    /// The permissions of an unauthenticated caller on a plaintext listener, which allow everything.
     pub fn everything() -> Self {
         Self {
             agency: None,
@@ -59,7 +60,7 @@ impl Licence {
         }
     }
 
-    /// The licence of an agency without policies.
+    /// The permissions of an agency without policies, which allow nothing.
     pub(super) fn nothing(agency: Arc<Agency>, by_tokens_alone: bool, now_ms: u64) -> Self {
         Self {
             provinces: agency.provinces.iter().map(|code| province(code)).collect(),
@@ -73,14 +74,15 @@ impl Licence {
         }
     }
 
-    /// Notes a policy that does not cover this part of the call.
+    /// Records a policy that does not cover `part` of the call.
     pub(super) fn add_uncovered(&mut self, part: Uncovered, policy: &Arc<Compiled>) {
         if part != Uncovered::Purpose {
             self.uncovered.push((part, policy.clone()));
         }
     }
 
-    /// Why the agency may not do this now, as the end of a sentence. `does` tells whether a policy permits it.
+    /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
+    /// permits the action.
     pub(super) fn unless(&self, does: impl Fn(&Permissions) -> bool) -> &'static str {
         let uncovered = self.uncovered.iter().filter(|(_, policy)| does(&policy.permits));
         let uncovered = uncovered.map(|(part, _)| *part);
@@ -100,8 +102,8 @@ impl Licence {
         self.withheld_days = self.withheld_days.max(policy.policy.withheld_days);
     }
 
-    /// Removes everything outside a consent: other fields, other people, and all operations but tokens, which tell nothing about the
-    /// person.
+    /// Restricts the permissions to the person and the fields of a consent. Removes all operations except TOKEN, because a token
+    /// reveals nothing about the person.
     pub(super) fn limit_to(&mut self, consent: ConsentRecord) {
         let consented: Fields = consent.fields().collect();
         self.permits.read = self.permits.read.only(consented);
@@ -116,7 +118,7 @@ impl Licence {
         self.consenting = Some(consent.person_uid);
     }
 
-    /// The agency of the licence; `None` if callers are not authenticated.
+    /// The calling agency, or `None` if callers are not authenticated.
     pub fn agency(&self) -> Option<&Arc<Agency>> {
         self.agency.as_ref()
     }
@@ -134,7 +136,7 @@ impl Licence {
         self.may_each("read", fields, at, |permits, field| permits.read.has(field))
     }
 
-    /// Checks that each of these is permitted; `verb` says for what.
+    /// Checks that each item in `asked` is permitted. `verb` describes the action in the rejection message.
     fn may_each<E: Words>(
         &self,
         verb: &str,
@@ -153,7 +155,7 @@ impl Licence {
     /// Checks that whole records may be read.
     ///
     /// # Errors
-    /// `ATTRIBUTE_NOT_PERMITTED`, with the alternative.
+    /// `ATTRIBUTE_NOT_PERMITTED`, with a message that suggests `ReadPersonAttributes`.
     pub fn may_read_whole(&self) -> Result<(), Rejection> {
         let mut all = PersonField::NUMBERS.iter().filter_map(|number| PersonField::try_from(*number).ok());
         match all.find(|field| !self.permits.read.has(*field)) {
@@ -183,12 +185,12 @@ impl Licence {
         self.permits.read.has(PersonField::PersonalId)
     }
 
-    /// False for an agency that knows people by tokens alone.
+    /// Whether the agency may see uids. False for an agency that identifies people only by tokens.
     pub fn knows_uids(&self) -> bool {
         !self.by_tokens_alone
     }
 
-    /// A uid, or the revision of a record, as replies may name it: 0 for an agency that knows people by tokens alone.
+    /// Masks a uid or a record revision for a response. Returns 0 for an agency that identifies people only by tokens.
     pub fn known(&self, uid_or_revision: u64) -> u64 {
         if self.knows_uids() { uid_or_revision } else { 0 }
     }
@@ -253,7 +255,8 @@ impl Licence {
         Err(rejection(ErrorReason::OperationNotPermitted, at, detail))
     }
 
-    /// The licence limited to these provinces; unchanged if none is given. `None` if it covers none of them.
+    /// Restricts the permissions to these provinces, or leaves them unchanged if `codes` is empty. Returns `None` if none of the
+    /// provinces is permitted.
     pub fn within(self, codes: &[String]) -> Option<Self> {
         if codes.is_empty() {
             return Some(self);
@@ -263,18 +266,18 @@ impl Licence {
         (!provinces.is_empty()).then_some(Self { provinces, ..self })
     }
 
-    /// The same licence, but also for people whose temporary residence in a province has ended.
+    /// Extends the permissions to people whose temporary residence in a permitted province has ended.
     #[must_use]
     pub fn at_any_time(self) -> Self {
         Self { today: PartialDate::default(), ..self }
     }
 
-    /// The codes of the provinces to which it is limited; empty: no limit.
+    /// The codes of the provinces to which the permissions are limited. Empty means no limit.
     pub fn provinces(&self) -> impl Iterator<Item = &str> {
         self.provinces.iter().map(|province| province.unit_code.as_str())
     }
 
-    /// Whether the licence hides people because of where they live.
+    /// Whether the permissions are limited to certain provinces.
     pub fn is_of_provinces(&self) -> bool {
         !self.provinces.is_empty()
     }
@@ -288,8 +291,8 @@ impl Licence {
         [CurrentResidence, PermanentResidence, TemporaryResidences].into_iter().fold(fields, Fields::with)
     }
 
-    /// Whether a person lives, certainly or possibly, in the licensed provinces: a record may name a unit that was
-    /// split.
+    /// Whether a person lives, or may live, in a permitted province. The answer can be uncertain because a record may refer to a
+    /// unit that was split.
     pub fn covers(&self, person: &Person) -> bool {
         let has_ended = |until: &PartialDate| date::surely_before(until, &self.today);
         let temporary = person.temporary_residences.iter();
@@ -302,7 +305,7 @@ impl Licence {
         !self.is_of_provinces() || homes.any(|home| self.covers_address(home))
     }
 
-    /// Whether an address lies in the licensed provinces.
+    /// Whether an address is, or may be, in a permitted province.
     pub fn covers_address(&self, address: &Address) -> bool {
         let within = |province: &Address| units::covers(province, address) != Coverage::Apart;
         let placed = !address.unit_code.is_empty();
@@ -327,7 +330,7 @@ fn province(code: &str) -> Address {
     Address { unit_code: code.to_owned(), unit_edition: UnitEdition::V34.into(), ..Address::default() }
 }
 
-/// The word of a value, as messages show it.
+/// The name of an enum value as shown in messages.
 pub(super) fn name<E: Words>(value: E) -> &'static str {
     Some(word(value)).filter(|word| !word.is_empty()).unwrap_or("unspecified")
 }

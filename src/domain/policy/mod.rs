@@ -1,35 +1,35 @@
-//! Access control: decides which fields an agency may read, verify and write. There is one decision function, and it
-//! denies by default:
+//! Access control: decides which fields an agency may read, verify and write. A single function computes the permissions of a
+//! call, represented by a [`Licence`], and it denies by default:
 //!
 //! ```text
-//! agency of the certificate -> licensed, and not suspended?
+//! agency in the certificate -> known, and not suspended?
 //! purpose, basis, procedure -> which of its policies cover the call? ---+--> Licence
 //! consent, if that is the legal basis -> valid? ------------------------+      |  may_read, may_verify, may_write, may
 //!                                                                              |  covers (province), of_person (consent)
 //!                                                                              v
-//!                                                    the read is answered or the write decided, or it is rejected
+//!                                                       the read is served or the write decided, or the call is rejected
 //! ```
 //!
-//! For a read, the answering node checks the licence against the same state from which it reads. For a write, the check
-//! is part of the deterministic decision. [`explain()`] describes the result, using the same code.
+//! For a read, the serving node checks the permissions against the same state that it reads the data from. For a write, the check
+//! is part of the deterministic decision. [`explain()`] uses the same code to describe the result.
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
-//! | `mod.rs` | all policies in memory, and the licence of a call |
-//! | `licence.rs` | the permissions of a call |
+//! | `mod.rs` | holds all policies in memory and computes the permissions of a call |
+//! | `licence.rs` | the permissions of a call, and the checks against them |
 //! | `writes.rs` | the permissions that a write needs |
-//! | `papers.rs` | the kinds of papers that a licence covers |
-//! | `refusal.rs` | what a refused write tells |
-//! | `check.rs` | validation of agencies, procedures, policies and consents |
-//! | `change.rs` | the rows of one or several changes |
-//! | `explain.rs` | explains a decision |
-//! | `budget.rs` | limits of wrong claims and of calls |
-//! | `token.rs` | tokens, by which one agency alone can name a person |
+//! | `papers.rs` | permissions by document type |
+//! | `refusal.rs` | limits what a rejected write reveals |
+//! | `check.rs` | validates agencies, procedures, policies and consents |
+//! | `change.rs` | turns policy changes into rows |
+//! | `explain.rs` | explains an access decision |
+//! | `budget.rs` | guess budgets and daily call quotas |
+//! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
 //! # Deliberately absent
 //!
-//! * Priorities among policies, and deny rules: whatever no policy permits is denied, and no rule revokes a permission.
-//! * Permissions of single officers: an agency is responsible for its own. The audit trail has their names.
+//! * Policy priorities and deny rules. Anything that no policy permits is denied, and no rule revokes a permission.
+//! * Permissions for individual officers. Each agency is responsible for its own officers, whom the audit log identifies.
 
 pub mod budget;
 pub mod change;
@@ -77,7 +77,7 @@ pub enum PolicyKey {
     Consent(String),
     /// The same consent, by person and id.
     ConsentOf(u64, String),
-    /// The wrong claims of an agency about a person.
+    /// An agency's failed verification attempts for one person.
     Guesses(String, u64),
     /// The calls that an agency has reserved.
     Calls(String),
@@ -85,17 +85,17 @@ pub enum PolicyKey {
     Feed(String),
     /// The key of an agency's tokens.
     TokenKey(String),
-    /// The recovery of the register. One row at most.
+    /// The state of the cluster's recovery. There is at most one such row.
     Recovery,
 }
 
 /// The purpose that matches all purposes.
 const ANY: &str = "*";
 
-/// Size of tables by attribute number, with room for new attributes.
+/// The size of arrays indexed by attribute number, with spare capacity for new attributes.
 const ATTRIBUTES: usize = 64;
 
-/// All agencies, procedures, policies and change feeds. Cheap to clone; a change makes a new one.
+/// All agencies, procedures, policies and change feeds. Cheap to clone. A change creates a new value.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Policies {
     agencies: BTreeMap<String, Arc<Agency>>,
@@ -150,7 +150,7 @@ impl Permissions {
         }
     }
 
-    /// What either permits.
+    /// The union of two sets of permissions.
     fn and(mut self, others: &Self) -> Self {
         for (mine, more) in self.verify.iter_mut().zip(others.verify) {
             *mine = (*mine).max(more);
@@ -171,7 +171,7 @@ impl Permissions {
     }
 }
 
-/// A policy with what it permits.
+/// A policy with its precomputed permissions.
 #[derive(Clone, Debug, PartialEq)]
 struct Compiled {
     policy: AccessPolicy,
@@ -197,7 +197,7 @@ impl Compiled {
     }
 }
 
-/// The part of a call that a policy does not cover. A later one means that more of the call is covered.
+/// The part of a call that a policy does not cover. A later variant means that more of the call is covered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Uncovered {
     Purpose,
@@ -206,8 +206,8 @@ enum Uncovered {
 }
 
 impl Uncovered {
-    /// The field of the context, and what is wrong with it for "a policy".
-    fn told(self, context: &RequestContext) -> (&'static str, &'static str) {
+    /// Returns the context field at fault and the message for the rejection.
+    fn field_and_message(self, context: &RequestContext) -> (&'static str, &'static str) {
         match self {
             Self::Purpose if context.purpose.is_empty() => {
                 ("context.purpose", "the call states no purpose, which every policy of this agency needs")
@@ -232,7 +232,7 @@ impl Uncovered {
 }
 
 impl Policies {
-    /// A copy with one row added or replaced. Rows that are read one by one, such as consents, are not stored here.
+    /// Returns a copy with one row added or replaced. Rows that are read individually, such as consents, are not stored here.
     #[must_use]
     pub fn with(&self, row: &PolicyRow) -> Self {
         let mut all = self.clone();
@@ -277,18 +277,18 @@ impl Policies {
         matches!(key, Agency(_) | Procedure(_) | Policy(_) | Feed(_) | TokenKey(_) | Recovery)
     }
 
-    /// How this cluster took over the register of an earlier one; `None` if it was formed anew.
+    /// How this cluster took over the registry of an earlier one, or `None` if it was created from scratch.
     pub fn recovery(&self) -> Option<&Arc<Recovery>> {
         self.recovery.as_ref()
     }
 
-    /// Whether agencies wait until an operator has confirmed a recovery.
+    /// Whether agencies are blocked until an operator confirms a recovery.
     pub fn awaits_confirmation(&self) -> bool {
         self.recovery.as_ref().is_some_and(|recovery| recovery.confirmed_at_ms == 0)
     }
 
-    /// The last revision taken over from the earlier cluster in which a revision meant a change that was lost; `None` for all other
-    /// revisions.
+    /// If `revision` refers to a change that was lost in a recovery, returns the last revision taken over from the cluster that
+    /// made the change. Returns `None` for all other revisions.
     pub fn last_before_lost(&self, revision: u64) -> Option<u64> {
         self.recovery.as_ref()?.lineage.as_ref()?.lost(revision)?.revision
     }
@@ -322,7 +322,7 @@ impl Policies {
         self.policies.contains_key(name)
     }
 
-    /// All procedures, in use or withdrawn, by code: those that operators put, and the other built-in ones.
+    /// All procedures, including withdrawn ones, ordered by code. A procedure that an operator stored replaces the built-in one.
     pub fn procedures(&self) -> Vec<Procedure> {
         let mut all: BTreeMap<_, _> =
             access::procedures().map(|built_in| (built_in.procedure_code.clone(), built_in)).collect();
@@ -337,7 +337,7 @@ impl Policies {
             .filter(|procedure| !procedure.withdrawn)
     }
 
-    /// The agency of a call, which must be licensed and not suspended.
+    /// Looks up the agency of a call, which must exist and must not be suspended.
     ///
     /// # Errors
     /// `AGENCY_UNKNOWN`, `AGENCY_SUSPENDED`.
@@ -353,8 +353,7 @@ impl Policies {
         Ok(agency)
     }
 
-    /// The licence of an agency for a call with this context. `consent` is the consent that the context names, if it
-    /// exists.
+    /// Computes an agency's permissions for a call with this context. `consent` looks up the consent that the context refers to.
     ///
     /// # Errors
     /// `AGENCY_UNKNOWN`, `AGENCY_SUSPENDED`, `PURPOSE_NOT_LICENSED`, `CONSENT_MISSING`.
@@ -398,8 +397,9 @@ impl Policies {
         if covered {
             return Ok(licence);
         }
-        let (field, why) = closest
-            .map_or(("context.agency_id", "this agency has no policy"), |uncovered| uncovered.told(context));
+        let (field, why) = closest.map_or(("context.agency_id", "this agency has no policy"), |uncovered| {
+            uncovered.field_and_message(context)
+        });
         let detail = format!("{why}: `dancu policy explain` shows what each covers");
         Err(rejection(ErrorReason::PurposeNotLicensed, field, detail))
     }
@@ -429,7 +429,7 @@ fn consent_for(
     Ok(consent)
 }
 
-/// Whether a consent is valid at an instant.
+/// Whether a consent is valid at `now_ms`.
 pub fn in_force(consent: &ConsentRecord, now_ms: u64) -> bool {
     consent.withdrawn_at_ms == 0 && (consent.from_ms..consent.until_ms).contains(&now_ms)
 }

@@ -1,7 +1,8 @@
-//! Kinds of papers: a licence for driving licences shows no health certificates.
+//! Permissions by document type (`papers` in the code). For example, permission to read driving licenses does not extend to
+//! health certificates.
 //!
-//! Each policy is about some kinds, for everything that it permits. Several policies add up by use: one that reads driving licences and
-//! one that checks passports do not permit to read a passport.
+//! Each policy lists the document types to which all of its permissions apply. Several policies are combined separately for each
+//! kind of access: one policy that reads driving licenses and another that verifies passports do not permit reading a passport.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::person_key::Key;
@@ -14,14 +15,14 @@ use super::Licence;
 use super::licence::name;
 use crate::fields::Set;
 
-/// Papers with health data (law 91/2025/QH15, decree 356/2025).
+/// Documents with health data (law 91/2025/QH15, decree 356/2025).
 pub const SENSITIVE_PAPERS: [CredentialType; 2] =
     [CredentialType::Vaccination, CredentialType::HealthCertificate];
 
-/// Kinds of papers.
+/// A set of document types.
 type Kinds = Set<CredentialType>;
 
-/// The kinds that a policy is about.
+/// The document types to which a policy applies.
 fn kinds_of(policy: &AccessPolicy) -> Kinds {
     match (policy.papers.is_empty(), policy.sensitive) {
         (false, _) => policy.papers().collect(),
@@ -30,13 +31,13 @@ fn kinds_of(policy: &AccessPolicy) -> Kinds {
     }
 }
 
-/// The kinds of papers that a licence covers, by use.
+/// The permitted document types for each kind of access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Papers {
     read: Kinds,
     check: Kinds,
     change: Kinds,
-    /// Those by which a call may name a person.
+    /// The types whose numbers a call may use as the key of a person.
     name: Kinds,
 }
 
@@ -45,7 +46,7 @@ impl Papers {
     pub const NONE: Self =
         Self { read: Kinds::NONE, check: Kinds::NONE, change: Kinds::NONE, name: Kinds::NONE };
 
-    /// The papers of a policy.
+    /// The document types that a policy permits.
     pub fn of(policy: &AccessPolicy) -> Self {
         let kinds = kinds_of(policy);
         let when = |is_permitted: bool| if is_permitted { kinds } else { Kinds::NONE };
@@ -58,7 +59,7 @@ impl Papers {
         }
     }
 
-    /// The union, use by use.
+    /// The union, computed separately for each kind of access.
     pub fn and(self, others: Self) -> Self {
         Self {
             read: self.read.and(others.read),
@@ -70,7 +71,7 @@ impl Papers {
 }
 
 impl Licence {
-    /// The record without the papers and uids that the licence does not show.
+    /// Removes the documents and uids that the caller may not see from a record.
     #[must_use]
     pub fn visible(&self, mut person: Person) -> Person {
         person.credentials.retain(|paper: &Credential| self.permits.papers.read.contain(paper.r#type));
@@ -81,7 +82,7 @@ impl Licence {
         person
     }
 
-    /// Whether the papers that the licence shows differ between two versions of a record.
+    /// Whether the documents that the caller may see differ between two versions of a record.
     pub fn shows_change(&self, before: &Person, after: &Person) -> bool {
         let [before, after] = [before, after].map(|person| {
             person.credentials.iter().filter(|paper| self.permits.papers.read.contain(paper.r#type))
@@ -89,12 +90,12 @@ impl Licence {
         !before.eq(after)
     }
 
-    /// The kinds of papers that reading a record shows, for feeds: consumers begin anew when they change.
+    /// The readable document types, as a bit mask. A feed consumer must start over when this changes.
     pub fn visible_papers(&self) -> u64 {
         self.permits.papers.read.bits()
     }
 
-    /// Checks that a paper of this kind may be checked.
+    /// Checks that a document of this type may be verified.
     ///
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
@@ -102,7 +103,7 @@ impl Licence {
         self.covers_paper(|papers| papers.check, kind, at)
     }
 
-    /// Checks that a paper of this kind may be issued or changed.
+    /// Checks that a document of this type may be issued or changed.
     ///
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
@@ -110,8 +111,8 @@ impl Licence {
         self.covers_paper(|papers| papers.change, kind, at)
     }
 
-    /// Checks that a person may be named by this key: the number of a paper tells that somebody has it, and uids can be counted
-    /// through.
+    /// Checks that the caller may identify a person by this key. A lookup by document number reveals that someone holds the
+    /// document, and uids can be enumerated.
     ///
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
@@ -126,7 +127,7 @@ impl Licence {
         }
     }
 
-    /// The same licence for papers of all kinds, as all nodes decided up to level 1.
+    /// Extends the permissions to all document types, which is how all nodes decide in cluster versions 0 and 1.
     #[must_use]
     pub fn of_all_papers(mut self) -> Self {
         self.permits.papers = Papers::ALL;

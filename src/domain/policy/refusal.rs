@@ -1,23 +1,24 @@
-//! What a refused write tells.
+//! Limits what a rejected write reveals.
 //!
-//! "A man marries from 20" tells an age, and "must be the spouse of the first" a marriage. So a refusal is an answer about people,
-//! and an agency learns from it no more than by reading:
+//! The message "a man marries from 20" reveals an age, and "must be the spouse of the first" reveals a marriage. A rejection is
+//! therefore information about people, and an agency must not learn more from it than it could by reading:
 //!
-//! | the agency | gets |
+//! | case | the agency receives |
 //! |---|---|
-//! | may read all fields on which the refusal can depend | the reason in full |
-//! | may not, and the request alone, a missing person, a taken number or a new version explains the refusal | that reason |
-//! | may not, and nothing of this does | one text for all reasons; it counts as a wrong claim about each person of the write |
+//! | The agency may read all fields on which the rejection can depend. | The full reason. |
+//! | It may not, but there is a public reason: an invalid request, an unknown person, a taken number or a newer version. | That public reason. |
+//! | It may not, and there is no public reason. | A generic message. The attempt counts against the agency's guess budget for each person in the write. |
 //!
-//! The second row is computed anew, whatever the real reason was: otherwise a write that must fail for a taken number would tell
-//! whether all checks before that one had passed. An all-or-nothing batch is one write in this sense, because a write that passes
-//! tells as much as one that does not.
+//! The public reason is recomputed regardless of the real one. Otherwise, a write that is bound to fail because of a taken number
+//! would reveal whether all earlier checks had passed. An all-or-nothing batch is treated as a single write, because knowing that
+//! one of its writes passed reveals as much as knowing that one failed.
 //!
 //! # Known limits
 //!
-//! That a write is refused at all remains an answer, so it is counted for the people whom the write names. A write that is applied is
-//! another; it stands in the history. A person who is added again is counted only if the request names nothing else that the register
-//! could speak against, such as a household: otherwise the count would tell which of the two it was.
+//! * The fact that a write was rejected is still information, which is why it counts against the guess budgets.
+//! * The fact that a write was applied is information too. Such a write is recorded in the history.
+//! * Adding a person who is already registered counts against the budget only if the request contains nothing else that could
+//!   cause a rejection, such as a household. Otherwise the remaining budget would reveal which of the two was the cause.
 
 use std::collections::BTreeSet;
 
@@ -38,13 +39,13 @@ use super::Licence;
 use super::writes::added;
 use crate::validate;
 
-/// What everybody who may send a write may know of people.
+/// The lookups whose results anyone who may send a write is allowed to learn.
 pub trait Directory {
-    /// Why it could not be read.
+    /// The error of a failed read.
     type Error;
 
-    /// The uid and the version of the person with a key, or the reason why the writer finds none. `anywhere` includes people
-    /// outside the writer's provinces.
+    /// Returns the uid and record revision of the person with this key, or the rejection for a failed lookup.
+    /// If `anywhere` is true, the lookup includes people outside the writer's provinces.
     fn find(
         &self,
         key: &PersonKey,
@@ -55,7 +56,7 @@ pub trait Directory {
     /// The uid of the person who holds a personal id or a credential, wherever they live.
     fn holder(&self, key: &PersonKey) -> Result<Option<u64>, Self::Error>;
 
-    /// The people who may be the one that an import adds: see `domain::command::may_be_one`.
+    /// The registered people who may be the same as a person being imported. See `domain::command::may_be_one`.
     fn namesakes(&self, person: &Person) -> Result<Vec<u64>, Self::Error>;
 }
 
@@ -65,63 +66,63 @@ pub struct Attempt {
     pub writes: Vec<Write>,
     /// Whether all are applied or none.
     pub all_or_nothing: bool,
-    /// The doubts that the request confirms.
+    /// The plausibility warnings that the request confirms.
     pub confirmed: Vec<Doubt>,
-    /// The revision at which the writer saw the records; 0 if it does not say.
+    /// The revision at which the writer read the records, or 0 if the request does not specify one.
     pub seen_revision: u64,
     /// The present time, in milliseconds since 1970.
     pub time_ms: u64,
 }
 
-/// The outcomes of an attempt, as the writer may learn them.
+/// The outcomes of an attempt, reduced to what the writer may learn.
 #[derive(Debug, Default)]
 pub struct Disclosed {
     pub outcomes: Vec<WriteOutcome>,
-    /// The people whom the refused writes concern.
+    /// The people that the rejected writes concern.
     pub people: BTreeSet<u64>,
-    /// The refusals that count as wrong claims: the position of the write, and the people.
+    /// The rejections that count against guess budgets: the position of each write, and the people to charge it to.
     pub guesses: Vec<(usize, Vec<u64>)>,
 }
 
-/// What explains a refusal without any field of a record, and the people whom the write concerns.
+/// The public reason for a rejection, which depends on no field of a record, and the people that the write concerns.
 #[derive(Default)]
-struct Explained {
-    /// The people whom the write names, or who hold its numbers.
+struct PublicReason {
+    /// The people that the write refers to, and the holders of the numbers that it assigns.
     people: Vec<u64>,
-    /// Others who are the reason.
+    /// Other people whose records caused the rejection.
     recorded: Vec<u64>,
     reason: Option<Rejection>,
-    /// Whether the write asks if a whole record equals another one.
+    /// Whether the outcome reveals that a whole record equals the one in the request.
     compares: bool,
 }
 
-/// Limits the outcomes of an attempt to what the writer's licence permits.
+/// Reduces the outcomes of an attempt to what the writer is permitted to learn.
 ///
 /// # Errors
-/// Those of the directory.
+/// Any read error of `directory`.
 pub fn disclose<D: Directory>(
     directory: &D,
     licence: &Licence,
     attempt: &Attempt,
     outcomes: Vec<WriteOutcome>,
 ) -> Result<Disclosed, D::Error> {
-    let mut told = Disclosed { outcomes, ..Disclosed::default() };
-    let is_refused = told.outcomes.iter().any(|outcome| outcome.rejection().is_some());
+    let mut disclosed = Disclosed { outcomes, ..Disclosed::default() };
+    let is_refused = disclosed.outcomes.iter().any(|outcome| outcome.rejection().is_some());
     let knows_all = attempt.writes.iter().all(|write| licence.may_know_why(write));
     if attempt.all_or_nothing && is_refused && !knows_all {
-        together(directory, licence, attempt, &mut told)?;
-        return Ok(told);
+        disclose_batch(directory, licence, attempt, &mut disclosed)?;
+        return Ok(disclosed);
     }
     for (i, write) in attempt.writes.iter().enumerate() {
-        let why = match told.outcomes.get_mut(i).and_then(|outcome| outcome.outcome.as_mut()) {
+        let why = match disclosed.outcomes.get_mut(i).and_then(|outcome| outcome.outcome.as_mut()) {
             Some(Outcome::Rejected(why)) => &*why,
             Some(Outcome::Written(written)) => {
                 if !licence.may_know_why(write) {
                     written.unusual.clear();
                 }
-                // The record says what the write says, which is an answer too.
+                // "Unchanged" reveals that the record already has the written content.
                 if !written.changed && licence.may_read_whole().is_err() {
-                    told.people.insert(written.person_uid);
+                    disclosed.people.insert(written.person_uid);
                 }
                 continue;
             }
@@ -131,42 +132,44 @@ pub fn disclose<D: Directory>(
             continue;
         }
         let explained = explain(directory, licence, attempt, write, Some(why))?;
-        told.people.extend(explained.people.iter().chain(&explained.recorded));
+        disclosed.people.extend(explained.people.iter().chain(&explained.recorded));
         let changed = changed_since(why).filter(|field| licence.may_read(&[*field], "").is_err());
         let knows_why = licence.may_know_why(write) && changed.is_none();
         let compares = explained.compares && licence.may_read_whole().is_err();
         if compares || (!knows_why && explained.reason.is_none()) {
-            told.guesses.push((i, explained.people));
+            disclosed.guesses.push((i, explained.people));
         }
         if !knows_why {
-            let fields = if licence.may_know_why(write) { changed.as_slice() } else { behind(write) };
-            told.outcomes[i] = explained.reason.unwrap_or_else(|| hidden(fields)).into();
+            let fields =
+                if licence.may_know_why(write) { changed.as_slice() } else { rejection_fields(write) };
+            disclosed.outcomes[i] = explained.reason.unwrap_or_else(|| generic_rejection(fields)).into();
         }
     }
-    Ok(told)
+    Ok(disclosed)
 }
 
-/// The outcomes of an all-or-nothing batch that was refused. Which write was the cause would tell that those before it passed.
-fn together<D: Directory>(
+/// Computes the outcomes of a rejected all-or-nothing batch. Identifying the write that failed would reveal that the earlier
+/// ones passed.
+fn disclose_batch<D: Directory>(
     directory: &D,
     licence: &Licence,
     attempt: &Attempt,
-    told: &mut Disclosed,
+    disclosed: &mut Disclosed,
 ) -> Result<(), D::Error> {
     let mut open = None;
     for (i, write) in attempt.writes.iter().enumerate() {
         let explained = explain(directory, licence, attempt, write, None)?;
-        told.people.extend(&explained.people);
-        told.guesses.push((i, explained.people));
-        // A number that an import names may be its own person's.
+        disclosed.people.extend(&explained.people);
+        disclosed.guesses.push((i, explained.people));
+        // In an import, a taken number may belong to the person being imported, so it need not cause a rejection.
         let reason = explained.reason.filter(|_| !explained.compares);
         open = open.or(reason.map(|reason| (i, reason)));
     }
     if let Some((culprit, reason)) = open {
-        told.guesses.clear();
-        told.outcomes = WriteOutcome::aborted(attempt.writes.len(), culprit, reason);
+        disclosed.guesses.clear();
+        disclosed.outcomes = WriteOutcome::aborted(attempt.writes.len(), culprit, reason);
     } else if let Some(secret) = attempt.writes.iter().find(|write| !licence.may_know_why(write)) {
-        told.outcomes = vec![hidden(behind(secret)).into(); attempt.writes.len()];
+        disclosed.outcomes = vec![generic_rejection(rejection_fields(secret)).into(); attempt.writes.len()];
     }
     Ok(())
 }
@@ -177,8 +180,8 @@ fn changed_since(why: &Rejection) -> Option<F> {
     json::named(name)
 }
 
-/// The answer that hides the reason, with the fields on which it can depend.
-fn hidden(fields: &[F]) -> Rejection {
+/// The generic rejection that hides the real reason. It lists the fields on which that reason can depend.
+fn generic_rejection(fields: &[F]) -> Rejection {
     let fields: Vec<&str> = fields.iter().map(|field| json::word(*field)).collect();
     let detail = format!(
         "the register holds something that speaks against this write. Why is for agencies that may read {}, and this one may not \
@@ -188,15 +191,15 @@ fn hidden(fields: &[F]) -> Rejection {
     rejection(ErrorReason::EventConflict, "", detail)
 }
 
-/// Explains a refusal by the request, and by what is no secret to anybody who may write.
+/// Looks for a reason to reject the write using only the request and facts that any writer may learn.
 fn explain<D: Directory>(
     directory: &D,
     licence: &Licence,
     attempt: &Attempt,
     write: &Write,
     why: Option<&Rejection>,
-) -> Result<Explained, D::Error> {
-    let mut explained = Explained::default();
+) -> Result<PublicReason, D::Error> {
+    let mut explained = PublicReason::default();
     if let Err(malformed) = validate::write(write) {
         explained.reason = Some(malformed);
         return Ok(explained);
@@ -211,10 +214,10 @@ fn explain<D: Directory>(
             Ok((uid, revision)) => {
                 explained.people.push(uid);
                 if expected(write).is_some_and(|expected| expected != revision) {
-                    explained.reason.get_or_insert(newer(revision));
+                    explained.reason.get_or_insert(revision_conflict(revision));
                 }
             }
-            // Whoever names a credential instead of its holder is told that there is none.
+            // A caller that identified the person by a credential is told that the credential was not found.
             Err(missing) => {
                 let is_paper = |why: &&Rejection| why.reason() == ErrorReason::CredentialNotFound;
                 let why = why.filter(is_paper).filter(|_| matches!(&write.write, Some(Kind::Credential(_))));
@@ -225,7 +228,7 @@ fn explain<D: Directory>(
     for (field, key) in numbers(write) {
         if let Some(holder) = directory.holder(&key)?.filter(|holder| !explained.people.contains(holder)) {
             explained.people.push(holder);
-            // An import learns by this whether the record is as it says.
+            // The outcome of an import reveals whether the stored record equals the imported one.
             explained.compares |=
                 matches!(&write.write, Some(Kind::Create(create)) if create.accept_existing);
             let detail = "this number belongs to another person";
@@ -240,16 +243,16 @@ fn explain<D: Directory>(
             }
             _ => Vec::new(),
         };
-        if is_plain(write) && why.doubts().any(|doubt| doubt == Doubt::RecordedAlready) {
+        if is_plain_create(write) && why.doubts().any(|doubt| doubt == Doubt::RecordedAlready) {
             explained.people.append(&mut explained.recorded);
         }
     }
     Ok(explained)
 }
 
-/// Whether a write adds a person, and only an earlier record of the same person can be the reason for a refusal. Only then is the
-/// refusal counted: otherwise the count would tell which reason the text hides.
-fn is_plain(write: &Write) -> bool {
+/// Whether a write adds a person and can only be rejected because that person is already registered. Only then does the
+/// rejection count against the guess budget. Otherwise the remaining budget would reveal the hidden reason.
+fn is_plain_create(write: &Write) -> bool {
     let Some(Kind::Create(create)) = &write.write else { return false };
     create.person.as_ref().is_some_and(|person| {
         person.relations.is_empty()
@@ -260,13 +263,13 @@ fn is_plain(write: &Write) -> bool {
     })
 }
 
-fn newer(revision: u64) -> Rejection {
+fn revision_conflict(revision: u64) -> Rejection {
     let detail = "the record has changed since: read it again, and decide again";
     let why = rejection(ErrorReason::RevisionConflict, "expected_record_revision", detail);
     Rejection { current_record_revision: revision, ..why }
 }
 
-/// The version on which a write is based.
+/// The record revision that a write expects, if any.
 fn expected(write: &Write) -> Option<u64> {
     let expected = match &write.write {
         Some(Kind::Update(update)) => update.expected_record_revision,
@@ -276,14 +279,14 @@ fn expected(write: &Write) -> Option<u64> {
     Some(expected).filter(|expected| *expected != 0)
 }
 
-/// Whether a write moves people into the writer's provinces. It may then name people of others.
+/// Whether a write moves people into the writer's provinces. Such a write may refer to people in other provinces.
 fn moves_in(write: &Write, licence: &Licence) -> bool {
     let Some(Kind::Event(event)) = &write.write else { return false };
     let Some(Life::Move(change)) = &event.event else { return false };
     change.to.as_ref().is_some_and(|to| licence.covers_address(to))
 }
 
-/// The people whom a write names: the field, and the key in it.
+/// The people that a write refers to, as pairs of request field and key.
 pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
     let number = |number: &String| Some(Key::PersonalId(number.clone()).into());
     let held = |r#type: i32, number: &String| {
@@ -343,7 +346,7 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
     keys.into_iter().filter_map(|(field, key)| Some((field.to_owned(), key?))).collect()
 }
 
-/// The numbers that a write gives to somebody, and their fields.
+/// The personal ids and credential numbers that a write assigns, with their request fields.
 fn numbers(write: &Write) -> Vec<(String, PersonKey)> {
     let (number, field) = match &write.write {
         Some(Kind::Update(update)) => {
@@ -383,7 +386,7 @@ fn numbers(write: &Write) -> Vec<(String, PersonKey)> {
     all
 }
 
-/// The days in a write that must not lie in the future.
+/// The dates in a write that must not be in the future.
 fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
     match &write.write {
         Some(Kind::Create(it)) => {
@@ -406,8 +409,8 @@ fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
     }
 }
 
-/// The fields of a record that the rules of the register look at.
-const RULED: &[F] = &[
+/// The fields of a record that the registry's rules read.
+const FIELDS_READ_BY_RULES: &[F] = &[
     F::BirthName,
     F::PersonalId,
     F::CancelledPersonalIds,
@@ -426,26 +429,26 @@ const RULED: &[F] = &[
 ];
 
 /// The fields on which a personal id depends.
-const NUMBERED: &[F] = &[F::PersonalId, F::CancelledPersonalIds, F::BirthDate, F::Gender];
+const PERSONAL_ID_FIELDS: &[F] = &[F::PersonalId, F::CancelledPersonalIds, F::BirthDate, F::Gender];
 
-/// The fields of people on which a refusal of this write can depend, besides whether a record is in use.
-fn behind(write: &Write) -> &'static [F] {
+/// The fields on which a rejection of this write can depend, apart from whether a record is in use.
+fn rejection_fields(write: &Write) -> &'static [F] {
     match &write.write {
         None | Some(Kind::SetStatus(_)) => &[],
         Some(Kind::Patch(patch)) => {
             let is_ruled = |path: &String| {
                 let name = path.split_once('.').map_or(path.as_str(), |(field, _part)| field);
-                json::named(name).is_none_or(|field: F| RULED.contains(&field))
+                json::named(name).is_none_or(|field: F| FIELDS_READ_BY_RULES.contains(&field))
             };
             let mut paths = patch.update_mask.iter().flat_map(|mask| &mask.paths);
-            if paths.any(is_ruled) { RULED } else { &[] }
+            if paths.any(is_ruled) { FIELDS_READ_BY_RULES } else { &[] }
         }
-        Some(Kind::AssignPersonalId(_) | Kind::CancelPersonalId(_)) => NUMBERED,
+        Some(Kind::AssignPersonalId(_) | Kind::CancelPersonalId(_)) => PERSONAL_ID_FIELDS,
         Some(Kind::Credential(_)) => &[F::BirthDate, F::PhysicalStatus, F::Credentials],
         Some(Kind::Eid(_)) => {
             &[F::BirthDate, F::PhysicalStatus, F::Nationalities, F::Credentials, F::EidAccount]
         }
-        Some(Kind::Event(event)) => behind_event(event),
+        Some(Kind::Event(event)) => event_rejection_fields(event),
         Some(Kind::Create(_)) => &[
             F::BirthName,
             F::PersonalId,
@@ -456,15 +459,16 @@ fn behind(write: &Write) -> &'static [F] {
             F::ResidenceFileNo,
             F::HouseholdRole,
         ],
-        Some(Kind::Update(_) | Kind::Merge(_)) => RULED,
+        Some(Kind::Update(_) | Kind::Merge(_)) => FIELDS_READ_BY_RULES,
     }
 }
 
-/// The same for an event.
-fn behind_event(event: &Event) -> &'static [F] {
+/// The fields on which a rejection of this event can depend.
+fn event_rejection_fields(event: &Event) -> &'static [F] {
     match &event.event {
         None => &[],
-        // The dead do not marry, have children or get papers. Papers name a spouse, whose record changes too.
+        // A death is checked against later marriages, children and documents. It also changes the record of a spouse, who may
+        // be identified only by a document.
         Some(Life::Death(_)) => &[
             F::BirthName,
             F::BirthDate,
@@ -474,7 +478,7 @@ fn behind_event(event: &Event) -> &'static [F] {
             F::MaritalStatus,
             F::Credentials,
         ],
-        // The name, because a spouse whom a paper names is no obstacle if it is this one.
+        // The name matters because a spouse stated by a document does not prevent a marriage to that same person.
         Some(Life::Marriage(it)) if it.unregistered.is_none() => {
             &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations]
         }
@@ -512,25 +516,25 @@ fn behind_event(event: &Event) -> &'static [F] {
             F::Relations,
             F::Credentials,
         ],
-        Some(Life::RevivePersonalId(_)) => NUMBERED,
-        Some(Life::AnnulDeath(_) | Life::AnnulMarriage(_) | Life::AnnulMerge(_)) => RULED,
+        Some(Life::RevivePersonalId(_)) => PERSONAL_ID_FIELDS,
+        Some(Life::AnnulDeath(_) | Life::AnnulMarriage(_) | Life::AnnulMerge(_)) => FIELDS_READ_BY_RULES,
     }
 }
 
 impl Licence {
-    /// Whether the agency may read every field on which a refusal of this write can depend.
+    /// Whether the agency may read every field on which a rejection of this write can depend.
     pub fn may_know_why(&self, write: &Write) -> bool {
-        self.may_read(behind(write), "").is_ok()
+        self.may_read(rejection_fields(write), "").is_ok()
     }
 }
 
 impl Attempt {
-    /// Whether the outcome of a write can tell the agency what it may not read.
+    /// Whether the outcome of a write can reveal something that the agency may not read.
     pub fn is_guess(&self, write: &Write, licence: &Licence) -> bool {
         !licence.may_know_why(write) || (self.seen_revision != 0 && licence.may_read_whole().is_err())
     }
 
-    /// The content of a refused write as a claim, for [`super::budget::digest_of_write`].
+    /// Encodes a rejected write as a claim, for [`super::budget::digest_of_write`].
     pub fn claim(&self, position: usize) -> Vec<u8> {
         let mut claim = self.writes.get(position).map(Message::encode_to_vec).unwrap_or_default();
         claim.extend(self.confirmed.iter().map(|doubt| *doubt as u8));

@@ -1,4 +1,4 @@
-//! Cases of licences, and the rule that everything is denied by default.
+//! Tests how policies determine the permissions of a call, and that everything is denied by default.
 
 use dancu_proto::error::reason_name;
 use dancu_proto::registry::{
@@ -60,7 +60,7 @@ fn refused<T>(checked: Result<T, Rejection>) -> &'static str {
 }
 
 #[test]
-fn nothing_passes_by_default() {
+fn everything_is_denied_by_default() {
     let none = Policies::default();
     assert_eq!(refused(none.licence("BANK", &good(), |_| None, 1)), "AGENCY_UNKNOWN");
     let without = policies(Agency { policies: Vec::new(), ..agency() });
@@ -195,7 +195,7 @@ fn papers_are_licensed_by_kind_and_use() {
         shown.iter().map(Credential::r#type).collect::<Vec<_>>()
     };
     let (reads, checks) = ([F::Credentials], [O::VerifyCredential]);
-    // A policy from before kinds of papers keeps all that are not sensitive.
+    // A policy that predates document types covers all types that are not sensitive.
     let before = licence(&[(&checks, &reads, &[], false)]);
     assert_eq!(seen(&before), kinds[..2]);
     assert!(
@@ -206,7 +206,7 @@ fn papers_are_licensed_by_kind_and_use() {
     let driving = licence(&[(&checks, &reads, &[C::DrivingLicence], false)]);
     assert_eq!(seen(&driving), kinds[..1]);
     assert_eq!(refused(driving.may_check(C::Passport.into(), "")), "ATTRIBUTE_NOT_PERMITTED");
-    // To read one kind and to check another does not permit to read the other.
+    // Permission to read one type and to verify another does not permit reading the other.
     let both = licence(&[(&[], &reads, &[C::DrivingLicence], false), (&checks, &[], &[C::Passport], false)]);
     assert_eq!(seen(&both), kinds[..1]);
     assert!(

@@ -1,4 +1,4 @@
-//! Tokens: names of people that mean something to one agency alone.
+//! Tokens: pseudonyms for people that are valid for only one agency.
 //!
 //! ```text
 //! tag     HMAC-SHA-256(key, 0 | uid), its first 8 bytes
@@ -6,26 +6,28 @@
 //! token   "person_", and tag and hidden in 26 letters and digits (Crockford's base 32)
 //! ```
 //!
-//! This is deterministic authenticated encryption in the manner of SIV (Rogaway and Shrimpton, 2006). It must be deterministic, because
-//! an agency gets the same token for a person each time. So the register stores one key for each agency, and no tokens.
+//! This is deterministic authenticated encryption in the style of SIV (Rogaway and Shrimpton, 2006). It must be deterministic so
+//! that an agency always gets the same token for a person. The registry therefore stores one key for each agency, and no tokens.
 //!
 //! | event | probability |
 //! |---|---|
-//! | a made-up token is accepted | 2^-64 for each attempt |
-//! | the tokens of any two of n people have the same tag, and tell the XOR of their uids | n² / 2^65: 3 % for a billion people |
+//! | A forged token is accepted. | 2^-64 for each attempt |
+//! | Two of n people have the same tag, so their tokens reveal the XOR of their uids. | n² / 2^65, or 3 % for a billion people |
 //!
-//! Letters may be upper or lower case; O counts as 0, and I and L as 1.
+//! Tokens are case-insensitive. O is read as 0, and I and L are read as 1.
 //!
-//! # The life of a key
+//! # Key life cycle
 //!
-//! The leader draws it when a policy first gives the agency tokens. Other changes of the licence keep it, so that a mistake in a policy
-//! costs no agency its customers: without the operation TOKEN in any policy, tokens are refused until it is back. The key is deleted once
-//! the agency has no policies.
+//! The leader generates the key when a policy first grants the agency the TOKEN operation. Later policy changes keep the key, so
+//! that a mistake in a policy does not cost an agency the tokens of its customers. While none of the agency's policies permits
+//! TOKEN, its tokens are rejected, and they work again once the permission is restored. The key is deleted when the agency has no
+//! policies left.
 //!
-//! # Who knows people by tokens alone
+//! # Token-only agencies
 //!
-//! An agency with tokens whose policies never permit to read personal ids. Uids are the same for all agencies, and they are numbered from
-//! 1. So such an agency neither learns nor uses them, nor the revisions of records, which tell as much.
+//! An agency identifies people only by tokens if it has tokens and none of its policies permits reading personal ids. Such an
+//! agency can neither learn nor use uids, because uids are sequential and are the same for all agencies. Record revisions would
+//! reveal as much, so they are hidden too.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -39,15 +41,15 @@ use ring::hmac::{self, HMAC_SHA256};
 
 use super::{Compiled, Licence, Policies, PolicyKey};
 
-/// Bytes of a key, and of the entropy from which a command makes keys.
+/// The length in bytes of a key, and of the entropy from which a command derives keys.
 pub const KEY_BYTES: usize = 32;
 
-/// Letters and digits after the prefix: 128 bits.
+/// The number of base 32 digits after the prefix, enough for 128 bits.
 const DIGITS: usize = 26;
 
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 
-/// The first byte of what is hashed.
+/// The first byte of the HMAC input, which separates the two uses of the key.
 const TAG: u8 = 0;
 const MASK: u8 = 1;
 
@@ -70,22 +72,22 @@ impl TokenKey {
     /// The token of a person.
     pub fn token(&self, uid: u64) -> String {
         let key = hmac::Key::new(HMAC_SHA256, &self.0);
-        let tag = hashed(&key, TAG, uid);
-        written(u128::from(tag) << 64 | u128::from(uid ^ hashed(&key, MASK, tag)))
+        let tag = truncated_hmac(&key, TAG, uid);
+        encode(u128::from(tag) << 64 | u128::from(uid ^ truncated_hmac(&key, MASK, tag)))
     }
 
-    /// The person of a token; `None` if it was not made with this key.
+    /// Decodes a token to a uid. Returns `None` if the token was not created with this key.
     pub fn uid(&self, token: &str) -> Option<u64> {
         let bits = read(token)?;
         let (tag, hidden) = ((bits >> 64) as u64, bits as u64);
         let key = hmac::Key::new(HMAC_SHA256, &self.0);
-        let uid = hidden ^ hashed(&key, MASK, tag);
-        // Numbers, so that the comparison takes the same time wherever they differ.
-        (hashed(&key, TAG, uid) == tag).then_some(uid)
+        let uid = hidden ^ truncated_hmac(&key, MASK, tag);
+        // Comparing the tags as integers takes the same time regardless of where they differ.
+        (truncated_hmac(&key, TAG, uid) == tag).then_some(uid)
     }
 }
 
-/// The key of an agency's tokens from the entropy of a command, which may make several.
+/// Derives an agency's token key from the entropy of a command. One command may derive keys for several agencies.
 ///
 /// # Errors
 /// `FIELD_INVALID` for a command without entropy for keys.
@@ -98,13 +100,13 @@ pub(super) fn draw(entropy: &[u8], agency_id: &str) -> Result<Vec<u8>, Rejection
     Ok(hmac::sign(&entropy, agency_id.as_bytes()).as_ref().to_vec())
 }
 
-fn hashed(key: &hmac::Key, what: u8, number: u64) -> u64 {
+fn truncated_hmac(key: &hmac::Key, what: u8, number: u64) -> u64 {
     let [a, b, c, d, e, f, g, h] = number.to_be_bytes();
     let hash = hmac::sign(key, &[what, a, b, c, d, e, f, g, h]);
     hash.as_ref().first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
 }
 
-fn written(bits: u128) -> String {
+fn encode(bits: u128) -> String {
     let digits = (0..DIGITS).rev().map(|place| ALPHABET[(bits >> (5 * place) & 31) as usize]);
     TOKEN_PREFIX.chars().chain(digits.map(char::from)).collect()
 }
@@ -121,7 +123,7 @@ fn read(token: &str) -> Option<u128> {
             letter => letter,
         };
         let digit = ALPHABET.iter().position(|known| *known == letter)?;
-        // 26 digits have two bits more than a token.
+        // 26 digits can hold 130 bits, two more than a token, so check for overflow.
         Some(bits.checked_mul(32)? | digit as u128)
     })
 }
@@ -159,28 +161,28 @@ impl Policies {
         self.token_keys.contains_key(&agency.agency_id)
     }
 
-    /// The key of an agency that a policy gives tokens.
+    /// The agency's token key, provided that one of its policies permits tokens.
     fn token_key(&self, agency: &Agency) -> Option<&TokenKey> {
         let key = self.token_keys.get(&agency.agency_id)?;
         self.policies_of(agency).any(Compiled::gives_tokens).then_some(key)
     }
 
-    /// See the file's documentation.
+    /// Whether the agency has tokens and none of its policies permits reading personal ids. Such an agency never sees uids.
     pub fn knows_by_tokens_alone(&self, agency: &Agency) -> bool {
         let reads_numbers = |policy: &Compiled| policy.permits.read.has(PersonField::PersonalId);
         self.token_key(agency).is_some() && !self.policies_of(agency).any(reads_numbers)
     }
 
-    /// The token of a person for the agency of a call; empty if the licence gives none.
+    /// The calling agency's token for a person. Empty if the call's permissions do not include tokens.
     pub fn token(&self, uid: u64, licence: &Licence) -> String {
         let agency = licence.agency().filter(|_| licence.does(Operation::Token));
         agency.and_then(|agency| self.token_key(agency)).map(|key| key.token(uid)).unwrap_or_default()
     }
 
-    /// The person of a token. Callers who are no agency, such as auditors, may use the tokens of any agency.
+    /// Resolves a token to a uid. Callers that are not agencies, such as auditors, may use the tokens of any agency.
     ///
     /// # Errors
-    /// `PERSON_NOT_FOUND` for what is no token of the caller, in the same words whatever is wrong with it.
+    /// `PERSON_NOT_FOUND` if the token is not one of the caller's. The message is the same whatever is wrong with the token.
     pub fn uid_of(&self, token: &str, licence: &Licence, at: &str) -> Result<u64, Rejection> {
         let uid = match licence.agency() {
             Some(agency) => self.token_key(agency).and_then(|key| key.uid(token)),
@@ -239,16 +241,16 @@ mod tests {
         }
     }
 
-    /// Agencies store tokens, so that a later version must make the same ones.
+    /// Agencies store tokens, so later releases must generate the same ones.
     #[test]
-    fn tokens_stay_as_they_are() {
+    fn token_format_is_stable() {
         let key = TokenKey([1; KEY_BYTES]);
         assert_eq!(
             [1, u64::MAX].map(|uid| key.token(uid)),
             ["person_1z5y25amdvxtwdq8r1dd1w3g96", "person_0apfkzfqh85k6f3wh9nthcmaps"]
         );
-        assert_eq!(written(0), "person_00000000000000000000000000");
-        assert_eq!(written(u128::MAX), "person_7zzzzzzzzzzzzzzzzzzzzzzzzz");
+        assert_eq!(encode(0), "person_00000000000000000000000000");
+        assert_eq!(encode(u128::MAX), "person_7zzzzzzzzzzzzzzzzzzzzzzzzz");
         assert_eq!(read("PERSON_0000000000000000000000000L"), Some(1));
         for wrong in ["", "person_", "person_8zzzzzzzzzzzzzzzzzzzzzzzzz", "person_0000000000000000000000000u"]
         {

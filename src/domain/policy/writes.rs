@@ -10,7 +10,7 @@ use super::Licence;
 use super::refusal::named;
 use crate::command::patch::is_path;
 
-/// The operation of a write; `None` for an empty one.
+/// The operation that a write needs permission for, or `None` for an empty write.
 pub fn needs_of(write: &Write) -> Option<Operation> {
     Some(match write.write.as_ref()? {
         Kind::Create(_) => Operation::Create,
@@ -43,7 +43,7 @@ impl Licence {
         let Some(operation) = needs_of(write) else { return Ok(()) };
         self.may(operation, at)?;
         if let Some((person, field)) = added(write) {
-            // The same operations as for an existing person.
+            // Credentials and an account in a new record need the same permissions as adding them to an existing record.
             let papers = [
                 (!person.credentials.is_empty(), Operation::Credential, "credentials"),
                 (person.eid_account.is_some(), Operation::Eid, "eid_account"),
@@ -98,7 +98,7 @@ impl Licence {
         }
     }
 
-    /// Checks that a write may touch the record of this person, by where they live.
+    /// Checks that the writer may change this person's record, based on where the person lives.
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND`, as for a person who does not exist, so that the error does not reveal them.

@@ -1,4 +1,4 @@
-//! Deaths, missing people, and migration.
+//! Generates deaths, missing people and migration for the synthetic population.
 
 use dancu_proto::registry::{Address, PartialDate, PhysicalStatus, PhysicalStatusKind};
 
@@ -13,8 +13,8 @@ impl Population {
         !self.random(index, Part::Death).percent(3)
     }
 
-    /// A death may have any year since the birth, and so may a declaration that a person is missing. In the year of
-    /// birth the day is left out.
+    /// A death or a declaration that a person is missing may fall in any year since the birth. If it falls in the birth year, the
+    /// month and day are omitted.
     pub(super) fn physical_status(&self, index: u64, birth: &PartialDate) -> PhysicalStatus {
         let missing = self.random(index, Part::Missing).below(1_000) == 0;
         let (kind, part) = match (self.is_alive(index), missing) {

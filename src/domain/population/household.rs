@@ -1,9 +1,9 @@
-//! Assigns people to households.
+//! Assigns the people of the synthetic population to households.
 //!
-//! Each block of 21 consecutive people forms six households of 1, 2, 3, 4, 5 and 6 people, in a random order for each
-//! block: so the index alone determines the household. The dead belong to none. The head is the first living adult, or
-//! the first living person if there is no adult; the ages of the others determine their roles. All members have the
-//! same address, mostly in the province where the head was born.
+//! Each block of 21 consecutive people forms six households of 1, 2, 3, 4, 5 and 6 people, in a random order for each block. The
+//! index alone therefore determines the household. Dead people belong to no household. The head is the first living adult, or
+//! the first living person if there is no adult, and the ages of the others determine their roles. All members have the same
+//! address, usually in the province where the head was born.
 //!
 //! ```text
 //! parents of the head      a couple, or one of them     name ─┐
@@ -13,7 +13,8 @@
 //!                          children                      <────┘
 //! ```
 //!
-//! These people state each other in their papers (`kin.rs`). Who fits none of these places is another relative.
+//! These people list each other as relatives in their records (`kin.rs`). A member who cannot have the role that was drawn for
+//! them gets the role OTHER_RELATIVE.
 
 use dancu_proto::registry::{
     AbsenceDeclaration, Address, Gender, HouseholdRole, MaritalStatus, PartialDate, Person,
@@ -25,9 +26,9 @@ use super::{PEOPLE, Part, Place, Population, day_in, home, home_anywhere};
 /// This many consecutive people form one household of each size.
 const BLOCK: u64 = 21;
 const SIZES: [u64; 6] = [1, 2, 3, 4, 5, 6];
-/// The least age of a head, if the household has an adult.
+/// The minimum age of a head, if the household has an adult.
 const OF_AGE: u32 = 18;
-/// The least age difference between two generations. Less than twice this is one generation.
+/// The minimum age difference between two generations. People who are closer in age belong to the same generation.
 const GENERATION: u32 = 16;
 const TWO_GENERATIONS: u32 = 45;
 /// The least difference between the birth years of two children of one mother.
@@ -93,7 +94,8 @@ impl Household {
         self.find(&children, is_theirs)
     }
 
-    /// The person from whom a family name, an ethnicity and an origin come: the father, or the head for a family of one father.
+    /// The source of this person's family name, ethnicity and origin. That is the father for a child, and the head for
+    /// the head's father and siblings.
     pub(super) fn ancestor_of(&self, place: &Place) -> Place {
         match self.role(place) {
             HouseholdRole::Child => self.parent_of(place, Gender::Male).unwrap_or(*place),
@@ -139,7 +141,7 @@ impl Population {
         let is_new = |place: &&Place| known.iter().all(|member| member.place.index != place.index);
         let mut others: Vec<_> =
             members.iter().filter(is_new).map(|it| (self.drawn_role(head, it), *it)).collect();
-        // Who the parents are decides who may be a brother or a sister.
+        // Assign the parents first, because they constrain who can be a sibling.
         others.sort_by_key(|(role, _)| *role != HouseholdRole::Parent);
         for (role, place) in others {
             let role = if self.fits(&known, &place, role) { role } else { HouseholdRole::OtherRelative };
@@ -148,7 +150,7 @@ impl Population {
         known
     }
 
-    /// Whether a person can have this role beside those whose roles are known.
+    /// Whether a person can have this role, given the roles already assigned.
     fn fits(&self, known: &[Member], place: &Place, role: HouseholdRole) -> bool {
         let with = |roles: &'static [HouseholdRole]| {
             known.iter().filter(move |it| roles.contains(&it.role)).map(|it| &it.place)
@@ -180,7 +182,7 @@ impl Population {
         place: &Place,
         person: &mut Person,
     ) -> Address {
-        // The province code and a running number, as an office would assign it without knowing of others.
+        // The province code and a sequence number, as an office would assign it without coordinating with other offices.
         let province = household.head().province();
         person.residence_file_no = format!("{province}{:09}", self.of_seed(household.number));
         person.household_role = household.role(place).into();
@@ -206,7 +208,7 @@ impl Population {
         unreachable!("the sizes add up to a block")
     }
 
-    /// The role towards the head by chance and by age.
+    /// A role relative to the head, chosen at random and by age.
     fn drawn_role(&self, head: &Place, member: &Place) -> HouseholdRole {
         match self.random(member.index, Part::Role).below(100) {
             0..3 => HouseholdRole::OtherRelative,

@@ -1,5 +1,6 @@
-//! Relatives as papers state them: parents, spouse, children and representatives, by name and number. Links are made
-//! only by events.
+//! Generates the relatives in the synthetic population's records: parents, spouse, children and representatives.
+//!
+//! They are stated by name and number, as in a document. They are not links, which only events create.
 
 use dancu_proto::registry::{Gender, Person, RelatedPerson, RelationKind};
 
@@ -9,9 +10,9 @@ use super::{Part, Place, Population, names};
 use crate::matching;
 
 impl Population {
-    /// Nine in ten know their mother and four in five their father. People who live with their parents or their spouse name
-    /// them, and brothers and sisters who live together name the same parents. One in twenty of those over forty names a child, one
-    /// in a hundred minors a representative, and one in two hundred adults a person whom they represent.
+    /// Adds relatives. Nine in ten people state their mother and four in five their father. People who live with their
+    /// parents or spouse state them, and siblings who live together state the same parents. One in twenty over forty states
+    /// a child, one in a hundred minors a representative, and one in two hundred adults a person whom they represent.
     pub(super) fn add_kin(&self, place: &Place, household: Option<&Household>, person: &mut Person) {
         let (eldest, span) = household.map_or((*place, 0), |household| household.eldest_of(place));
         let mut random = self.random(eldest.index, Part::Kin);
@@ -62,8 +63,8 @@ impl Population {
     }
 }
 
-/// A parent of this name, 18 to 45 years older than the eldest child and the youngest, who is `span` years younger. One in three has
-/// a personal id on paper, one in five a CMND number.
+/// A parent with this name who is 18 to 45 years older than both the eldest child and the youngest, who is `span` years younger.
+/// One in three has a stated personal id, and one in five a CMND number.
 fn parent(
     random: &mut SplitMix64,
     (child, span): (&Place, u32),

@@ -1,4 +1,4 @@
-//! Ethnicity, religion, blood type, marital status and contacts.
+//! Generates ethnicity, religion, blood type, marital status and contacts for the synthetic population.
 
 use dancu_proto::registry::{BloodType, Extension, MaritalStatus, Person, extension};
 
@@ -6,7 +6,7 @@ use super::numbers::SplitMix64;
 use super::{Part, Place, Population, day_in};
 use crate::{matching, text};
 
-/// The ethnicities of 100,000 people, in the order of the list of 1979; roughly as in the census of 2019.
+/// The number of people of each ethnicity per 100,000, in the order of the 1979 list. Roughly follows the 2019 census.
 const ETHNICITIES: [u32; 54] = [
     85_320, 1_920, 1_890, 780, 1_370, 1_510, 1_130, 1_450, 930, 530, 1, 410, 300, 220, 210, 210, 190, 190,
     155, 130, 150, 105, 98, 95, 70, 77, 66, 53, 94, 42, 54, 31, 17, 31, 26, 24, 18, 16, 10, 13, 13, 7, 5, 8,
@@ -16,10 +16,10 @@ const ETHNICITIES: [u32; 54] = [
 /// Other names that people use for these ethnicities of the list.
 const OTHER_NAMES: [(usize, &str); 4] = [(8, "Hmông"), (10, "Jrai"), (12, "Rađê"), (13, "Bahnar")];
 
-/// The religions of 100 people. The official codes are not confirmed: these are for tests.
+/// Religions, in percent. These codes are for tests only, because the official ones have not been confirmed.
 const RELIGIONS: [(u32, &str); 6] = [(76, "00"), (10, ""), (5, "01"), (6, "02"), (1, "03"), (2, "04")];
 
-/// The recorded blood types of 100 people.
+/// Recorded blood types, in percent.
 const BLOOD: [(u32, BloodType); 6] = [
     (45, BloodType::Unspecified),
     (10, BloodType::Unknown),
@@ -61,7 +61,7 @@ impl Population {
 
     /// Marital status by age, the same for men and women.
     pub(super) fn marital_status(&self, place: &Place) -> MaritalStatus {
-        // Of 100 people at each age, the numbers of married and formerly married ones.
+        // The percentages of married and formerly married people at each age.
         let (married, were) = match place.age() {
             0..20 => return MaritalStatus::NeverMarried,
             20..25 => (25, 0),

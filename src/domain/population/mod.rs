@@ -1,4 +1,4 @@
-//! A synthetic population from a seed, for tests, demonstrations and load. No one in it exists.
+//! A synthetic population generated from a seed, for tests, demonstrations and load generation. None of these people are real.
 //!
 //! [`Population::person`] returns the person at an index. Each person is computed independently of the others, and is
 //! the same on every machine, because only integer arithmetic is used.
@@ -20,29 +20,34 @@
 //! next province. So every id, active or cancelled, is unique among all 2^27 people (134,217,728). CMND numbers are
 //! derived from the offset inside the province in the same way.
 //!
-//! Populations of seeds 1 to 7 fit into one register: the numbers of their households and credentials are disjoint.
-//! They rarely share a personal id while they are small: about one among 100,000 people of each.
+//! The populations of seeds 1 to 7 can share one registry, because their household and credential numbers are disjoint. Their
+//! personal ids can collide, but rarely while the populations are small: about once for 100,000 people of each.
 //!
 //! # Content
 //!
-//! Names: a family name by its frequency, middle and given name by gender, in NFC as the register demands. 2 % have a
-//! birth year only; 20 % have a CMND number (two of seven among those born up to 2006); 0.3 % have a cancelled id and
-//! its successor; 3 % are deceased, and one in a thousand of the others is declared missing. Of each 200 people below
-//! index 10,000,000 a pair shares a CMND number from 271450001 to 271500000, the range that was issued twice, provided
-//! that both are old enough to have one. [`Population::claim_name`] returns the name as a caller would type it: 3 % put
-//! the tone mark on the other vowel (hòa, hoà), 1 % use combining marks (NFD).
+//! * Family names follow their real frequency, and middle and given names depend on the gender. All are in NFC, as the registry
+//!   requires.
+//! * 2 % have only a birth year.
+//! * 20 % have a CMND number (two in seven of those born up to 2006).
+//! * 0.3 % have a cancelled personal id as well as its replacement.
+//! * 3 % are deceased, and one in a thousand of the others is declared missing.
+//! * Below index 10,000,000, one pair in every 200 people shares a CMND number from 271450001 to 271500000, the range that was
+//!   issued twice, provided that both are old enough to have one.
+//! * [`Population::claim_name`] returns the name as a caller would type it: 3 % put the tone mark on the other vowel (hòa, hoà),
+//!   and 1 % use combining marks (NFD).
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
-//! | `household.rs` | households, and who is what to whom in them |
+//! | `household.rs` | households and the roles of their members |
 //! | `fate.rs` | deaths, missing people, and migration |
 //! | `life.rs` | ethnicity, religion, blood type, marital status, contacts |
-//! | `kin.rs` | parents and spouse as papers state them |
+//! | `kin.rs` | parents and spouses, as stated by documents |
 //! | `papers.rs` | credentials, the electronic identity account, provenance |
 //!
-//! The population is as of the end of 2025. Ages are differences of years.
+//! The population is as of the end of 2025. An age is the difference between two years, ignoring months and days.
 //!
-//! Sources and licences of the data: `src/domain/data/SOURCES.md`. The pyramid is a rough shape, not a statistic.
+//! `src/domain/data/SOURCES.md` lists the sources and licenses of the data. The age pyramid is a rough approximation, not an
+//! official statistic.
 
 mod fate;
 mod household;
@@ -77,11 +82,10 @@ const LAST_CMND_YEAR: u32 = 2006;
 const SHARED: std::ops::RangeInclusive<u64> = 271_450_001..=271_500_000;
 /// Each block of this many consecutive people may have one pair with a shared number.
 const PAIR_BLOCK: u64 = 200;
-/// The number of consecutive seeds with disjoint numbers of households and credentials: nine digits have no room for
-/// more.
+/// The number of consecutive seeds whose household and credential numbers are disjoint. No more fit into nine digits.
 const SEEDS: u64 = 7;
 
-/// A population; see the module. Cheap to create and to copy.
+/// A synthetic population; see the module documentation. Cheap to create and to copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Population {
     seed: u64,
@@ -209,7 +213,7 @@ impl Population {
         SplitMix64::new(mix(self.seed) ^ mix(index * PARTS + part as u64))
     }
 
-    /// Maps a number below [`PEOPLE`] to one that the neighbouring seeds do not use.
+    /// Maps a number below [`PEOPLE`] to one that the neighboring seeds do not use.
     fn of_seed(&self, number: u64) -> u64 {
         self.seed.wrapping_sub(1) % SEEDS * PEOPLE + number
     }
@@ -236,7 +240,7 @@ impl Population {
         format!("{province}{century}{:02}{digits:06}", group.year % 100)
     }
 
-    /// The first number of the person, with the wrong province.
+    /// The person's earlier, cancelled id, which has the wrong province.
     fn cancelled_id(&self, place: &Place) -> String {
         let province = (place.group.province + 1) % TABLES.provinces.len();
         self.personal_id(Group { province, ..place.group }, tables::LONGEST_GROUP + place.offset)
@@ -259,7 +263,7 @@ impl Population {
         ids
     }
 
-    /// The CMND number that the person shares with one neighbour.
+    /// The CMND number that the person shares with one neighbor.
     fn shared_old_id(&self, index: u64) -> Option<u64> {
         let (block, position) = (index / PAIR_BLOCK, index % PAIR_BLOCK);
         let partner = match position {

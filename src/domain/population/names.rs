@@ -1,4 +1,4 @@
-//! Draws names, and moves tone marks to the other vowel.
+//! Generates random names, and converts names between the two conventions for placing tone marks.
 
 use dancu_proto::registry::{Gender, PersonName};
 

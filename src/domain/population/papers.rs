@@ -1,7 +1,7 @@
-//! Credentials, the electronic identity account, and provenance.
+//! Generates credentials, electronic identity accounts and provenance for the synthetic population.
 //!
-//! Each kind of credential numbers the people by its own permutation, so numbers are unique within a kind. Cards that
-//! carry the personal id use it as their number, like real ones.
+//! Each credential type uses its own permutation of the indexes as numbers, so numbers are unique within a type. As on real
+//! cards, the number of an identity card is the holder's personal id.
 
 use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, MaritalStatus,
@@ -13,7 +13,7 @@ use super::{Part, Place, Population, day_in};
 
 /// The current year of the population.
 const NOW: u32 = 2025;
-/// The least age for a card.
+/// The minimum age for a card.
 const CARD_AGE: u32 = 14;
 const OF_AGE: u32 = 18;
 /// Cards are renewed at these ages; the last one is valid for life.
@@ -80,11 +80,11 @@ impl Population {
         }
     }
 
-    /// A driving licence: valid for ten years, for motorcycles for life. One in a hundred is suspended, one in two
+    /// A driving license: valid for ten years, for motorcycles for life. One in a hundred is suspended, one in two
     /// hundred revoked.
     fn licence(&self, random: &mut SplitMix64, place: &Place) -> Credential {
         let class = ["A1", "A1", "A1", "A1", "A1", "A", "B", "B", "B", "C1"][random.index(10)];
-        let issued = recently(random, place, OF_AGE, 2016);
+        let issued = random_issue_date(random, place, OF_AGE, 2016);
         let mut licence = self.numbered(CredentialType::DrivingLicence, place, |number| {
             format!("{}{number:09}", place.province())
         });
@@ -105,7 +105,7 @@ impl Population {
     }
 
     fn health_insurance(&self, place: &Place) -> Credential {
-        // Both have the person's social insurance number.
+        // The health insurance card has the same number as the person's social insurance book.
         let number =
             self.of_seed(permute(mix(self.seed ^ CredentialType::SocialInsurance as u64), place.index));
         let class = match place.age() {
@@ -127,7 +127,7 @@ impl Population {
         let kind = CredentialType::SocialInsurance;
         let mut book = self.numbered(kind, place, |number| format!("{number:010}"));
         book.issuing_authority = "Bảo hiểm xã hội Việt Nam".to_owned();
-        book.issued_on = Some(recently(random, place, OF_AGE, 2000));
+        book.issued_on = Some(random_issue_date(random, place, OF_AGE, 2000));
         book
     }
 
@@ -139,7 +139,7 @@ impl Population {
             format!("{}{:08}", letters[letter], number % 100_000_000)
         };
         let mut passport = self.numbered(CredentialType::Passport, place, number);
-        let issued = recently(random, place, 0, 2016);
+        let issued = random_issue_date(random, place, 0, 2016);
         let years = if issued.year < place.group.year + CARD_AGE { 5 } else { 10 };
         passport.issuing_authority = "Cục Quản lý xuất nhập cảnh".to_owned();
         passport.issuing_place = "Hà Nội".to_owned();
@@ -168,8 +168,10 @@ impl Population {
         for (kind, may, share, since) in kinds {
             if may && random.percent(share) {
                 let paper = self.numbered(kind, place, |number| format!("{}-{number:09}", place.province()));
-                papers
-                    .push(Credential { issued_on: Some(recently(&mut random, place, since, 1990)), ..paper });
+                papers.push(Credential {
+                    issued_on: Some(random_issue_date(&mut random, place, since, 1990)),
+                    ..paper
+                });
             }
         }
     }
@@ -200,7 +202,7 @@ impl Population {
         Some(EidAccountState { level: level.into(), state: state.into(), lock_reason })
     }
 
-    /// The police of some commune entered each record; for half of them the birth certificate was checked.
+    /// Adds provenance. Each record was entered by a commune's police, and half were checked against the birth certificate.
     fn add_provenance(&self, place: &Place, person: &mut Person) {
         let mut random = self.random(place.index, Part::Provenance);
         let year = place.group.year.max(2017 + random.one_to(6));
@@ -227,7 +229,7 @@ impl Population {
 
 /// The card of the law of 2014, or of the law of 2023 if it was issued since July 2024.
 fn card(random: &mut SplitMix64, place: &Place, person: &Person) -> Credential {
-    let issued = recently(random, place, CARD_AGE, 2021);
+    let issued = random_issue_date(random, place, CARD_AGE, 2021);
     let new = (issued.year, issued.month) >= (2024, 7);
     let (kind, authority) = if new {
         (CredentialType::IdentityCard, "Bộ Công an")
@@ -247,12 +249,12 @@ fn card(random: &mut SplitMix64, place: &Place, person: &Person) -> Credential {
     }
 }
 
-/// A random day since a year, at which the person had reached an age.
-fn recently(random: &mut SplitMix64, place: &Place, age: u32, since: u32) -> PartialDate {
+/// A random date in or after the year `since`, by which the person had reached `age`.
+fn random_issue_date(random: &mut SplitMix64, place: &Place, age: u32, since: u32) -> PartialDate {
     let first = since.max(place.group.year + age).min(NOW);
     let year = first - 1 + random.one_to(NOW - first + 1);
     let day = day_in(random, year);
-    // In the year of birth the day is left out: nobody has a paper from before that day.
+    // In the birth year, omit the month and day, so that the document does not predate the birth.
     if year == place.group.year { PartialDate { year, month: 0, day: 0 } } else { day }
 }
 

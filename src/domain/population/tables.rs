@@ -1,4 +1,4 @@
-//! The parsed data files, and the shares by which the slots are divided.
+//! The parsed data files, and the weights that divide the synthetic population among provinces, birth years and genders.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -14,7 +14,7 @@ pub(super) const LONGEST_GROUP: u64 = 500_000;
 /// The content of the data files.
 pub(super) static TABLES: LazyLock<Tables> = LazyLock::new(Tables::parse);
 
-/// The weight of each birth year, from the first year of a span on.
+/// The age pyramid, as pairs of a first year and the weight of each birth year from then until the next entry.
 const PYRAMID: &[(u32, u64)] = &[
     (1930, 1),
     (1935, 3),
@@ -36,8 +36,8 @@ const PYRAMID: &[(u32, u64)] = &[
     (2020, 140),
 ];
 
-/// The communes of a merged province are divided among the one, two or three provinces that it was made of; this is
-/// divisible by each.
+/// A scale factor that keeps weights integral. The communes of a merged province are divided among the one, two or three
+/// provinces that formed it, and this number is divisible by each.
 const SHARES: u64 = 6;
 const YEARS: usize = (*BIRTH_YEARS.end() - *BIRTH_YEARS.start() + 1) as usize;
 const GENDERS: [Gender; 2] = [Gender::Male, Gender::Female];

@@ -1,4 +1,5 @@
-//! Properties of the whole population: valid, unique, in the stated proportions, and the same on every machine.
+//! Tests that the synthetic population is valid, has unique numbers and the documented proportions, and is the same on every
+//! machine.
 
 use std::collections::{HashMap, HashSet};
 

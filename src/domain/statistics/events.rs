@@ -1,6 +1,6 @@
 //! Counts births, deaths, marriages and moves in the changes of a month.
 //!
-//! The register stores records and not events, so a change is recognised by its effect: see `PopulationEvent` in
+//! The registry stores records and not events, so a change is recognized by its effect: see `PopulationEvent` in
 //! `proto/dancu/registry/v1/statistics.proto`.
 
 use std::collections::BTreeMap;
@@ -23,8 +23,8 @@ pub const EVENT_FIELDS: [PersonField; 5] = [
     PersonField::Relations,
 ];
 
-/// A person who is added later than this many months after birth was not born recently.
-const NEWBORN: u32 = 12;
+/// A new record counts as a birth only if it is added within this many months of the birth date.
+const NEWBORN_MONTHS: u32 = 12;
 
 /// The events in the changes of a month.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,8 +38,8 @@ impl Events {
         let cell = |event| Cell { event, province: home, gender: known(after.gender()), ..Cell::default() };
         let Some(before) = change.before.as_ref().and_then(|row| row.person.as_ref()) else {
             let born = after.birth_date.as_ref().map(Month::of).unwrap_or_default();
-            if Month::of_instant(change.after.written_at_ms).since(born) <= NEWBORN {
-                self.note(cell(PopulationEvent::Birth));
+            if Month::of_instant(change.after.written_at_ms).since(born) <= NEWBORN_MONTHS {
+                self.increment(cell(PopulationEvent::Birth));
             }
             return;
         };
@@ -47,24 +47,24 @@ impl Events {
             return;
         }
         if after.is_dead() && !before.is_dead() {
-            self.note(cell(PopulationEvent::Death));
+            self.increment(cell(PopulationEvent::Death));
         }
         if has_spouse(after) && !has_spouse(before) {
-            self.note(cell(PopulationEvent::Marriage));
+            self.increment(cell(PopulationEvent::Marriage));
         }
         let from = Territory::of(before.permanent_residence.as_ref());
         if from != home && from != Territory::NONE && home != Territory::NONE {
             let gender = Gender::Unspecified;
-            self.note(Cell { from, gender, ..cell(PopulationEvent::Move) });
+            self.increment(Cell { from, gender, ..cell(PopulationEvent::Move) });
         }
     }
 
-    fn note(&mut self, cell: Cell) {
+    fn increment(&mut self, cell: Cell) {
         *self.0.entry(cell).or_default() += 1;
     }
 }
 
-/// The figures of several months. Moves within a province of the edition are none.
+/// Builds the table for several months. Moves within one province of the requested edition are not counted.
 pub fn table_of(months: &[(Month, Arc<Events>)], by: &Grouping, figures: &Figures) -> Vec<StatisticsCount> {
     let mut table = Table::new(by);
     for (month, events) in months {

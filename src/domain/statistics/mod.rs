@@ -1,57 +1,61 @@
-//! Statistics: numbers of people and events by province, gender and age.
+//! Statistics: counts of people and events by province, gender and age.
 //!
 //! ```text
 //! records ──> Population: people by territory, gender and month of birth ──> a table for any month and grouping
 //! changes ──> Population, moved to another revision; Events: births, deaths, marriages and moves of a month
 //! ```
 //!
-//! A [`Population`] is a few megabytes for any number of people. It answers every grouping and every edition of provinces, and
-//! the changes between two revisions lead from one to the other in both directions.
+//! A territory is a province from before the 2025 merger, or the merged province if only that is known. A [`Population`] takes a
+//! few megabytes regardless of the number of people. It supports every grouping and both editions of the provinces. Applying the
+//! changes between two revisions moves it from one to the other, in either direction.
 //!
-//! # Small figures
+//! # Small counts
 //!
-//! A small figure can tell something about one person, and so can the difference of two large ones: the total minus all other
-//! groups, one edition minus the other, one month minus the next. Without a licence for exact figures, a caller therefore gets
-//! sums of *base cells* only:
+//! A small count can reveal something about an individual. So can the difference between two large counts, such as the total
+//! minus all other groups, one edition minus the other, or one month minus the next. A caller without permission for exact
+//! counts therefore gets only sums of rounded *base cells*:
 //!
 //! ```text
-//! population   territory, gender, five years of age     at the first moment of a month
-//! events       kind, territory, gender                  of a whole month; moves by both territories, without gender
+//! population   territory, gender, five years of age     at the start of a month
+//! events       kind, territory, gender                  for a whole month; moves by both territories, without gender
 //!
 //! people in the cell   0 ..= 9   10 ..= 14   15 ..= 24   25 ..= 34
 //! counted as                 0          10          20          30
 //! ```
 //!
-//! All tables of all groupings, editions, months and totals are functions of these cells. So together they reveal no more than
-//! the cells do: that a small cell has less than ten people, at every date the same 0, and of any other one a range of at
-//! least five. As nothing else is published, there is nothing to subtract. For the same reason all tables add up. The price is that
-//! small cells are missing in totals. In a country they are few; in a small register they may be all.
+//! Every table, for any grouping, edition, month or total, is a function of these cells, so all tables together reveal no more
+//! than the cells do. A small cell reveals only that it has fewer than ten people, and it is 0 on every date. Any other cell
+//! reveals a range of at least five values. Nothing else is published, so differencing gains nothing, and all tables add up.
 //!
-//! # Exact figures
+//! The cost is that totals omit the small cells. A national registry has few of them, but in a small registry every cell may be
+//! small.
 //!
-//! They are for agencies with the operation `statistics`. Whoever may also read the counted fields ([`FIELDS`], [`EVENT_FIELDS`])
-//! learns nothing new from any figure. For others, a figure must not replace that permission:
+//! # Exact counts
 //!
-//! | a question that would tell one person's data | the rule |
+//! Exact counts are available to agencies that are permitted the `statistics` operation. An agency that may also read the counted
+//! fields ([`FIELDS`], [`EVENT_FIELDS`]) learns nothing new from any count. For other agencies, these restrictions keep counts
+//! from substituting for that read permission:
+//!
+//! | query that would reveal an individual's data | restriction |
 //! |---|---|
-//! | one revision and the next, or an instant and the next | only starts of months, and months that are over |
-//! | the ages on two days, for the people of one day | ages on the day of the count |
-//! | a cell with one person; a total and all its other cells | a base cell with less than ten people counts as 0 in every table |
+//! | two consecutive revisions or points in time | Only starts of months and completed months can be queried. |
+//! | the same population with ages as of two different days | Ages are always as of the day of the count. |
+//! | a cell with one person, or a total minus all its other cells | A base cell with fewer than ten people is 0 in every table. |
 //!
-//! The base cells are those above, with single years of age. What is left is the difference between two months, for which more than
-//! one person changes as a rule: `cluster/access.md` names that limit.
+//! The base cells are those above, but with single years of age. The remaining risk is the difference between two months, in
+//! which more than one person normally changes. `cluster/access.md` documents this limit.
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
-//! | `month.rs` | months, and their first moments in Viet Nam |
+//! | `month.rs` | months, and their start times in Viet Nam |
 //! | `population.rs` | counts people |
-//! | `events.rs` | counts events in changes of records |
-//! | `table.rs` | groups the counts; published and exact figures |
+//! | `events.rs` | counts events in changes to records |
+//! | `table.rs` | groups the counts, and rounds or suppresses them |
 //!
 //! # Deliberately absent
 //!
-//! * Random noise: all callers get the same figures, and repeated requests would average noise out.
-//! * Published figures of communes, single years of age or single days: their cells would be too small.
+//! * Random noise. All callers get the same counts, and repeated requests would average the noise out.
+//! * Published counts for communes, single years of age or single days. Their cells would be too small.
 
 mod events;
 mod month;

@@ -1,4 +1,4 @@
-//! Months, and their first moments in Viet Nam.
+//! Calendar months, and their start times in Viet Nam.
 
 use dancu_proto::registry::PartialDate;
 
@@ -12,22 +12,22 @@ pub struct Month(u32);
 const AHEAD_MS: u64 = 7 * 3_600_000;
 
 impl Month {
-    /// The month of a date. A date without a month has the first one of its year.
+    /// The month of a date. A date without a month maps to January.
     pub fn of(date: &PartialDate) -> Self {
         Self(date.year.saturating_mul(12).saturating_add(date.month.saturating_sub(1)))
     }
 
-    /// The month of an instant in Viet Nam, in milliseconds since 1970.
+    /// The month in Viet Nam of a timestamp in milliseconds since 1970.
     pub fn of_instant(ms: u64) -> Self {
         Self::of(&date::day_in_viet_nam(ms))
     }
 
-    /// The month on whose first day a person with this birth date is there for the first time.
+    /// The first month that starts on or after this birth date.
     pub fn since_birth(born: &PartialDate) -> Self {
         Self(Self::of(born).0.saturating_add(u32::from(born.day > 1)))
     }
 
-    /// The first moment of the month in Viet Nam, in milliseconds since 1970; 0 for months before.
+    /// The start of the month in Viet Nam, in milliseconds since 1970. Returns 0 for earlier months.
     pub fn start_ms(self) -> u64 {
         // As in `date::day_of`: a year that begins on 1 March has its leap day at the end.
         let (year, month) = (self.0 / 12, self.0 % 12 + 1);
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn person_is_there_from_the_first_day_after_the_birth() {
+    fn person_is_counted_from_the_first_month_start_since_birth() {
         let since = |year, month, day| Month::since_birth(&date(year, month, day)).date();
         assert_eq!(since(2026, 12, 1), date(2026, 12, 0));
         assert_eq!(since(2026, 12, 2), date(2027, 1, 0));

@@ -1,4 +1,4 @@
-//! Counts people by territory, gender and month of birth.
+//! Counts living people by territory (province), gender and month of birth.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -22,31 +22,31 @@ pub const FIELDS: [PersonField; 4] = [
 struct Group {
     territory: Territory,
     gender: Gender,
-    /// The first month at whose beginning they were born.
+    /// The first month that starts on or after their birth date.
     born: Month,
 }
 
 /// The people who are alive at one revision.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Population {
-    /// No group has 0 people. A number may be negative while changes are applied backwards.
+    /// The count of each group. Zero counts are removed. A count may be negative while changes are being reverted.
     groups: HashMap<Group, i64>,
 }
 
 impl Population {
-    /// Adds a person, if they count.
+    /// Adds a person, unless the person is not alive or the record is out of use.
     pub fn add(&mut self, person: &Person) {
         self.count(person, 1);
     }
 
-    /// Adds the people of another part of the register.
+    /// Adds the people of another part of the registry.
     pub fn merge(&mut self, others: Self) {
         for (group, people) in others.groups {
             *self.groups.entry(group).or_default() += people;
         }
     }
 
-    /// Applies a change of a record, or takes it back.
+    /// Applies a change to a record, or reverts it if `forwards` is false.
     pub fn apply(&mut self, change: &PersonChange, forwards: bool) {
         let sign = if forwards { 1 } else { -1 };
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
@@ -68,7 +68,7 @@ impl Population {
         self.groups.values().filter_map(|people| u64::try_from(*people).ok()).sum()
     }
 
-    /// The figures, with the ages on the first day of a month.
+    /// Builds a table, with ages as of the first day of `ages_on`.
     pub fn table(&self, ages_on: Month, by: &Grouping, figures: &Figures) -> Vec<StatisticsCount> {
         let mut cells: BTreeMap<Cell, u64> = BTreeMap::new();
         for (group, people) in &self.groups {
@@ -95,7 +95,7 @@ fn group(person: &Person) -> Option<Group> {
     (is_alive && is_in_use(person)).then_some(Group { territory, gender, born })
 }
 
-/// The gender in a table: a person always has one, even if it is unknown.
+/// The gender under which a person is counted. UNSPECIFIED maps to UNKNOWN.
 pub(super) fn known(gender: Gender) -> Gender {
     if gender == Gender::Unspecified { Gender::Unknown } else { gender }
 }

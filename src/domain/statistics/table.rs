@@ -1,4 +1,4 @@
-//! Groups counts, and decides which figures a caller gets.
+//! Groups counts into tables, and rounds or suppresses small counts according to the caller's permissions.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use dancu_proto::registry::{
 use super::Month;
 use crate::units::Territory;
 
-/// Ages of the last group: this one and all higher ones.
+/// The lowest age of the last group, which includes all higher ages.
 pub(super) const LAST_AGE: u32 = 100;
 
-/// Years in a group of ages.
+/// The width of an age group, in years.
 const YEARS: u32 = 5;
 
-/// A base cell with fewer people counts as 0, unless figures are exact.
+/// A base cell with fewer people than this counts as 0, except with `Figures::Exact`.
 const SMALL: u64 = 10;
 
 /// Base cells are rounded to a multiple of this.
@@ -31,19 +31,19 @@ pub enum Subject {
     Events,
 }
 
-/// The figures that a caller gets.
+/// The precision of the counts that a caller gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Figures {
     /// Sums of rounded base cells.
     Published,
-    /// The numbers themselves, only of these provinces of V34; empty: all.
+    /// Exact counts, limited to these V34 provinces. Empty means all provinces.
     Exact(Vec<String>),
-    /// As `Exact`, but without base cells of a few people.
+    /// Like `Exact`, but base cells with fewer than ten people count as 0.
     Large(Vec<String>),
 }
 
 impl Figures {
-    /// The figure for a base cell.
+    /// The count to report for a base cell with this many people.
     pub(super) fn of_cell(&self, people: u64) -> u64 {
         match self {
             Self::Published | Self::Large(_) if people < SMALL => 0,
@@ -57,7 +57,7 @@ impl Figures {
         if *self == Self::Published { age / YEARS * YEARS } else { age }
     }
 
-    /// Whether a cell with any of these territories may be in the answer.
+    /// Whether a cell with any of these territories may be included in the response.
     pub(super) fn include(&self, territories: &[Territory]) -> bool {
         let (Self::Exact(provinces) | Self::Large(provinces)) = self else { return true };
         let code = |of: &Territory| of.province(UnitEdition::V34).map(|unit| unit.code);
@@ -66,7 +66,7 @@ impl Figures {
     }
 }
 
-/// The properties by which figures are grouped.
+/// The properties by which counts are grouped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grouping {
     by: Vec<StatisticsGroup>,
@@ -162,7 +162,7 @@ impl Default for Cell {
     }
 }
 
-/// A table in the making.
+/// A table under construction.
 pub(super) struct Table<'a> {
     by: &'a Grouping,
     counts: BTreeMap<Cell, u64>,
@@ -173,14 +173,14 @@ impl<'a> Table<'a> {
         Self { by, counts: BTreeMap::new() }
     }
 
-    /// Adds the figure of a base cell.
+    /// Adds the count of a base cell.
     pub fn add(&mut self, cell: Cell, people: u64) {
         if people > 0 {
             *self.counts.entry(self.by.of(cell)).or_default() += people;
         }
     }
 
-    /// The figures in the order of their groups.
+    /// The counts in the order of their groups.
     pub fn counts(self) -> Vec<StatisticsCount> {
         let edition = self.by.edition;
         let province = |of: Territory| {

@@ -1,4 +1,4 @@
-//! Tables equal plain counts, add up in both editions, and reveal no single person.
+//! Tests that tables equal naive counts, add up in both editions, and reveal no individual.
 
 use UnitEdition::{V34, V63};
 use dancu_proto::registry::{
@@ -48,7 +48,7 @@ fn population<'a>(people: impl IntoIterator<Item = &'a Person>) -> Population {
     population
 }
 
-/// Every grouping of published figures.
+/// Every grouping of published counts.
 fn groupings() -> Vec<Grouping> {
     let mut all = Vec::new();
     for edition in [V63, V34] {
@@ -111,7 +111,7 @@ fn person_in_a_small_group_changes_no_published_figure() {
             let all = published(&population(&people));
             let without: Vec<_> = people.iter().filter(|person| !is_hidden(person)).collect();
             hidden.set(hidden.get() + people.len() - without.len());
-            // All of them together, and any single one, could as well not exist.
+            // Removing all of them, or any one of them, must not change a published count.
             prop_assert_eq!(&published(&population(without)), &all);
             if let Some(one) = people.iter().position(is_hidden) {
                 let others = people.iter().enumerate().filter(|(i, _)| *i != one).map(|(_, person)| person);
@@ -184,7 +184,7 @@ fn exact_figures_equal_a_plain_count() {
         .unwrap();
 }
 
-/// Every figure, and every difference between a figure and one that it includes, is about nobody or at least ten people.
+/// Every count, and every difference between a count and one that it includes, is either 0 or at least ten.
 #[test]
 fn large_figures_are_about_ten_people_or_more() {
     let mut runner = TestRunner::new(Config { cases: 50, ..random_cases("statistics") });

@@ -1,4 +1,4 @@
-//! Addresses of either edition: containment, and conversion to the other edition.
+//! Containment between addresses, and conversion of addresses between the two editions of administrative units.
 
 use dancu_proto::registry::{Address, Person, UnitEdition};
 
@@ -36,7 +36,7 @@ pub fn covers(claimed: &Address, held: &Address) -> Coverage {
         .unwrap_or(Coverage::Undetermined)
 }
 
-/// Lists the fields of a record with a single address once.
+/// Generates the accessors for a record's single-address fields, so that the fields are listed in only one place.
 macro_rules! address_fields {
     ($($field:ident),+) => {
         /// The fields of a record with a single address. Temporary residences are a list.
@@ -62,15 +62,15 @@ address_fields!(
     current_residence
 );
 
-/// Converts every address of a person to this edition if the other edition has exactly one unit for it. Other addresses
-/// stay as recorded, with their `unit_edition`. `UNSPECIFIED` changes nothing.
+/// Converts each of a person's addresses to `edition` if it maps to exactly one unit there. Other addresses stay as recorded,
+/// with their `unit_edition`. `UNSPECIFIED` changes nothing.
 pub fn in_edition(person: &mut Person, edition: UnitEdition) {
-    addresses_mut(person).for_each(|address| restate(address, edition));
+    addresses_mut(person).for_each(|address| convert_address(address, edition));
     let temporary = person.temporary_residences.iter_mut().filter_map(|residence| residence.address.as_mut());
-    temporary.for_each(|address| restate(address, edition));
+    temporary.for_each(|address| convert_address(address, edition));
 }
 
-fn restate(address: &mut Address, edition: UnitEdition) {
+fn convert_address(address: &mut Address, edition: UnitEdition) {
     if address.unit_edition() == edition {
         return;
     }

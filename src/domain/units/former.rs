@@ -1,17 +1,18 @@
-//! Communes that were abolished before the list of V63 was closed. Cards and records still name them.
+//! Infers the province of communes that were abolished before the last day of edition V63. Cards and records still refer to them.
 //!
-//! They are on no list here, but their codes reveal the province: the communes of a province were numbered together in
-//! 2004, with gaps for later ones. So a code between two communes of one province belonged to that province. For the
-//! 1,132 communes that were abolished from 2019 to 2025, this rule finds the province of 1,117, leaves 13 undetermined,
-//! and is wrong for the two in [`ELSEWHERE`]; measured against the lists of those years.
+//! These communes are not in the embedded lists, but their codes reveal the province. In 2004, the communes of each province were
+//! numbered consecutively, with gaps for later ones, so a code between two communes of one province belonged to that province.
+//!
+//! This rule was checked against the lists of 2019 to 2025. Of the 1,132 communes abolished in those years, it finds the province
+//! of 1,117, leaves 13 undetermined, and is wrong for the two in [`ELSEWHERE`].
 
 use dancu_proto::registry::{Address, UnitEdition};
 
 use super::address::{Coverage, covers, readings};
 use super::{Unit, listed, table};
 
-/// Former communes whose codes lie between those of another province, with their own province: a border moved, and the
-/// communes kept their codes.
+/// Former communes whose codes fall in another province's range, each with its real province. They kept their codes when a
+/// border moved.
 const ELSEWHERE: [(&str, &str); 2] = [("04933", "17"), ("09622", "25")];
 
 /// Like [`covers`], for addresses that may name a former commune.
@@ -29,7 +30,7 @@ pub fn covers_former(claimed: &Address, held: &Address) -> Coverage {
         (None, Some(province)) => {
             all(readings(claimed).into_iter().flatten().map(|unit| within(unit, province)).collect())
         }
-        // The exact place in that province is unknown.
+        // The commune's location within that province is unknown.
         (Some(province), None) => {
             let found =
                 all(readings(held).into_iter().flatten().map(|unit| within(province, unit)).collect());

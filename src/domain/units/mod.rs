@@ -1,4 +1,5 @@
-//! The administrative units in both editions, and which contains which.
+//! Viet Nam's administrative units, and containment between them. The list of units has two *editions*, from before and after
+//! the merger of 2025:
 //!
 //! ```text
 //! edition  until / from            province        district        commune
@@ -17,48 +18,50 @@
 //! ```text
 //! convert(unit, to)        the units of `to` that the parts of `unit` lie in
 //! covers(claimed, held)    Covers        all parts of `held` are parts of `claimed`
-//!                          Apart         none is
-//!                          Undetermined  some are: `held` is larger than `claimed`, or a commune that was split
+//!                          Apart         none of them is
+//!                          Undetermined  some are: `held` is larger than `claimed`, or is a commune that was split
 //! ```
 //!
-//! The parts are numbered twice, in the order of each edition's hierarchy, so that a unit is a range of its own edition's
-//! numbers and a sorted list of the other's. Comparing two units compares the ends of ranges: it allocates nothing.
+//! The parts are numbered twice, once in the order of each edition's hierarchy. A unit is therefore a contiguous range in its own
+//! edition's numbering and a sorted list in the other's. Comparing two units only compares range bounds and does not allocate.
 //!
 //! # Codes
 //!
 //! A code is only meaningful with its edition. 15, 24, 44, 52, 80, 82 and 91 name different provinces in V63 and V34,
 //! and nearly all 3,321 commune codes of V34 meant a different area in V63.
 //!
-//! In V63 three digits mean a district or, as in a personal id, a province with a leading zero. 42 of the 63 provinces
-//! written like this are also the code of a district (024 is the city Hà Giang, and the province Bắc Giang). **The list
-//! of units takes precedence:** [`find`] returns the district if it exists, otherwise the province. A record may have
-//! meant the other one, so [`covers`] and [`in_edition`] only give results that hold for both readings. To name a
-//! province unambiguously, write two digits.
+//! In V63, a three-digit code means either a district or, as in a personal id, a province with a leading zero. For 42 of the 63
+//! provinces, that form is also the code of a district: 024 is both the city of Hà Giang and the province of Bắc Giang. **The
+//! district takes precedence:** [`find`] returns the district if it exists, and otherwise the province. A record may have meant
+//! either, so [`covers`] and [`in_edition`] give only results that hold for both interpretations. To specify a province
+//! unambiguously, use two digits.
 //!
-//! A code that is not in its edition (a unit that was abolished earlier) covers itself and is undetermined against all
-//! others. [`covers_former`] knows the province of most former communes.
+//! A code that is not in its edition's list (a unit that was abolished earlier) covers itself and is undetermined against all
+//! other codes. [`covers_former`] can infer the province of most former communes.
 //!
 //! # Reliability of the table
 //!
-//! Names, codes and hierarchy are those of the official lists, and complete. The mapping between communes comes from a
-//! public project that extracted it from the state map publisher's site of the merger (SOURCES.md in src/domain/data);
-//! it was not checked against the text of the resolutions. Tests show that it is consistent: the provinces agree with
-//! the merger, every commune of both editions has a part, a commune of V34 overlaps the commune of V63 whose code it
-//! took over, and no commune of V34 lies in two provinces of V63. 31 parts of the source were left out, because it had
-//! confused communes with the same name.
+//! The names, codes and hierarchy come from the official lists and are complete. The mapping between communes comes from a public
+//! project that extracted it from the state map publisher's website about the merger (SOURCES.md in src/domain/data). It has not
+//! been checked against the text of the resolutions. 31 parts of the source were removed, because it confused communes that have
+//! the same name. Tests show that the mapping is consistent:
 //!
-//! The table was compared by name with a second, independent public list. The two agree on 9,799 of 10,016 communes of
-//! V63; for 201 others the second list has fewer pieces. Of 9,569 communes that this table maps to one commune of V34,
-//! the second list maps 12 to another one as well, and one to a different commune. So nearly all results "covers" and
-//! "apart" are confirmed by both lists, and no error is known in the rest; "undetermined" may be more frequent than
-//! necessary.
+//! * The provinces agree with the merger.
+//! * Every commune of both editions has at least one part.
+//! * A V34 commune overlaps the V63 commune whose code it took over.
+//! * No V34 commune spans two V63 provinces.
+//!
+//! The table was also compared by name with a second, independent public list. The two agree on 9,799 of 10,016 V63 communes, and
+//! for 201 others the second list has fewer parts. Of the 9,569 communes that this table maps to a single V34 commune, the second
+//! list maps 12 to an additional commune and one to a different commune. So both lists confirm nearly all `Covers` and `Apart`
+//! results, and no error is known in the rest. `Undetermined` may be returned more often than necessary.
 //!
 //! # Deliberately absent
 //!
-//! * The size of a part, and the houses in it: an address in a commune that was split stays undetermined.
-//! * Names of units abolished before 30 June 2025, and changes of territory since 1 July 2025. A new name or kind since then is a
-//!   line of `renamed34.csv`.
-//! * Borders of provinces and districts that moved before 2025: V63 is the list of its last day.
+//! * The size of a part, and which houses are in it. An address in a commune that was split stays undetermined.
+//! * Names of units abolished before 30 June 2025, and boundary changes since 1 July 2025. Later changes to a unit's name or kind
+//!   are listed in `renamed34.csv`.
+//! * Province and district boundaries that moved before 2025. V63 is the list as of its last day.
 
 mod address;
 mod former;
@@ -105,7 +108,7 @@ pub struct Unit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FormerName {
     pub name: &'static str,
-    /// The first day of the next one, such as 2026-04-30.
+    /// The date on which the next name took effect, such as 2026-04-30.
     pub until: &'static str,
 }
 
@@ -134,7 +137,7 @@ impl Unit {
         std::iter::once(self.name).chain(self.former_names.iter().map(|former| former.name))
     }
 
-    /// Whether this unit and another one have no ground in common; each may be of either edition.
+    /// Whether this unit and another one do not overlap. Each may be of either edition.
     pub fn is_apart(&self, other: &Self) -> bool {
         self.coverage_of(other) == Coverage::Apart
     }
@@ -173,8 +176,8 @@ pub fn all() -> &'static [Unit] {
     &TABLE.units
 }
 
-/// The units of an edition that overlap this one, by code: provinces for a province, otherwise the smallest units. For
-/// its own edition, the unit itself.
+/// The units of edition `to` that overlap `unit`, sorted by code. They are provinces if `unit` is a province, and otherwise the
+/// smallest units. If `unit` already belongs to that edition, returns only `unit`.
 pub fn convert(unit: &'static Unit, to: UnitEdition) -> Vec<&'static Unit> {
     if to == unit.edition {
         return vec![unit];

@@ -1,12 +1,14 @@
-//! Finds the unit that a text names, as addresses do: "Số 12, phường Hoàn Kiếm, Hà Nội".
+//! Finds the administrative unit in a free-text address, such as "Số 12, phường Hoàn Kiếm, Hà Nội".
 //!
 //! ```text
-//! the rest | commune | district, before July 2025 | province | country        read from the end
+//! the rest | commune | district, before July 2025 | province | country        parsed from the end
 //! ```
 //!
-//! * A commune of today takes precedence over one of before July 2025, unless the text names its district.
-//! * Where a name is unique in its province, either kind is understood: communes become wards, and lists keep the old kind.
-//! * A name that fits several units gives the larger one around them, and stays in the rest of the text.
+//! A name may start with the *kind* of unit, such as "phường" (ward) or "xã" (rural commune).
+//!
+//! * A current commune takes precedence over one from before July 2025, unless the address includes the latter's district.
+//! * If a name is unique in its province, either kind is accepted, because communes become wards while lists keep the old kind.
+//! * If a name matches several units, the result is the larger unit that contains them, and the name stays in the rest.
 
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
@@ -14,49 +16,50 @@ use super::Unit;
 use super::names::{KINDS, bearing, begins, called, contains, is_called, kind_of, only, province};
 use crate::text;
 
-/// The most words of a province's name.
+/// The maximum number of words in a province's name.
 const PROVINCE_WORDS: usize = 5;
 
-/// When a text was written.
+/// When an address was written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Written {
-    /// Now: its names are those of today, with or without their kind.
+    /// Now. The address uses current names, with or without their kind.
     Now,
-    /// At some time, as a list. A name without its kind may also be that of a street, or of a district before July 2025.
+    /// At an unknown time, as in an imported list. A name without its kind may also be a street, or a district from before July
+    /// 2025.
     Once,
 }
 
-/// The unit that a text names.
+/// The unit found in an address.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Named {
-    /// The smallest unit that it names without doubt.
+    /// The smallest unit that the address identifies unambiguously.
     pub unit: &'static Unit,
-    /// The text before the names of units: house, street, hamlet, and the names that fit no unit.
+    /// The text before the unit names: house, street, hamlet, and any names that match no unit.
     pub rest: String,
 }
 
 impl Named {
-    /// Whether the text has more than a province or district, but names no commune that is known.
+    /// Whether the address has more than a province or district, but contains no known commune.
     pub fn is_coarse(&self) -> bool {
         self.unit.code.len() < 5 && !self.rest.is_empty()
     }
 
-    /// Whether the rest ends with another name of a unit, by its kind.
+    /// Whether `rest` ends with what looks like the name of a unit, because it starts with a kind.
     pub fn leaves_a_unit(&self) -> bool {
-        let last = parts(&self.rest, Divided::Commas).pop();
+        let last = parts(&self.rest, SplitAt::Commas).pop();
         last.is_some_and(|(_, name)| !kind_of(name).0.is_empty())
     }
 }
 
-/// The unit that a text names, in this edition if one is given.
+/// Finds the unit in an address, restricted to `edition` if that is specified.
 pub fn named(text: &str, edition: UnitEdition, written: Written) -> Option<Named> {
     let text = text::nfc_trimmed(text);
     let text = text.trim_end_matches(['.', ' ']);
     let mut best: Option<Named> = None;
     // Some addresses have hyphens or nothing instead of commas, but names have hyphens too.
-    for way in [Divided::Commas, Divided::Hyphens, Divided::Kinds, Divided::Province] {
+    for way in [SplitAt::Commas, SplitAt::Hyphens, SplitAt::Kinds, SplitAt::Province] {
         let found = in_parts(text, parts(text, way), edition, written);
-        let Some(found) = found.filter(|found| way != Divided::Province || found.unit.code.len() == 5) else {
+        let Some(found) = found.filter(|found| way != SplitAt::Province || found.unit.code.len() == 5) else {
             continue;
         };
         if best.as_ref().is_none_or(|best| best.unit.code.len() < found.unit.code.len()) {
@@ -69,18 +72,19 @@ pub fn named(text: &str, edition: UnitEdition, written: Written) -> Option<Named
     best
 }
 
-/// The unit of an address that somebody writes now, in this edition if one is given: `Số 12, phường Hoàn Kiếm, Hà Nội`.
+/// Finds the unit in an address that is being entered now, such as `Số 12, phường Hoàn Kiếm, Hà Nội`. The search is restricted to
+/// `edition` if that is specified.
 ///
 /// # Errors
-/// The units that have this name; none if it is unknown.
+/// The candidate units if the name is ambiguous, or an empty list if it is unknown.
 pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static Unit>> {
-    // A code without its edition, not the number of a district.
+    // Digits alone are a unit code without its edition, not the name of a numbered district.
     if text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(Vec::new());
     }
     let found = named(text, edition, Written::Now);
     let (name, province) = match found {
-        // Behind a detail, a province alone would mean that the name of the commune was not understood.
+        // If only the province was found and text precedes it, then the commune's name was not recognized.
         Some(found) if found.unit.code.len() > 2 || found.rest.is_empty() => return Ok(found),
         Some(found) => (found.rest, Some(found.unit)),
         None => (text.to_owned(), None),
@@ -95,7 +99,7 @@ pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static
     Err(several.find(|units| units.len() > 1).unwrap_or_default())
 }
 
-/// The text without the names of this unit and of those around it at its end.
+/// Strips the names of this unit and of its enclosing units from the end of an address.
 pub fn without(text: &str, unit: &Unit) -> String {
     let text = text::nfc_trimmed(text);
     let mut end = text.len();
@@ -107,7 +111,7 @@ pub fn without(text: &str, unit: &Unit) -> String {
                 .any(|it| contains(it, unit))
             || only(part, |it| it.code.len() == 3 && !it.is_apart(unit)).is_some()
     };
-    for (begin, part) in parts(&text, Divided::Commas).into_iter().rev() {
+    for (begin, part) in parts(&text, SplitAt::Commas).into_iter().rev() {
         let part = part.trim_end_matches('.');
         let is_it = unit.names().any(|name| is_called(name, part));
         if is_it || is_around(part) {
@@ -121,9 +125,9 @@ pub fn without(text: &str, unit: &Unit) -> String {
     before(&text, end)
 }
 
-/// How a text may be divided into the names of units.
+/// The ways to split an address into unit names. Each also includes the ones before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Divided {
+enum SplitAt {
     Commas,
     /// Also by hyphens between spaces.
     Hyphens,
@@ -133,8 +137,8 @@ enum Divided {
     Province,
 }
 
-/// The parts of a text, with their positions.
-fn parts(text: &str, way: Divided) -> Vec<(usize, &str)> {
+/// Splits an address into parts, each with its byte offset.
+fn parts(text: &str, way: SplitAt) -> Vec<(usize, &str)> {
     let mut parts = Vec::new();
     let mut add = |begin: usize, end: usize| {
         let part = text[begin..end].trim_start();
@@ -151,32 +155,32 @@ fn parts(text: &str, way: Divided) -> Vec<(usize, &str)> {
             add(begin, at);
             begin = at + 1;
         } else if c == ' '
-            && way >= Divided::Hyphens
+            && way >= SplitAt::Hyphens
             && let Some(dash) = dash()
         {
             add(begin, at);
             (begin, at) = (at + dash.len(), at + dash.len());
             continue;
         } else if c == ' '
-            && way >= Divided::Kinds
+            && way >= SplitAt::Kinds
             && let Some((short, _)) = kind()
         {
             add(begin, at);
-            // "thị xã" has a kind within.
+            // Skip the whole kind, because "thị xã" contains the kind "xã".
             (begin, at) = (at + 1, at + 1 + short.len());
             continue;
         }
         at += c.len_utf8();
     }
     add(begin, text.len());
-    if way == Divided::Province {
-        divide_last(&mut parts);
+    if way == SplitAt::Province {
+        split_off_province(&mut parts);
     }
     parts
 }
 
-/// Divides the last part before the name of a province.
-fn divide_last(parts: &mut Vec<(usize, &str)>) {
+/// Splits the last part before a trailing province name.
+fn split_off_province(parts: &mut Vec<(usize, &str)>) {
     let Some((begin, last)) = parts.last().copied() else { return };
     let spaces = last.rmatch_indices(' ').take(PROVINCE_WORDS).map(|(at, _)| at);
     let found = spaces.filter(|at| province(&last[at + 1..], Unspecified).is_some()).last();
@@ -207,7 +211,7 @@ fn in_parts(
     let (last, above) = names.split_last()?;
     let provinces: Vec<_> = [V34, V63].into_iter().filter_map(|edition| province(last, edition)).collect();
     let smallest = |provinces: &[&'static Unit], names: &[&str]| {
-        let within = Within { provinces, edition, written };
+        let within = SearchScope { provinces, edition, written };
         within.smallest(names)
     };
     let (unit, taken) = match provinces.iter().copied().find(is_asked) {
@@ -215,26 +219,26 @@ fn in_parts(
             Some((unit, taken)) => (unit, taken + 1),
             None => (province, 1),
         },
-        // A province of another edition alone says nothing in this one.
+        // The province exists only in the other edition, so it identifies no unit in the requested one.
         None if !provinces.is_empty() => return None,
         None => smallest(&[], &names)?,
     };
     Some(Named { unit, rest: before(text, parts[parts.len() - taken].0) })
 }
 
-/// The provinces that a text names: none if it names none. Then a name must be unique in the country.
-struct Within<'a> {
+/// The scope of a name lookup. If the address has no province, `provinces` is empty and a name must be unique nationwide.
+struct SearchScope<'a> {
     provinces: &'a [&'static Unit],
     edition: UnitEdition,
     written: Written,
 }
 
-impl Within<'_> {
-    /// The smallest unit that the last of these names mean, and how many of them it takes.
+impl SearchScope<'_> {
+    /// Returns the smallest unit that the trailing names identify, and the number of names consumed.
     fn smallest(&self, names: &[&str]) -> Option<(&'static Unit, usize)> {
         let (last, above) = names.split_last()?;
         let has_kind = |name: &str| !kind_of(name).0.is_empty();
-        // Without its kind a name behind others may be that of a street.
+        // A name that has no kind and follows other parts may be a street.
         let is_unit = |name: &str, above: &[&str]| {
             has_kind(name) || self.written == Written::Now || (above.is_empty() && !self.provinces.is_empty())
         };
@@ -248,7 +252,7 @@ impl Within<'_> {
         let commune = || self.commune(last).map(|unit| (unit, 1));
         match district {
             Some(district) if has_kind(last) => Some((district, 1)),
-            // A commune of today has the name of the district in which it was.
+            // Ambiguous: a current commune may have the name of its former district.
             Some(_) if self.written == Written::Once => None,
             Some(district) => commune().or(Some((district, 1))),
             None if is_unit(last, above) => commune(),
@@ -267,7 +271,7 @@ impl Within<'_> {
         of(false).or_else(|| of(true)).map(|(unit, _)| unit)
     }
 
-    /// The commune of a district with this name. Some write the commune of today and its district of before.
+    /// Finds a commune by name within a district. Some addresses combine a current commune with its former district.
     fn in_district(&self, name: &str, district: &'static Unit) -> Option<&'static Unit> {
         let before = only(name, |unit| unit.edition == district.edition && unit.parent_code == district.code);
         let now = || {
@@ -288,12 +292,12 @@ impl Within<'_> {
         let was_a_town = kind_of(name).0 == "Thị trấn ";
         match (of(V34, false), of(V63, false)) {
             (Some((_, false)), Some((before, true))) if was_a_town => Some(before),
-            // The kind may have changed since, or a commune of before may be meant.
+            // Ambiguous: either the current commune changed its kind, or the address means a different, former commune.
             (Some((now, false)), Some((before, true))) if now.is_apart(before) => None,
             (Some((now, _)), _) if self.is_certain(name, now) => Some(now),
             (Some(_), _) => None,
             (None, Some((before, _))) => Some(before),
-            // A commune of today in a province of before, or the reverse.
+            // Try a current commune in a former province, or the reverse.
             (None, None) if !self.provinces.is_empty() => {
                 of(V34, true).or_else(|| of(V63, true)).map(|(unit, _)| unit)
             }
@@ -301,8 +305,8 @@ impl Within<'_> {
         }
     }
 
-    /// Whether a commune of today is meant although the text names no province: a list may mean any of before with this
-    /// name.
+    /// Whether the name certainly means the current commune `now`. In an old address without a province, it could mean any former
+    /// commune with the same name.
     fn is_certain(&self, name: &str, now: &Unit) -> bool {
         !self.provinces.is_empty()
             || self.written == Written::Now
@@ -311,7 +315,8 @@ impl Within<'_> {
                 .all(|(before, _)| !now.is_apart(before))
     }
 
-    /// Whether a unit lies in the provinces: in one of its own edition, or by its ground in either.
+    /// Whether a unit is in one of the provinces. With `by_ground`, containment is geographic and works across editions.
+    /// Otherwise the province must belong to the unit's own edition.
     fn holds(&self, unit: &Unit, by_ground: bool) -> bool {
         let around = |province: &&Unit| {
             if by_ground { contains(province, unit) } else { is_in(unit, province) }
@@ -352,9 +357,9 @@ mod tests {
             ("Phường Hoàn Kiếm - TP. Hà Nội.", "00070@34", ""),
             ("Số 151 phường Bạch Mai Hà Nội", "00292@34", "Số 151"),
             ("Phường Bạch Mai, Quận Hai Bà Trưng, Hà Nội", "00292@63", ""),
-            // A commune of today with its former district.
+            // A current commune with its former district.
             ("Phường Hồng Hà, Quận Hoàn Kiếm, Hà Nội", "00097@34", ""),
-            // The name of a street or a commune that nobody knows.
+            // The name of a street, or of an unknown commune.
             ("Số 5, Đội Cấn, Quận Ba Đình, Hà Nội", "001@63", "Số 5, Đội Cấn"),
             ("Số 5, Ba Đình, Hà Nội", "01@34", "Số 5, Ba Đình"),
             ("Tổ 2, KP Suối Đá, Phường Suối Đá, Tỉnh Đồng Nai", "75@34", "Tổ 2, KP Suối Đá, Phường Suối Đá"),
@@ -407,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn address_of_today_names_one_unit_or_lists_those_of_its_name() {
+    fn current_address_gives_one_unit_or_the_candidates() {
         let found = |text: &str, edition| match addressed(text, edition) {
             Ok(found) => (vec![code(Some(found.unit))], found.rest),
             Err(units) => (units.into_iter().map(|unit| code(Some(unit))).collect(), String::new()),
@@ -433,7 +438,7 @@ mod tests {
 
     /// Every commune is found by its own name and province, and by the name that it had.
     #[test]
-    fn every_commune_of_today_is_found() {
+    fn every_current_commune_is_found() {
         for unit in all().iter().filter(|unit| unit.edition == V34 && unit.code.len() == 5) {
             for name in unit.names() {
                 let text = format!("Số 1, {name}, {}", unit.province_name);
@@ -443,9 +448,9 @@ mod tests {
         }
     }
 
-    /// Every commune of before is found with its district, or is that of another district with the same name.
+    /// Every former commune is found with its district, unless the result is a commune in another district with the same name.
     #[test]
-    fn every_commune_of_before_is_found_with_its_district() {
+    fn every_former_commune_is_found_with_its_district() {
         for unit in all().iter().filter(|unit| unit.edition == V63 && unit.code.len() == 5) {
             let district = super::super::find(V63, unit.parent_code).unwrap();
             let text = format!("Số 1, {}, {}, {}", unit.name, district.name, unit.province_name);

@@ -1,4 +1,5 @@
-//! Names of units: their kinds, other spellings, and the units that have them.
+//! Looks up administrative units by name. A name may start with the *kind* of unit, such as "phường" (ward), and may use an
+//! abbreviation or an alternative spelling.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -10,7 +11,7 @@ use super::{Coverage, Unit, all};
 use crate::matching::strength;
 use crate::text;
 
-/// Units by their names, past ones included, without kind, case and diacritics; with the whole name.
+/// Maps each current or former name, without its kind, case and diacritics, to the units that have it and their full names.
 static BY_NAME: LazyLock<HashMap<String, Vec<(&Unit, &str)>>> = LazyLock::new(|| {
     let mut names: HashMap<String, Vec<(&Unit, &str)>> = HashMap::new();
     for unit in all() {
@@ -58,8 +59,8 @@ const OTHER_NAMES: [(&str, &str); 11] = [
     ("contum", "Kon Tum"),
 ];
 
-/// The province with this name in an edition. Without an edition, the one that certainly contains the place: a current
-/// province contains the whole former province of the same name.
+/// Finds the province with this name in an edition. If the edition is unspecified, prefers the current province, which certainly
+/// contains the place because it contains the whole former province of the same name.
 pub fn province(name: &str, edition: UnitEdition) -> Option<&'static Unit> {
     if edition == Unspecified {
         return province(name, V34).or_else(|| province(name, V63));
@@ -81,19 +82,20 @@ pub fn bearing(name: &str, edition: UnitEdition) -> Vec<&'static Unit> {
     found.into_iter().filter(|(_, same_kind)| *same_kind).map(|(unit, _)| unit).collect()
 }
 
-/// Whether a unit is called this, with or without its kind. Diacritics count if the text has any.
+/// Whether `name` matches the unit name `unit`, with or without its kind. Diacritics are significant if `name` has any.
 pub fn is_called(unit: &str, name: &str) -> bool {
     let ((kind, unit), (named, name)) = (kind_of(unit), kind_of(name));
     let is_same = (kind == named || kind.is_empty() || named.is_empty()) && !name.is_empty();
     is_same && likeness(name, unit) != Likeness::Other
 }
 
-/// Whether the ground of a unit is part of a province's; each may be of either edition.
+/// Whether a unit lies entirely within a province. Each may be of either edition.
 pub(super) fn contains(province: &Unit, unit: &Unit) -> bool {
     province.coverage_of(unit) == Coverage::Covers
 }
 
-/// The only unit among these with this name, and whether it has the same kind. Its own kind counts more than another one.
+/// The only unit with this name that passes the filter `of`, and whether its kind matches. A unit whose kind matches takes
+/// precedence over the others.
 pub(super) fn only(name: &str, of: impl Fn(&Unit) -> bool) -> Option<(&'static Unit, bool)> {
     let found = called(name, of);
     let mut same_kind = found.iter().filter(|(_, same_kind)| *same_kind);
@@ -104,8 +106,8 @@ pub(super) fn only(name: &str, of: impl Fn(&Unit) -> bool) -> Option<(&'static U
     }
 }
 
-/// The units among these with this name, and whether each has the same kind; another kind must be of the same level.
-/// Diacritics count if the name has any.
+/// The units with this name that pass the filter `of`, and whether the kind of each matches. A different kind must be at the
+/// same administrative level. Diacritics are significant if the name has any.
 pub(super) fn called(name: &str, of: impl Fn(&Unit) -> bool) -> Vec<(&'static Unit, bool)> {
     let (kind, name) = kind_of(name);
     let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
@@ -144,7 +146,7 @@ fn likeness(name: &str, unit: &str) -> Likeness {
     }
 }
 
-/// Whether a kind, empty for none, is one of units whose codes have this many digits.
+/// Whether a kind applies to units whose codes have this many digits. An empty kind applies to all units.
 fn fits(kind: &str, digits: usize) -> bool {
     match kind {
         "" => true,
@@ -155,14 +157,14 @@ fn fits(kind: &str, digits: usize) -> bool {
     }
 }
 
-/// The kind at the start of a name, in full, and the rest.
+/// Splits a name into its leading kind, with abbreviations expanded, and the rest.
 pub(super) fn kind_of(name: &str) -> (&'static str, &str) {
     let found = KINDS.iter().find(|(short, _)| begins(name, short));
     let found = found.map(|(short, kind)| (*kind, name[short.len()..].trim()));
     found.or_else(|| numbered(name)).unwrap_or(("", name.trim()))
 }
 
-/// P5 and Q1 are a ward and a district with a number.
+/// Parses abbreviations of numbered wards and districts, such as P5 and Q1.
 fn numbered(name: &str) -> Option<(&'static str, &str)> {
     let number = name.get(1..).map(str::trim).filter(|rest| !rest.is_empty())?;
     let kind = match name.as_bytes()[0].to_ascii_lowercase() {

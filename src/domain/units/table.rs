@@ -1,4 +1,4 @@
-//! Both editions, parsed once from the data files.
+//! The administrative units of both editions, parsed once from the data files.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -25,7 +25,7 @@ pub(super) struct Table {
 /// The sort key of a unit.
 pub(super) type Key<'a> = (UnitEdition, usize, &'a str);
 
-/// The key of a unit: the length of a code is its level.
+/// The sort key of a unit. The length of the code determines the administrative level.
 pub(super) fn key(edition: UnitEdition, code: &str) -> Key<'_> {
     (edition, code.len(), code)
 }
@@ -117,7 +117,7 @@ impl Parts {
         unit(V63, path, [name, province_name], own, &self.in34)
     }
 
-    /// The same for V34.
+    /// The unit of V34 with this path, from the province down to itself.
     fn unit34(&self, path: &[&'static str], name: &'static str, province_name: &'static str) -> Unit {
         let own = range(&self.by34, path, |part| &part.v34);
         unit(V34, path, [name, province_name], own, &self.in63)

@@ -1,4 +1,5 @@
-//! The province of an address in both editions, for statistics: small numbers that divide the people of both editions alike.
+//! Maps an address to a *territory* for statistics. A territory is a small integer that determines the province in both editions
+//! of the administrative units, so one set of counts serves both.
 //!
 //! ```text
 //! address                             territory             in V63          in V34
@@ -7,7 +8,7 @@
 //! unknown or abroad                         NONE            -               -
 //! ```
 //!
-//! So the figure of a province of V34 is the sum of its provinces of V63, and of the people of whom only V34's is known.
+//! The count for a V34 province is the sum of its V63 provinces, plus the people for whom only the V34 province is known.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -18,7 +19,7 @@ use dancu_proto::registry::UnitEdition::{self, V34, V63};
 use super::address::{is_abroad, readings};
 use super::{Unit, all, convert, former};
 
-/// A province of V63; or one of V34, where only that is known; or none.
+/// A V63 province, or a V34 province if only that is known, or no province.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Territory(u8);
 
@@ -38,7 +39,7 @@ impl Territory {
     /// The number of territories.
     pub const COUNT: usize = 98;
 
-    /// All of them: provinces of V63, then those of V34, then none.
+    /// All territories: the V63 provinces, then the V34 provinces, then `NONE`.
     pub fn every() -> impl Iterator<Item = Self> {
         (0..=Self::NONE.0).map(Self)
     }
@@ -92,7 +93,8 @@ impl Territories {
         table
     }
 
-    /// As [`Territory::of`], for an address in Viet Nam. A code with two readings has the territory that holds for both.
+    /// Like [`Territory::of`], for an address in Viet Nam. An ambiguous code gets the territory that is correct for both of its
+    /// meanings.
     fn find(&self, address: &Address) -> Territory {
         match readings(address) {
             [Some(one), Some(other)] => {
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn moves_within_a_province_of_an_edition_are_none() {
+    fn moves_within_a_province_of_an_edition_do_not_count() {
         let (giang, ninh, either) = (at(V63, "24"), at(V63, "27"), at(V34, "24"));
         assert!(giang.is_apart(ninh, V63) && !giang.is_apart(ninh, V34));
         assert!(!giang.is_apart(either, V63) && !giang.is_apart(Territory::NONE, V63));

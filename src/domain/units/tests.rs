@@ -1,4 +1,4 @@
-//! Checks of the data files, of the seven codes with two provinces, and of containment against its definition.
+//! Tests the data files, the seven codes that mean a different province in each edition, and containment against its definition.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -123,9 +123,9 @@ fn the_communes_agree_with_the_merger_of_the_provinces() {
     }
 }
 
-/// The table was made by names, so codes are an independent check.
+/// The mapping was built by name, so the codes provide an independent check.
 #[test]
-fn a_code_that_was_taken_over_is_of_ground_that_was_taken_over() {
+fn commune_overlaps_the_former_commune_with_its_code() {
     let mut taken_over = 0;
     for commune in rows(COMMUNES34).into_iter().filter_map(|[_, code, _]| find(V34, code)) {
         if let Some(before) = find(V63, commune.code) {
@@ -307,7 +307,7 @@ fn parts() -> HashMap<(UnitEdition, &'static str), HashSet<(&'static str, &'stat
     parts
 }
 
-/// A unit that probably overlaps the others drawn: from one of a few neighbouring provinces.
+/// A unit that probably overlaps the others drawn: from one of a few neighboring provinces.
 fn any_unit() -> impl Strategy<Value = &'static Unit> {
     let neighbours: Vec<_> =
         all().iter().filter(|unit| ["01", "24", "27"].contains(&unit.province_code)).collect();

@@ -1,4 +1,4 @@
-//! Validates annulments: the event and person, and the grounds.
+//! Validates annulment requests: the people concerned and the grounds.
 
 use dancu_proto::registry::{
     AnnulDeath, AnnulMarriage, AnnulMerge, ErrorReason, Grounds, HouseholdReturn, HouseholdRole,

@@ -1,5 +1,5 @@
-//! Validates one life event: the fields around the records, and the rules between fields. Paths begin at the event's
-//! own kind, as in `birth.mother` or `move.movers[1].person`.
+//! Validates one life event: its fields other than person records, and the rules between them. Field paths begin with the kind of
+//! event, as in `birth.mother` or `move.movers[1].person`.
 
 use dancu_proto::registry::event::Event as Kind;
 use dancu_proto::registry::{
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::date;
 
-/// The most people in one move.
+/// The maximum number of people in one move.
 pub const MOVERS: usize = 32;
 
 /// Checks an event, except for the record of a child in it.

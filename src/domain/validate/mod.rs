@@ -12,8 +12,7 @@
 //! * `event.rs`, `annulment.rs`: one life event; an annulment.
 //! * `query.rs`: read requests.
 //!
-//! Checks that need the rows of the register are not here, for example whether an identifier is taken or a revision is
-//! current.
+//! Checks that need to read the registry, such as whether an identifier is taken or a revision is current, are in `command`.
 
 mod annulment;
 mod event;
@@ -46,81 +45,80 @@ use dancu_proto::registry::{ErrorReason, Rejection};
 
 use super::text;
 
-/// Characters of each part of a birth name.
+/// Maximum characters in each part of a birth name.
 pub const NAME_PART_CHARS: usize = 100;
-/// Characters of another name.
+/// Maximum characters in a name other than the birth name.
 pub const NAME_CHARS: usize = 300;
-/// Characters of a claimed text, and of a name in a search: the three parts and the spaces between them.
+/// Maximum characters in a claimed string or a name to search for: three name parts and the spaces between them.
 pub const CLAIM_CHARS: usize = 302;
-/// Other names, cancelled personal ids and CMND numbers of one person: at most this many of each.
+/// Maximum items in each of a person's lists of other names, cancelled personal ids, CMND numbers and temporary residences.
 pub const LIST_ITEMS: usize = 8;
-/// Nationalities of one person.
+/// Maximum nationalities of one person.
 pub const NATIONALITIES: usize = 4;
-/// Characters of an address's detail.
+/// Maximum characters in an address's detail.
 pub const DETAIL_CHARS: usize = 200;
-/// Related people of one person.
+/// Maximum related people of one person.
 pub const RELATIONS: usize = 64;
-/// Characters of a residence file's number.
+/// Maximum characters in a residence file number.
 pub const RESIDENCE_FILE_CHARS: usize = 20;
 /// Codes of ethnicities; 55 means foreigners.
 pub const ETHNICITIES: RangeInclusive<u32> = 1..=55;
-/// Telephone numbers, and electronic mail addresses, of one person.
+/// Maximum phone numbers of one person, and maximum email addresses.
 pub const CONTACTS: usize = 4;
-/// Digits of a telephone number.
+/// The allowed number of digits in a phone number.
 pub const PHONE_DIGITS: RangeInclusive<usize> = 8..=15;
-/// Characters of an electronic mail address.
+/// Maximum characters in an email address.
 pub const EMAIL_CHARS: usize = 100;
-/// Extensions of one person.
+/// Maximum extensions of one person.
 pub const EXTENSIONS: usize = 16;
-/// Characters of an extension's name.
+/// Maximum characters in an extension's name.
 pub const EXTENSION_NAME_CHARS: usize = 40;
-/// Characters of an extension's text.
+/// Maximum characters in an extension's string value.
 pub const EXTENSION_TEXT_CHARS: usize = 200;
-/// Credentials of one person.
+/// Maximum credentials of one person.
 pub const CREDENTIALS: usize = 32;
-/// Characters of a credential's number.
+/// Maximum characters in a credential's number.
 pub const CREDENTIAL_NUMBER_CHARS: usize = 40;
-/// Characters of a credential's class.
+/// Maximum characters in a credential's class.
 pub const CREDENTIAL_CLASS_CHARS: usize = 20;
-/// Characters of a credential's issuer and place of issue, of the reason why an account is locked, and of the grounds
-/// of an annulment.
+/// Maximum characters in a credential's issuer and place of issue, an account's lock reason, and the grounds of an annulment.
 pub const PLACE_CHARS: usize = 200;
-/// Characters of a credential's revision in its source system.
+/// Maximum characters in a credential's revision in its source system.
 pub const SOURCE_REVISION_CHARS: usize = 40;
-/// Characters of the name of an agency or source system.
+/// Maximum characters in the name of an agency or source system.
 pub const AGENCY_CHARS: usize = 35;
-/// Characters of the reference to a paper that proves a value.
+/// Maximum characters in the reference to a document that proves a value.
 pub const DOCUMENT_CHARS: usize = 60;
-/// Provenance entries of one record.
+/// Maximum provenance entries of one record.
 pub const PROVENANCES: usize = 16;
-/// Fields that one provenance entry covers.
+/// Maximum fields that one provenance entry covers.
 pub const PROVENANCE_FIELDS: usize = 32;
-/// Bytes of a record, as protobuf. The limits of its fields together would allow five times as much, and a small write
-/// to a large record writes a large row on every node.
+/// Maximum encoded size of a record, in bytes. The field limits alone would allow five times as much, and even a small write to
+/// a large record writes a large row on every node.
 pub const RECORD_BYTES: usize = 32 << 10;
-/// Bytes of all rows that the writes of one batch may create, including the versions that they replace.
+/// Maximum total size in bytes of the rows that one batch creates, including the versions that they replace.
 pub const BATCH_ROW_BYTES: usize = 8 << 20;
-/// Characters of a token, or of what is meant as one.
+/// Maximum characters in a token field, whether or not the token is valid.
 pub const TOKEN_CHARS: usize = 100;
-/// Characters of a request id.
+/// Maximum characters in a request id.
 pub const REQUEST_ID_CHARS: usize = 40;
-/// Doubts that one context may confirm.
+/// Maximum plausibility warnings that one request context may confirm.
 pub const CONFIRMED: usize = 16;
-/// Characters of an import's request id, to which the number of the chunk is appended.
+/// Maximum characters in an import's request id, to which the chunk number is appended.
 pub const IMPORT_ID_CHARS: usize = 28;
-/// Items in one request: writes of a batch, people of a chunk, keys or subjects.
+/// Maximum items in one request: the writes of a batch, the people of a chunk, keys, or subjects.
 pub const BATCH_ITEMS: usize = 1_000;
-/// Bytes of the writes of a batch, or of the people of a chunk, as protobuf and without the framing between them.
+/// Maximum encoded size in bytes of the writes of a batch or the people of a chunk, excluding the framing between them.
 pub const BATCH_BYTES: usize = 1 << 20;
-/// Claims about one subject.
+/// Maximum claims about one subject.
 pub const CLAIMS: usize = 32;
-/// Versions in one page of history.
+/// Maximum versions in one page of history.
 pub const HISTORY_LIMIT: usize = 1_000;
 /// Versions in one page of history if the request sets no limit.
 pub const HISTORY_DEFAULT: usize = 100;
 /// The longest staleness that a read may accept: one day, in milliseconds.
 pub const MAX_STALENESS_MS: u64 = 86_400_000;
-/// Characters of a node's name.
+/// Maximum characters in a node's name.
 pub const NODE_NAME_CHARS: usize = 64;
 
 type Checked = Result<(), Rejection>;

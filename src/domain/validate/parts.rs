@@ -1,11 +1,11 @@
-//! Checks that single writes and life events share.
+//! Checks that are shared by plain writes and life events.
 
 use dancu_proto::registry::{ErrorReason, NewPersonalId, PartialDate, Person, PersonKey, Rejection};
 
 use super::{Checked, as_reason, at, key, refuse, rejection};
 use crate::{date, identifier};
 
-/// A record to be added: it must not have fields that only the registry writes.
+/// Checks that a new record sets none of the fields that only the registry writes.
 pub(crate) fn new_record<'a>(person: Option<&'a Person>, field: &str) -> Result<&'a Person, Rejection> {
     let refuse = |name: &str, detail| Err(rejection(ErrorReason::FieldInvalid, at(field, name), detail));
     let Some(person) = person else {

@@ -8,7 +8,7 @@ use dancu_proto::registry::{
 use super::{CLAIM_CHARS, CLAIMS, Checked, as_reason, at_most_chars, at_most_items, refuse};
 use crate::{date, identifier, text};
 
-/// Hits in one page.
+/// The maximum number of hits in one page.
 pub const FIND_LIMIT: usize = 200;
 /// Hits in one page if the request sets no limit.
 pub const FIND_DEFAULT: usize = 50;
@@ -45,8 +45,8 @@ pub fn find_limit(limit: u32) -> Result<usize, Rejection> {
     }
 }
 
-/// A personal id in a lookup: 12 digits, without a check of its structure, because a cancelled one may have a wrong
-/// one.
+/// Validates a personal id in a lookup. It must have 12 digits. Its structure is not checked, because a cancelled id may have an
+/// invalid structure.
 pub fn personal_id(number: &str, field: &str) -> Checked {
     if identifier::is_personal_id(number) {
         return Ok(());
@@ -62,7 +62,7 @@ pub fn old_id(number: &str, field: &str) -> Checked {
     refuse(ErrorReason::IdStructureInvalid, field, "a CMND number has 9 digits")
 }
 
-/// A required day, with month and day.
+/// Validates a required date that must have a month and a day.
 pub fn day(value: Option<&PartialDate>, field: &str) -> Result<PartialDate, Rejection> {
     let needed = || rejection(ErrorReason::FieldInvalid, field, "required, with month and day");
     let value = value.ok_or_else(needed)?;
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     /// The field and reason of a rejection.
-    fn told<T>(checked: Result<T, Rejection>) -> Option<(String, ErrorReason)> {
+    fn field_and_reason<T>(checked: Result<T, Rejection>) -> Option<(String, ErrorReason)> {
         checked.err().map(|rejection| (rejection.field.clone(), rejection.reason()))
     }
 
@@ -120,22 +120,25 @@ mod tests {
             (request("Lan", None, Some(no_edition)), at_field("unit.unit_edition", FieldInvalid)),
         ];
         for (i, (request, expected)) in cases.into_iter().enumerate() {
-            assert_eq!(told(find(&request)), expected, "case {i} (from 0)");
+            assert_eq!(field_and_reason(find(&request)), expected, "case {i} (from 0)");
         }
         assert_eq!([0, 1, 200].map(|n| find_limit(n).expect("within")), [50, 1, 200]);
-        assert_eq!(told(find_limit(201)), at_field("limit", TooLarge));
+        assert_eq!(field_and_reason(find_limit(201)), at_field("limit", TooLarge));
     }
 
     #[test]
     fn days() {
         let of = |year, month, day| Some(PartialDate { year, month, day });
-        assert_eq!(told(day(of(2024, 2, 29).as_ref(), "on")), None);
-        assert_eq!(told(day(None, "on")), at_field("on", FieldInvalid));
-        assert_eq!(told(day(of(2024, 2, 0).as_ref(), "on")), at_field("on", FieldInvalid));
-        assert_eq!(told(day(of(2023, 2, 29).as_ref(), "on")), at_field("on", DateInvalid));
-        assert_eq!(told(personal_id("1", "p")), at_field("p", IdStructureInvalid));
-        assert_eq!(told(old_id("1", "o")), at_field("o", IdStructureInvalid));
-        assert_eq!(told(holder_claims(&vec![Claim::default(); 33])), at_field("holder_claims", TooLarge));
-        assert_eq!(told(household_role(77, "role")), at_field("role", FieldInvalid));
+        assert_eq!(field_and_reason(day(of(2024, 2, 29).as_ref(), "on")), None);
+        assert_eq!(field_and_reason(day(None, "on")), at_field("on", FieldInvalid));
+        assert_eq!(field_and_reason(day(of(2024, 2, 0).as_ref(), "on")), at_field("on", FieldInvalid));
+        assert_eq!(field_and_reason(day(of(2023, 2, 29).as_ref(), "on")), at_field("on", DateInvalid));
+        assert_eq!(field_and_reason(personal_id("1", "p")), at_field("p", IdStructureInvalid));
+        assert_eq!(field_and_reason(old_id("1", "o")), at_field("o", IdStructureInvalid));
+        assert_eq!(
+            field_and_reason(holder_claims(&vec![Claim::default(); 33])),
+            at_field("holder_claims", TooLarge)
+        );
+        assert_eq!(field_and_reason(household_role(77, "role")), at_field("role", FieldInvalid));
     }
 }

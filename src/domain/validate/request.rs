@@ -15,8 +15,8 @@ use super::{
 };
 use crate::text;
 
-/// The context of a write: request_id and agency_id are required, and all fields keep their limits. A missing context
-/// counts as an empty one.
+/// Validates the context of a write. `request_id` and `agency_id` are required, and all fields must be within their limits. A
+/// missing context counts as an empty one.
 pub fn context_for_write(context: &RequestContext) -> Checked {
     let required = [("context.request_id", &context.request_id), ("context.agency_id", &context.agency_id)];
     for (field, value) in required {
@@ -27,13 +27,13 @@ pub fn context_for_write(context: &RequestContext) -> Checked {
     context_for_read(context)
 }
 
-/// The context of an import: as for a write, but request_id must leave room for the number of the chunk.
+/// Validates the context of an import like that of a write. `request_id` must also leave space for the chunk number.
 pub fn context_for_import(context: &RequestContext) -> Checked {
     at_most_chars(&context.request_id, IMPORT_ID_CHARS, || "context.request_id".to_owned())?;
     context_for_write(context)
 }
 
-/// The context of a read: all fields are optional and keep their limits.
+/// Validates the context of a read. All fields are optional and must be within their limits.
 pub fn context_for_read(context: &RequestContext) -> Checked {
     let c = context;
     let texts = [
@@ -66,8 +66,8 @@ pub fn context_for_read(context: &RequestContext) -> Checked {
     Ok(())
 }
 
-/// A key names a person in exactly one way. A personal id in a key needs 12 digits but no valid structure, because a
-/// cancelled one may have a wrong one.
+/// Validates a key, which must identify a person in exactly one way. A personal id must have 12 digits. Its structure is not
+/// checked, because a cancelled id may have an invalid structure.
 pub fn key(key: Option<&PersonKey>, field: &str) -> Checked {
     match key.and_then(|key| key.key.as_ref()) {
         None => refuse(
@@ -82,18 +82,18 @@ pub fn key(key: Option<&PersonKey>, field: &str) -> Checked {
         Some(Key::PersonalId(number)) => personal_id(number, &at(field, "personal_id")),
         Some(Key::OldIdNumber(number)) => old_id(number, &at(field, "old_id_number")),
         Some(Key::Credential(key)) => credential_key(key.r#type, &key.number, &at(field, "credential")),
-        // Whatever else is wrong with a token gets one and the same refusal later.
+        // Any other defect in a token is detected later, always with the same rejection.
         Some(Key::Token(token)) => at_most_chars(token, TOKEN_CHARS, || at(field, "token")),
     }
 }
 
-/// The number of keys of a batch. [`key`] checks each key later, because a malformed one only fails its own item.
+/// Checks the number of keys in a batch. [`key`] validates each key later, because a malformed key fails only its own item.
 pub fn keys(keys: &[PersonKey]) -> Checked {
     one_to(keys.len(), BATCH_ITEMS, "keys")
 }
 
-/// The number of subjects of a batch, and of claims of each. [`key`] checks the keys one by one; for a malformed claim,
-/// [`crate::matching::verify`] returns a verdict.
+/// Checks the number of subjects in a batch and the number of claims of each. [`key`] validates the keys individually, and
+/// [`crate::matching::verify`] returns a verdict for a malformed claim.
 pub fn subjects(subjects: &[Subject]) -> Checked {
     one_to(subjects.len(), BATCH_ITEMS, "subjects")?;
     for (i, subject) in subjects.iter().enumerate() {

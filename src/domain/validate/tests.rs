@@ -1,5 +1,5 @@
-//! Requests and writes: each limit at its edge, and each rule between fields, with the field path and reason that the
-//! caller sees.
+//! Tests each limit of requests and writes at its boundary, and each rule between fields. Every case checks the field path and
+//! the reason that the caller sees.
 
 use ErrorReason::{FieldInvalid, FieldMaskInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
 use dancu_proto::registry::person_key::Key;

@@ -1,7 +1,7 @@
 //! Validates one write, or a batch.
 //!
-//! The frame of a write is everything except its records. [`super::super::command::decide`] checks only the frame here,
-//! because it validates each record before storing it.
+//! The *frame* of a write is everything except the person records in it. [`super::super::command::decide`] uses this module to
+//! check only the frame, because it validates each resulting record separately before storing it.
 
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
@@ -166,7 +166,7 @@ pub fn mask(paths: &[String]) -> Checked {
 pub fn writes(writes: &[Write]) -> Checked {
     one_to(writes.len(), BATCH_ITEMS, "writes")?;
     let size = |write: &Write| match &write.write {
-        // Only the person counts, so that a chunk of an import within its limit makes a batch within its own.
+        // Count only the person, so that an import chunk within its size limit always yields a batch within the batch limit.
         Some(Kind::Create(c)) => c.person.as_ref().map_or(0, Message::encoded_len),
         _ => write.encoded_len(),
     };

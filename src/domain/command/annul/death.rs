@@ -10,7 +10,7 @@ use super::super::death::LOCKED_BECAUSE;
 use super::super::drafts::Drafts;
 use super::super::links::{date_marriage, is_link, link, relation};
 use super::super::{Step, Stop, View, spouse};
-use super::{annulment, household, past};
+use super::{annulment, history, household};
 
 const PERSON: &str = "annul_death.person";
 
@@ -21,7 +21,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     let now = status(people.get(uid));
     if now != mistaken {
         let came_back = |before: &Person, after: &Person| status(before) == mistaken && status(after) == now;
-        if now != PhysicalStatusKind::Deceased && past::change(people.view, uid, came_back)?.is_some() {
+        if now != PhysicalStatusKind::Deceased && history::change(people.view, uid, came_back)?.is_some() {
             return Ok(());
         }
         let detail = match now {
@@ -31,12 +31,11 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         };
         return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
     }
-    // After an earlier annulled death the status may have returned to MISSING. That change is not the mistake sought
-    // here.
-    let mistake = past::change(people.view, uid, |before, after| {
+    // Annulling an earlier death may have changed the status back to MISSING. Skip that change, because it is not the mistake.
+    let mistake = history::change(people.view, uid, |before, after| {
         status(after) == now && status(before) != now && !before.is_dead()
     })?;
-    let Some(past::Change { before, revision }) = mistake else {
+    let Some(history::Change { before, revision }) = mistake else {
         let detail = "the history holds no version from before it: state the status ALIVE by an update";
         return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
     };
@@ -49,7 +48,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     }
     unlock(person, &before);
     resume_marriage(people, uid, (&before, revision))?;
-    household::come_back(people, uid, (&before, revision), annul.household.as_ref(), "annul_death")
+    household::rejoin(people, uid, (&before, revision), annul.household.as_ref(), "annul_death")
 }
 
 /// The physical status. A record without one counts as ALIVE.
@@ -99,9 +98,9 @@ fn resume_marriage<V: View>(
         return Ok(());
     }
     let linked = relation(before, RelationKind::Spouse).filter(|spouse| is_link(spouse));
-    let Some(spouse) = linked else { return resume_statement(people, uid, (before, revision)) };
-    let other = past::stays(people.view, spouse.person_uid)?;
-    if past::wedding(people.view, uid, other)?.is_some_and(|wedding| wedding.annulled) {
+    let Some(spouse) = linked else { return resume_stated_marriage(people, uid, (before, revision)) };
+    let other = history::resolve_merges(people.view, spouse.person_uid)?;
+    if history::wedding(people.view, uid, other)?.is_some_and(|wedding| wedding.annulled) {
         return Ok(());
     }
     if other == uid {
@@ -113,7 +112,7 @@ fn resume_marriage<V: View>(
         return Ok(());
     }
     let is_married = relation(widowed, RelationKind::Spouse).is_some();
-    let theirs = past::wedding(people.view, other, uid)?;
+    let theirs = history::wedding(people.view, other, uid)?;
     if theirs.as_ref().is_some_and(|wedding| wedding.annulled) {
         return Ok(());
     }
@@ -130,21 +129,21 @@ fn resume_marriage<V: View>(
     Ok(())
 }
 
-/// Restores a marriage that papers alone stated, also in the record of a registered spouse.
-fn resume_statement<V: View>(
+/// Restores a marriage that was only stated by documents. Also updates the spouse's record if the spouse is registered.
+fn resume_stated_marriage<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     (before, revision): (&Person, u64),
 ) -> Step<V> {
     let stated = relation(before, RelationKind::Spouse).cloned();
-    let other = spouse::registered_in(people, before, |uid| past::before(people.view, uid, revision))?;
-    let is_annulled = past::wedding(people.view, uid, 0)?.is_some_and(|wedding| wedding.annulled);
+    let other = spouse::registered_in(people, before, |uid| history::before(people.view, uid, revision))?;
+    let is_annulled = history::wedding(people.view, uid, 0)?.is_some_and(|wedding| wedding.annulled);
     if stated.is_none() && other.is_none() || is_annulled {
         return Ok(());
     }
     if let Some(other) = other {
-        let then = past::before(people.view, other, revision)?.unwrap_or_default();
-        let has_followed = past::wedding(people.view, other, 0)?.is_some_and(|wedding| wedding.followed);
+        let then = history::before(people.view, other, revision)?.unwrap_or_default();
+        let has_followed = history::wedding(people.view, other, 0)?.is_some_and(|wedding| wedding.followed);
         let widowed = people.take(other, PERSON, PERSON)?;
         if widowed.is_dead() {
             return Ok(());

@@ -1,19 +1,19 @@
-//! Returns a person to the household that a mistake took them out of.
+//! Returns a person to the household from which a mistaken event removed them.
 
 use std::collections::BTreeSet;
 
 use dancu_proto::registry::{ErrorReason, HouseholdReturn, HouseholdRole, Person};
 
 use super::super::drafts::Drafts;
-use super::super::household::{Former, follow, members};
+use super::super::household::{PreviousHead, members, update_roles};
 use super::super::{Step, Stop, View};
-use super::past;
+use super::history;
 use crate::consistency::{self, Facts};
 use crate::level::CHANGES;
 
-/// Returns a drafted person to the household that the mistake at `revision` took them out of. `before` is the record
-/// just before that revision, `event` the name of the annulment in the request.
-pub(super) fn come_back<V: View>(
+/// Returns a drafted person to the household from which the mistaken event at `revision` removed them. `before` is the record
+/// just before that revision, and `event` is the annulment's field name in the request.
+pub(super) fn rejoin<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     (before, revision): (&Person, u64),
@@ -35,7 +35,7 @@ pub(super) fn come_back<V: View>(
         if known && !is_head {
             continue;
         }
-        let then = past::before(people.view, member, revision)?.filter(lives_there);
+        let then = history::before(people.view, member, revision)?.filter(lives_there);
         known |= then.is_some();
         if is_head {
             let was_head = then.is_some_and(|then| then.household_role() == HouseholdRole::Head);
@@ -63,12 +63,13 @@ pub(super) fn come_back<V: View>(
     person.residence_file_no.clone_from(file);
     person.set_household_role(role);
     if role == HouseholdRole::Head && people.stamp.counters.level >= CHANGES {
-        follow(people, uid, Former::Same(revision), &BTreeSet::new(), event)?;
+        update_roles(people, uid, PreviousHead::Same(revision), &BTreeSet::new(), event)?;
     }
     Ok(())
 }
 
-/// The role of a person towards the head, if a link determines it. Until [`CHANGES`] only the nearest links do.
+/// The person's role relative to the head, if links determine it. Cluster versions before [`CHANGES`] recognize only a spouse, a
+/// child or a parent.
 fn kin<V: View>(people: &Drafts<'_, V>, uid: u64, head: u64) -> Step<V, Option<HouseholdRole>> {
     use HouseholdRole::{Child, Parent, Spouse};
     let head = people.record(head)?.unwrap_or_default();

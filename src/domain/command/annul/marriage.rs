@@ -6,7 +6,7 @@ use super::super::drafts::Drafts;
 use super::super::links::{relation, remove};
 use super::super::{Step, Stop, View, household};
 use super::annulment;
-use super::past::{Wedding, wedding};
+use super::history::{Wedding, wedding};
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";
@@ -31,8 +31,8 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         return Ok(());
     }
     let theirs = if other == 0 { None } else { wedding(people.view, other, one)? };
-    // After a merge that brought the marriage to one of the two, their histories give it different revisions. Both
-    // contain the later one.
+    // If one spouse acquired the marriage through a merge, the two histories record it at different revisions. Use the later
+    // revision, which is in both histories.
     let revision = theirs.as_ref().map_or(0, |theirs| theirs.revision).max(mine.revision);
     people.annuls = annulment(AnnulledKind::Marriage, revision, annul.grounds.as_ref());
     people.must_change(one);

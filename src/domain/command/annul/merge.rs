@@ -1,8 +1,8 @@
-//! Annuls a merge: one record becomes two again.
+//! Annuls a merge, which splits the surviving record into the original two.
 //!
-//! The duplicate gets back what it contributed. A child has one mother and one father, and a person one spouse, so the
-//! current records of relatives decide about links that changed since the merge. A child that was adopted meanwhile
-//! keeps its new parents, and a marriage that ended stays ended for the duplicate too.
+//! The duplicate gets back what it contributed to the survivor. A child has only one mother and one father, and a person has only
+//! one spouse, so for links that changed after the merge, the relatives' current records take precedence. A child who has been
+//! adopted since keeps the new parents, and a marriage that has ended stays ended for the duplicate too.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::person_key::Key;
@@ -14,12 +14,12 @@ use super::super::drafts::Drafts;
 use super::super::household::part;
 use super::super::links::{date_marriage, has_link, is_link, is_single, link, relation, relink, unlink};
 use super::super::{Step, Stop, View};
-use super::{annulment, household, past};
+use super::{annulment, history, household};
 
 const DUPLICATE: &str = "annul_merge.duplicate";
 
 /// The two records of the merge.
-struct Two<'a> {
+struct MergedPair<'a> {
     /// The uid of the duplicate, which comes back into use.
     duplicate: u64,
     /// The duplicate's record just before the merge.
@@ -32,11 +32,11 @@ struct Two<'a> {
 
 /// Records the annulment.
 pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMerge) -> Step<V> {
-    let duplicate = merged(people, annul.duplicate.as_ref())?;
+    let duplicate = find_duplicate(people, annul.duplicate.as_ref())?;
     let (survivor, merged_at) = (people.get(duplicate).merged_into, people.get(duplicate).record_revision);
     if survivor == 0 {
         let came_back = |before: &Person, after: &Person| before.merged_into != 0 && after.merged_into == 0;
-        if past::change(people.view, duplicate, came_back)?.is_some() {
+        if history::change(people.view, duplicate, came_back)?.is_some() {
             return Ok(());
         }
         let detail =
@@ -48,8 +48,8 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         let detail = "the record that stayed was merged into another one since: annul that merge first";
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, detail);
     }
-    let then = past::before(people.view, duplicate, merged_at)?;
-    let stayed = past::before(people.view, survivor, merged_at)?;
+    let then = history::before(people.view, duplicate, merged_at)?;
+    let stayed = history::before(people.view, survivor, merged_at)?;
     let (Some(then), Some(stayed)) = (then, stayed) else {
         let detail = "the history no longer holds what the two records were before: add the person anew";
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, detail);
@@ -58,7 +58,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         people.doubts.push((Doubt::LaterChanges, DUPLICATE));
     }
     people.annuls = annulment(AnnulledKind::Merge, merged_at, annul.grounds.as_ref());
-    let two = Two { duplicate, then: &then, survivor, stayed: &stayed };
+    let two = MergedPair { duplicate, then: &then, survivor, stayed: &stayed };
     let person = people.edit(duplicate);
     person.person_status = then.person_status;
     person.merged_into = 0;
@@ -66,12 +66,12 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     numbers(people, &two)?;
     links(people, &two)?;
     marital_status(people, &two)?;
-    household::come_back(people, duplicate, (&then, merged_at), annul.household.as_ref(), "annul_merge")
+    household::rejoin(people, duplicate, (&then, merged_at), annul.household.as_ref(), "annul_merge")
 }
 
-/// Drafts the duplicate that a key names. All identifiers of a merged record lead to the survivor, so a personal id
-/// here means the record from which the survivor took it over last.
-fn merged<V: View>(people: &mut Drafts<'_, V>, key: Option<&PersonKey>) -> Step<V, u64> {
+/// Drafts the duplicate that `key` identifies. After a merge, all of the duplicate's identifiers resolve to the survivor. A
+/// personal id therefore selects the merged record from which the survivor most recently took over that id.
+fn find_duplicate<V: View>(people: &mut Drafts<'_, V>, key: Option<&PersonKey>) -> Step<V, u64> {
     if let Some(Key::PersonalId(number)) = key.and_then(|key| key.key.as_ref())
         && let Some(row) = people.view.personal_id(number).map_err(Stop::View)?
     {
@@ -85,9 +85,9 @@ fn merged<V: View>(people: &mut Drafts<'_, V>, key: Option<&PersonKey>) -> Step<
     people.find_unmerged(key, DUPLICATE)
 }
 
-/// Returns the duplicate's identifiers. Credentials return in their current state.
-fn numbers<V: View>(people: &mut Drafts<'_, V>, two: &Two<'_>) -> Result<(), Rejection> {
-    let Two { then, stayed, .. } = *two;
+/// Moves the duplicate's identifiers back to it. Credentials keep their current state.
+fn numbers<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Result<(), Rejection> {
+    let MergedPair { then, stayed, .. } = *two;
     let survivor = people.edit(two.survivor);
     let is_theirs = |id: &String| then.has_personal_id(id);
     if !survivor.personal_id.is_empty() && is_theirs(&survivor.personal_id) {
@@ -110,16 +110,16 @@ fn numbers<V: View>(people: &mut Drafts<'_, V>, two: &Two<'_>) -> Result<(), Rej
     Ok(())
 }
 
-/// Restores the duplicate's links, in both records of each, and the relations that papers stated.
-fn links<V: View>(people: &mut Drafts<'_, V>, two: &Two<'_>) -> Step<V> {
-    let Two { duplicate, survivor, .. } = *two;
+/// Restores the duplicate's stated relations, and its links in the records at both ends.
+fn links<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Step<V> {
+    let MergedPair { duplicate, survivor, .. } = *two;
     for had in &two.then.relations {
         if !is_link(had) {
             people.edit(duplicate).relations.push(had.clone());
             continue;
         }
         let kind = had.kind();
-        let relative = past::stays(people.view, had.person_uid)?;
+        let relative = history::resolve_merges(people.view, had.person_uid)?;
         let other = people.take(relative, DUPLICATE, DUPLICATE)?;
         let back: Vec<RelationKind> =
             kind.backward().iter().copied().filter(|&back| has_link(other, back, survivor)).collect();
@@ -161,15 +161,15 @@ fn links<V: View>(people: &mut Drafts<'_, V>, two: &Two<'_>) -> Step<V> {
 
 /// If the marriage that the duplicate contributed has ended since, it has ended for the duplicate; the survivor gets
 /// back the marital status from before the merge.
-fn marital_status<V: View>(people: &mut Drafts<'_, V>, two: &Two<'_>) -> Step<V> {
+fn marital_status<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Step<V> {
     let Some(spouse) = relation(two.then, RelationKind::Spouse).filter(|spouse| is_link(spouse)) else {
         return Ok(());
     };
-    let spouse = past::stays(people.view, spouse.person_uid)?;
+    let spouse = history::resolve_merges(people.view, spouse.person_uid)?;
     if relation(people.get(two.duplicate), RelationKind::Spouse).is_none() {
         people.edit(two.duplicate).set_marital_status(MaritalStatus::DivorcedOrWidowed);
     }
-    let has_married = past::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
+    let has_married = history::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
     let survivor = people.edit(two.survivor);
     let is_married = relation(survivor, RelationKind::Spouse).is_some_and(is_link);
     if !is_married && !has_married {

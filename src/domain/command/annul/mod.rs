@@ -3,30 +3,32 @@
 //! ```text
 //! revision   12                         15                   17                     21
 //! history    married, head of HS1  ->   DECEASED, alone  ->  address corrected  ->  married, head of HS1, new address
-//!            state to restore           the mistake          a later change, kept   the annulment; names revision 15 and the grounds
+//!            state to restore           the mistake          a later change, kept   the annulment; cites revision 15
 //! ```
 //!
-//! History is never rewritten: an annulment creates new versions, which name the annulled event (`PersonRow.annuls`).
-//! The state to restore comes from the history, which is equal on all nodes (`past.rs`). A field is restored only if it
-//! has not changed since the mistake: later changes win. If that may be wrong, for example after another marriage of
-//! the widow, the annulment raises a doubt (`doubt.rs`). If the two contradict each other, the annulment is refused,
-//! and the message says what to do first.
+//! History is never rewritten. An annulment creates new versions, which record the annulled event and the grounds
+//! (`PersonRow.annuls`). The state to restore comes from the record's history, which is the same on all nodes (`history.rs`).
+//!
+//! Later changes win: a field is restored only if it has not changed since the mistake. Where keeping the later change may be
+//! wrong, for example if the widow has remarried, the annulment raises a plausibility warning (`doubt.rs`). Where the later
+//! change contradicts the state to restore, the annulment is rejected with a message that says what to do first.
 //!
 //! Repeating an annulment under a new request id changes nothing.
 //!
 //! # Deliberately absent
 //!
-//! Annulments of events that another write corrects: a divorce is corrected by a marriage, a birth by
-//! `SetPersonStatus`, and a move, a correction or an adoption by another one. A marriage that was recorded after a death: it left no
-//! link, so an update corrects the marital status, and a death that is annulled does not bring it back. Annulling two mistakes in the order in
-//! which they were made: the last one must be annulled first.
+//! * Annulling events that another write can correct. A divorce is corrected by a marriage, and a birth by `SetPersonStatus`. A
+//!   move, a correction or an adoption is corrected by another event of the same kind.
+//! * Annulling a marriage that was recorded after a spouse's death. Such a marriage leaves no link, so use an update to correct
+//!   the marital status. Annulling the death does not restore that marriage either.
+//! * Annulling two mistakes oldest first. The most recent one must be annulled first.
 
 mod death;
+mod history;
 mod household;
 mod marriage;
 mod merge;
 mod number;
-mod past;
 #[cfg(test)]
 mod random;
 #[cfg(test)]
@@ -35,10 +37,10 @@ mod tests;
 use std::borrow::Cow;
 
 pub(super) use self::death::annul as death;
+pub(super) use self::history::wedding;
 pub(super) use self::marriage::annul as marriage;
 pub(super) use self::merge::annul as merge;
 pub(super) use self::number::revive;
-pub(super) use self::past::wedding;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{AnnulledKind, Annulment, Grounds, Write};
@@ -51,9 +53,9 @@ pub fn is_annulment(write: &Write) -> bool {
     matches!(event.event, Some(AnnulDeath(_) | AnnulMarriage(_) | AnnulMerge(_) | RevivePersonalId(_)))
 }
 
-/// The command as a build that knows only these rules decodes it: an annulment becomes an event without a kind. All
-/// members must reach the same reply, so every node decides on the oldest member's reading.
-pub(super) fn as_known(command: &Command, level: u32) -> Cow<'_, Command> {
+/// Returns the command as the oldest build in this cluster version would decode it. In version 0, an annulment decodes as an
+/// event without a kind. All members must produce the same reply, so newer builds must decide on the same input.
+pub(super) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'_, Command> {
     if level > 0 || !command.writes().iter().any(is_annulment) {
         return Cow::Borrowed(command);
     }

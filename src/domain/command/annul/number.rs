@@ -6,12 +6,12 @@ use dancu_proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
 
 use super::super::drafts::Drafts;
 use super::super::{Step, Stop, View};
-use super::{annulment, past};
+use super::{annulment, history};
 use crate::identifier;
 
 const NUMBER: &str = "revive_personal_id.personal_id";
 
-/// Records it. The number is free, because a cancelled number is never given to another person.
+/// Records the revival. No one else can hold the number, because a cancelled id is never assigned to another person.
 pub(in super::super) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &RevivePersonalId) -> Step<V> {
     let number = &revive.personal_id;
     let key = Key::PersonalId(number.clone()).into();
@@ -29,7 +29,7 @@ pub(in super::super) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &Rev
         let detail = "the number says another gender or year of birth than the record: correct the record, or give a new number";
         rejection(ErrorReason::EventConflict, NUMBER, detail)
     })?;
-    let ended = past::change(people.view, uid, |before, after| {
+    let ended = history::change(people.view, uid, |before, after| {
         before.personal_id == *number && after.personal_id != *number
     })?;
     let revision = ended.map_or(0, |ended| ended.revision);

@@ -1,7 +1,7 @@
-//! Property test of annulments: mistakes among thousands of random events.
+//! Property test that annuls events among thousands of random ones.
 //!
-//! Most are annulled at once, which must restore the register, and recorded again, which must succeed as before. Some
-//! are annulled much later, and must leave the register consistent.
+//! Most events are annulled immediately, which must restore the previous state, and are then recorded again, which must succeed
+//! as before. Some are annulled much later, which must leave the registry consistent.
 
 use std::sync::Arc;
 
@@ -20,8 +20,8 @@ use dancu_testkit::fixtures::seed;
 use super::super::event_tests::event;
 use super::super::model::Register;
 use super::super::random_events::{NOW_MS, check, outcome};
-use super::past::stays;
-use super::tests::{grounds, surely};
+use super::history::resolve_merges;
+use super::tests::{grounds, run_confirmed};
 use crate::level::HIGHEST;
 
 const EVENTS: usize = 1_500;
@@ -59,7 +59,7 @@ fn annulment(write: &Write, stays_out: bool) -> Option<Life> {
     })
 }
 
-/// Whether two registers are equal except for the history, the revisions, and the order of relatives.
+/// Whether two registries are equal except for the history, the revisions, and the order of relatives.
 fn same(one: &Register, other: &Register) -> bool {
     let person = |row: &PersonRow| {
         let mut person = row.person.clone().expect("a row has a person");
@@ -77,8 +77,8 @@ fn same(one: &Register, other: &Register) -> bool {
         && one.holders == other.holders
 }
 
-/// Whether a register still has all the history that it had.
-fn remembers(now: &Register, then: &Register) -> bool {
+/// Whether the history in `now` extends the history in `then`.
+fn extends_history(now: &Register, then: &Register) -> bool {
     now.history.len() > then.history.len()
         && now.history.iter().zip(&then.history).all(|(now, then)| Arc::ptr_eq(now, then))
 }
@@ -86,11 +86,11 @@ fn remembers(now: &Register, then: &Register) -> bool {
 /// The record in use of the person whom a key names by uid; that of the survivor after a merge.
 fn named<'r>(register: &'r Register, key: Option<&PersonKey>) -> Option<&'r Person> {
     let Key::PersonUid(uid) = key?.key.as_ref()? else { return None };
-    let Ok(uid) = stays(register, *uid) else { return None };
+    let Ok(uid) = resolve_merges(register, *uid) else { return None };
     register.persons.get(&uid)?.person.as_ref()
 }
 
-/// Whether a write records a marriage that a death had ended before: that leaves no link, so it cannot be annulled.
+/// Whether a write records a marriage with a spouse who has already died. That leaves no link, so it cannot be annulled.
 fn married_a_dead_person(write: &Write, before: &Register) -> bool {
     let Some(Kind::Event(event)) = &write.write else { return false };
     let Some(Life::Marriage(marriage)) = &event.event else { return false };
@@ -109,7 +109,7 @@ fn declared_missing_again(write: &Write, before: &Register) -> bool {
 
 /// Whether a write changed something; `None` when it was rejected.
 fn changes(register: &mut Register, write: Life) -> Option<bool> {
-    match surely(register, event(write)).outcome {
+    match run_confirmed(register, event(write)).outcome {
         Some(Outcome::Written(written)) => Some(written.changed),
         _ => None,
     }
@@ -139,7 +139,7 @@ fn annulled_mistake_restores_the_register() {
         // One annulment ends both declarations.
         let is_same = same(&register, &before) || declared_missing_again(&foreseen.write, &before);
         assert!(is_same, "event {n} is taken back whole: {write:?}");
-        assert!(remembers(&register, &before), "event {n} and its end are history: {write:?}");
+        assert!(extends_history(&register, &before), "event {n} and its end are history: {write:?}");
         assert_eq!(changes(&mut register, annul), Some(false), "event {n} is taken back once: {write:?}");
         outcome(&mut register, seed, n, &foreseen).expect("it may be recorded again");
         at_once += 1;

@@ -1,4 +1,4 @@
-//! Annulments, each test a short story of what happened between the mistake and its annulment.
+//! Scenario tests for annulments. They differ in what happens between the mistake and its annulment.
 
 use ErrorReason::{Doubtful, EventConflict};
 use dancu_proto::registry::change_credential::Change;
@@ -30,8 +30,8 @@ pub(super) fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "another person".into(), legal_basis: "12/2026".into() })
 }
 
-/// Runs a write with all doubts confirmed.
-pub(super) fn surely(r: &mut Register, write: Kind) -> WriteOutcome {
+/// Runs a write with all plausibility warnings confirmed.
+pub(super) fn run_confirmed(r: &mut Register, write: Kind) -> WriteOutcome {
     run_as(r, RequestContext { confirmed: Events::confirmed(), ..context() }, write)
 }
 
@@ -143,7 +143,7 @@ fn annulling_a_death_after_the_widow_married_again_needs_confirmation() {
     assert_eq!(refused(&does(&mut r, Life::AnnulDeath(lives(1)))), refusal);
     // Law 52/2014/QH13 article 67: the later marriage stands.
     let mut stands = r.clone();
-    applied(&surely(&mut stands, event(Life::AnnulDeath(lives(1)))));
+    applied(&run_confirmed(&mut stands, event(Life::AnnulDeath(lives(1)))));
     assert!(married(&stands, 2, 4) && spouse(&stands, 1).is_none());
     assert_eq!(record(&stands, 1).marital_status(), MaritalStatus::DivorcedOrWidowed);
     // A divorce does not undo it; its annulment does.
@@ -193,7 +193,7 @@ fn household_may_have_another_head_since() {
     let mut widow = r.clone();
     applied(&does(&mut widow, moves("HS1", &[(2, HouseholdRole::Head)])));
     assert_eq!(returned(&mut widow, None), Ok(("HS1".into(), HouseholdRole::Spouse)));
-    // The new head is not related to him, so the register cannot know his role.
+    // The new head is not related to him, so the registry cannot know his role.
     let mut r2 = r.clone();
     applied(&does(&mut r2, moves("HS1", &[(4, HouseholdRole::Head)])));
     assert_eq!(returned(&mut r2, None), Err("annul_death.household".into()));
@@ -319,7 +319,7 @@ fn annulled_merge_restores_both_records() {
     r.counters.level = HIGHEST;
     let by_id = |id: &str| Some(PersonKey { key: Some(Key::PersonalId(id.into())) });
     let before = [record(&r, 1), record(&r, 2)];
-    applied(&surely(&mut r, merge(1, 2)));
+    applied(&run_confirmed(&mut r, merge(1, 2)));
     let own = does(&mut r, Life::AnnulMerge(two_people(by_id(tung))));
     assert_eq!(refused(&own), (EventConflict, "annul_merge.duplicate"));
     assert_eq!(applied(&does(&mut r, Life::AnnulMerge(two_people(by_id(ky))))).0, 2);
@@ -334,7 +334,7 @@ fn annulled_merge_restores_both_records() {
 #[test]
 fn changes_since_a_merge_stay_with_the_survivor() {
     let mut r = town();
-    applied(&surely(&mut r, merge(4, 1)));
+    applied(&run_confirmed(&mut r, merge(4, 1)));
     assert!(married(&r, 4, 2));
     let child = Some(of(Gender::Male, 1990));
     let birth = Birth { child, mother: key(2), father: key(1), ..Birth::default() };
@@ -343,14 +343,14 @@ fn changes_since_a_merge_stay_with_the_survivor() {
     let refusal = (Doubtful, "annul_merge.duplicate");
     assert_eq!(refused(&does(&mut r, annul.clone())), refusal);
     let mut widowed = r.clone();
-    applied(&surely(&mut r, event(annul.clone())));
+    applied(&run_confirmed(&mut r, event(annul.clone())));
     assert!(married(&r, 1, 2) && home(&r, 1) == ("HS1".into(), HouseholdRole::Head));
     assert_eq!((spouse(&r, 4), record(&r, 4).marital_status()), (None, MaritalStatus::Unspecified));
     let father = record(&r, 5).relations.iter().find(|it| it.kind() == RelationKind::Father).cloned();
     assert_eq!(father.unwrap().person_uid, 4);
     // The wife died meanwhile, so her husband, the duplicate, is a widower.
     applied(&does(&mut widowed, dies(2)));
-    applied(&surely(&mut widowed, event(annul)));
+    applied(&run_confirmed(&mut widowed, event(annul)));
     let status = [1, 4].map(|uid| record(&widowed, uid).marital_status());
     assert_eq!(status, [MaritalStatus::DivorcedOrWidowed, MaritalStatus::Unspecified]);
 }
@@ -361,16 +361,16 @@ fn personal_id_in_use_by_the_survivor_blocks_the_annulment() {
     let person = |id| Person { gender: Gender::Male.into(), ..plain_person("An", id) };
     let mut r = register([person(a), person(b)]);
     r.counters.level = HIGHEST;
-    applied(&surely(&mut r, merge(1, 2)));
+    applied(&run_confirmed(&mut r, merge(1, 2)));
     let revive = |id: &str| {
         let personal_id = id.into();
         event(Life::RevivePersonalId(RevivePersonalId { personal_id, grounds: grounds(), replace: true }))
     };
     applied(&run(&mut r, revive(b)));
     let annul = || event(Life::AnnulMerge(two_people(key(2))));
-    assert_eq!(refused(&surely(&mut r, annul())), (EventConflict, "annul_merge.duplicate"));
+    assert_eq!(refused(&run_confirmed(&mut r, annul())), (EventConflict, "annul_merge.duplicate"));
     applied(&run(&mut r, revive(a)));
-    applied(&surely(&mut r, annul()));
+    applied(&run_confirmed(&mut r, annul()));
     for (uid, id) in [(1, a), (2, b)] {
         assert_eq!(
             (record(&r, uid).personal_id.as_str(), record(&r, uid).cancelled_personal_ids.len()),
@@ -401,12 +401,12 @@ fn unregistered_spouse_is_restored() {
 fn merges_are_annulled_last_first() {
     let mut r = register([of(Gender::Male, 1960), of(Gender::Male, 1960), of(Gender::Male, 1960)]);
     r.counters.level = HIGHEST;
-    applied(&surely(&mut r, merge(2, 3)));
-    applied(&surely(&mut r, merge(1, 2)));
+    applied(&run_confirmed(&mut r, merge(2, 3)));
+    applied(&run_confirmed(&mut r, merge(1, 2)));
     let annul = |uid| event(Life::AnnulMerge(two_people(key(uid))));
-    assert_eq!(refused(&surely(&mut r, annul(3))), (EventConflict, "annul_merge.duplicate"));
-    applied(&surely(&mut r, annul(2)));
-    applied(&surely(&mut r, annul(3)));
+    assert_eq!(refused(&run_confirmed(&mut r, annul(3))), (EventConflict, "annul_merge.duplicate"));
+    applied(&run_confirmed(&mut r, annul(2)));
+    applied(&run_confirmed(&mut r, annul(3)));
     assert!([1, 2, 3].iter().all(|&uid| record(&r, uid).merged_into == 0));
 }
 
@@ -445,7 +445,7 @@ fn cancelled_personal_id_is_revived() {
 
 /// A build that does not know the event decodes it as one without a kind.
 #[test]
-fn by_the_first_rules_an_annulment_says_nothing() {
+fn annulment_is_an_empty_event_in_the_first_version() {
     let mut r = town();
     applied(&does(&mut r, dies(1)));
     r.counters.level = 0;

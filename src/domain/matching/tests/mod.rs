@@ -1,6 +1,6 @@
-//! Tests beyond the scripts that `spec.rs` runs: claims of a wrong type, limits, and properties of all names.
+//! Tests that complement the scripts run by `spec.rs`: claims of the wrong type, limits, and properties of all names.
 //!
-//! A failed property prints the command that repeats it, with its seed.
+//! A failed property test prints the command and the seed that reproduce it.
 
 mod spec;
 
@@ -47,7 +47,7 @@ fn complete_person() -> Person {
     person
 }
 
-/// A claim for every value in the record.
+/// A claim forevery value in the record.
 fn own_claims(p: &Person) -> Vec<Claim> {
     use Attribute as A;
     let name = p.birth_name.clone().unwrap_or_default();

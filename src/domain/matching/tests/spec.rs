@@ -1,9 +1,9 @@
-//! Runs the specification of matching: the scripts in `matching/spec/`, with the input above `---` and the expected
-//! output below. `UPDATE_GOLDENFILES=1` rewrites the output from the code; review the difference before committing it.
+//! Runs the matching specification, which consists of the scripts in `matching/spec/`. Each case has its input above `---` and
+//! the expected output below. `UPDATE_GOLDENFILES=1` regenerates the output; review the diff before committing it.
 //!
 //! | command | means |
 //! |---|---|
-//! | `agree ONE OTHER` | the match strength of two texts, in both directions |
+//! | `agree ONE OTHER` | the match strength of two strings, in both directions |
 //! | `record ATTRIBUTE=VALUE ..` | a person with only these values; used until the next `record` |
 //! | `claim ATTRIBUTE=VALUE .. [require=STRENGTH]` | claims made together about that person |
 //!
@@ -26,17 +26,17 @@ use goldenscript::ArgumentConsumer;
 use crate::matching::{PROFILE, strength, verify};
 use crate::text;
 
-/// The folder of the scripts, from the root of the project.
-const FOLDER: &str = "matching/spec";
+/// The directory of the scripts, relative to the crate's root.
+const DIRECTORY: &str = "matching/spec";
 
-/// The least number of cases: comparisons of two texts, and claims.
+/// The minimum number of cases (string comparisons and claims) that the scripts must contain.
 const CASES: usize = 150;
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
 #[test]
 fn matching_is_as_specified() {
-    let entries = fs::read_dir(FOLDER).expect("the folder of the scripts can be read");
+    let entries = fs::read_dir(DIRECTORY).expect("the folder of the scripts can be read");
     let mut scripts: Vec<_> = entries.map(|entry| entry.expect("an entry of the folder").path()).collect();
     scripts.retain(|path| path.extension().is_none());
     scripts.sort();
@@ -112,7 +112,11 @@ impl Runner {
         }
         self.cases += claims.len();
         let verdicts = verify(&self.person, &claims);
-        Ok(texts.iter().zip(&verdicts).map(|(text, verdict)| line(text, &told(verdict))).collect())
+        Ok(texts
+            .iter()
+            .zip(&verdicts)
+            .map(|(text, verdict)| line(text, &describe_verdict(verdict)))
+            .collect())
     }
 }
 
@@ -128,20 +132,20 @@ fn class(strength: MatchStrength) -> &'static str {
     }
 }
 
-fn told(verdict: &AttributeVerdict) -> String {
-    let mut told = verdict.verdict().as_str_name().trim_start_matches("VERDICT_").to_owned();
+fn describe_verdict(verdict: &AttributeVerdict) -> String {
+    let mut describe_verdict = verdict.verdict().as_str_name().trim_start_matches("VERDICT_").to_owned();
     if verdict.strength != 0 {
-        write!(told, " {}", class(verdict.strength())).expect("a String takes all");
+        write!(describe_verdict, " {}", class(verdict.strength())).expect("a String takes all");
     }
     if verdict.precision != 0 {
         let precision =
             verdict.precision().as_str_name().trim_start_matches("DATE_PRECISION_").to_lowercase();
-        write!(told, ", to the {precision}").expect("a String takes all");
+        write!(describe_verdict, ", to the {precision}").expect("a String takes all");
     }
     if !verdict.note.is_empty() {
-        write!(told, ": {}", verdict.note).expect("a String takes all");
+        write!(describe_verdict, ": {}", verdict.note).expect("a String takes all");
     }
-    told
+    describe_verdict
 }
 
 /// The text in quotes, with an escape for each letter that is invisible or ambiguous.

@@ -7,7 +7,7 @@ use super::{free_text, is_alpha2, optional_date};
 use crate::date;
 use crate::units::addresses;
 
-/// Every address of a record, and its declaration of absence.
+/// Validates every address in a record, and its declaration of absence.
 pub(super) fn residences(person: &Person, prefix: &str) -> Checked {
     for (name, value) in addresses(person) {
         within(address(value, ""), || at(prefix, name))?;
@@ -23,8 +23,8 @@ pub(super) fn residences(person: &Person, prefix: &str) -> Checked {
     }
 }
 
-/// An address: a unit of a stated edition in Viet Nam or a country abroad, and a detail. The address of a claim has the
-/// same rules, after its detail is normalised.
+/// Validates an address, which is either a unit in Viet Nam with its edition or a foreign country, plus a detail. The same rules
+/// apply to an address in a claim, after its detail is normalized.
 pub fn address(address: &Address, field: &str) -> Checked {
     let a = address;
     let refuse_part = |name, detail| refuse(ErrorReason::FieldInvalid, &at(field, name), detail);

@@ -27,7 +27,7 @@ pub(super) fn family(person: &Person, prefix: &str, level: u32) -> Checked {
     household(p, prefix, level)
 }
 
-/// A related person at `field`: as a paper stated it, or as a link.
+/// Validates the related person at `field`, which may be a statement from a document or a link.
 pub fn related_person(related: &RelatedPerson, field: &str) -> Checked {
     let r = related;
     let refuse_part = |reason, name, detail| refuse(reason, &at(field, name), detail);

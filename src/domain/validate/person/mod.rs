@@ -1,6 +1,6 @@
 //! Validates a person record: each field, and the rules between fields.
 //!
-//! * `mod.rs`: the whole; names, numbers, birth and death.
+//! * `mod.rs`: the record as a whole, names, numbers, birth and death.
 //! * `address.rs`: addresses, residences and absence.
 //! * `family.rs`: relations, marital status, household.
 //! * `traits.rs`: ethnicity, religion, contacts, extensions.
@@ -30,21 +30,20 @@ pub use address::{address, period};
 pub use family::{is_residence_file, related_person};
 pub use papers::{credential, credential_key, provenance};
 
-/// The start of 2025, in milliseconds: no log of this register is older. A clock that shows an earlier time was never
-/// set, so it cannot decide whether a date is in the future.
+/// The start of 2025, in milliseconds since 1970. No dancu log is older. A clock that shows an earlier time has never been set,
+/// so it cannot be used to decide whether a date is in the future.
 const FIRST_LOG_MS: u64 = 1_735_689_600_000;
 /// A day, in milliseconds.
 const DAY_MS: u64 = 86_400_000;
 
-/// A whole record to be stored; uid and record_revision are ignored. `prefix` is the path of the record in the request,
-/// usually "person". Which fields callers may not write is checked elsewhere: links in relations and merged records
-/// pass here.
+/// Validates a whole record before it is stored, ignoring `uid` and `record_revision`. `prefix` is the record's path in the
+/// request, usually "person". Fields that callers may not write are checked elsewhere, so links and merged records pass here.
 pub fn person(person: &Person, prefix: &str) -> Checked {
     person_after(None, person, prefix, HIGHEST)
 }
 
-/// The same for a record that replaces another one, which was validated when it was stored: parts that are equal in
-/// both are skipped. `rules` are those of the command.
+/// Like [`person()`], for a record that replaces `before`. Unchanged parts are skipped, because they were validated when `before`
+/// was stored. `level` is the cluster version under which the command is decided.
 pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &str, level: u32) -> Checked {
     let p = person;
     /// Whether any of these fields differs, or there was no earlier record.
@@ -88,7 +87,7 @@ pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &st
     Ok(())
 }
 
-/// Birth, gender, death, and the numbers that must agree with them.
+/// Validates birth date, gender, physical status, and the numbers that must agree with them.
 fn numbers(p: &Person, prefix: &str) -> Checked {
     let birth = required_date(p.birth_date.as_ref(), &at(prefix, "birth_date"))?;
     let gender = match p.gender() {

@@ -13,7 +13,7 @@ use super::super::{
 use super::{distinct, free_text, known, optional_date};
 use crate::date;
 
-/// Checks these fields of a record.
+/// Validates a record's credentials, account and provenance.
 pub(super) fn papers(person: &Person, prefix: &str) -> Checked {
     credentials(&person.credentials, &at(prefix, "credentials"))?;
     if let Some(account) = &person.eid_account {

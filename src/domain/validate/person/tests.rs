@@ -1,5 +1,5 @@
-//! Each limit of a record at its edge and one past it, and each rule between fields, with the field path and reason
-//! that the caller sees.
+//! Tests each limit of a record at and just past its boundary, and each rule between fields. Every case checks the field path
+//! and the reason that the caller sees.
 
 use ErrorReason::{DateInvalid, FieldInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
 use dancu_proto::json::Fields as _;
@@ -189,7 +189,7 @@ fn relations() {
         (|p| p.relations = vec![RelatedPerson { name: "Lan".into(), ..related(Child, 7) }], "person.relations[0].name", FieldInvalid),
         (|p| (p.relations, p.marital_status) = (vec![related(Spouse, 7)], 2), VALID.0, VALID.1),
         (|p| (p.relations, p.marital_status) = (vec![related(Spouse, 7)], 3), "person.marital_status", FieldInvalid),
-        // A paper names the spouse, and the marriage may have ended since.
+        // A document names the spouse, and the marriage may have ended since.
         (|p| (p.relations, p.marital_status) = (vec![related(Spouse, 0)], 3), VALID.0, VALID.1),
         (|p| p.marital_status = 5, "person.marital_status", FieldInvalid),
     ]);
@@ -441,7 +441,7 @@ fn wrong_everywhere() -> Person {
 /// A record that replaces another one has the same rules, although equal parts are skipped. Two fields of each pair are
 /// taken from the other record, and both ways of validation must agree.
 #[test]
-fn what_changed_is_judged_as_the_whole_record_is() {
+fn incremental_validation_equals_full_validation() {
     let fields: Vec<u32> = Person::MESSAGE.fields.iter().map(|field| field.number).collect();
     let bad = wrong_everywhere();
     let full = dancu_testkit::fixtures::full_person();

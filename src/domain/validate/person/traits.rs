@@ -11,7 +11,7 @@ use super::{distinct, free_text, known, optional_date};
 use crate::identifier::is_digits;
 use crate::text;
 
-/// Checks these fields of a record.
+/// Validates a record's ethnicity, religion, blood type, contacts and extensions.
 pub(super) fn traits(person: &Person, prefix: &str) -> Checked {
     let p = person;
     let code = |value: &str| value.is_empty() || is_digits(value, 2);

@@ -1,11 +1,11 @@
-//! Detects added people who seem to be registered already: a birth that two officers send, or a form that is sent
-//! twice.
+//! Detects that a new person seems to be registered already, for example when two officers report the same birth or a form is
+//! submitted twice. There are two cases:
 //!
-//! * A **child of registered parents**: a child of the same mother has the same name and gender, or one of the same father has the
-//!   same name and was born at about that time. Twins have different names; if they have none yet, the second one must be
-//!   confirmed.
-//! * A **record without a personal id**: another record has the same name and birth date, and neither gender, parents
-//!   nor CMND numbers differ. A person with a personal id is identified by that.
+//! * A **child of registered parents** is a suspected duplicate if the mother has a child with the same name and gender, or if
+//!   either parent has a child with the same name who was born at about the same time. Twins have different names. If they have
+//!   not been named yet, the second birth must be confirmed.
+//! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date, and the
+//!   gender, parents and CMND numbers do not differ. A person who has a personal id is identified by that id instead.
 
 use std::collections::BTreeSet;
 
@@ -20,13 +20,13 @@ use super::{Step, View};
 use crate::command::Stop;
 use crate::level::CHANGES;
 
-/// Two births of one mother that are closer than this, in months, count as one.
-const PREGNANCY: u32 = 7;
-/// The most namesakes (same name and birth date) that are compared: thousands share a name and a birth year.
+/// Births that are at most this many months apart may be the same birth.
+const SAME_BIRTH_MONTHS: u32 = 7;
+/// The maximum number of namesakes (same name and birth date) to compare. Thousands of people share a name and a birth year.
 const NAMESAKES: usize = 100;
 
-/// The uid of a person who seems to be the new one; 0 if the writer may not know it.
-pub(super) fn already<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Option<u64>> {
+/// Returns the uid of a registered person who seems to be the same as `new`. The uid is 0 if the writer may not learn it.
+pub(super) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Option<u64>> {
     let parents = new.relations.iter().filter(|relation| {
         is_link(relation) && matches!(relation.kind(), RelationKind::Father | RelationKind::Mother)
     });
@@ -38,7 +38,8 @@ pub(super) fn already<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, 
     }
     let is_current = people.stamp.counters.level >= CHANGES;
     let is_one = |other: &Person| {
-        same_name(other, new) && (born_together(other, new) || is_current && have_one_mother(other, new))
+        same_name(other, new)
+            && (born_together(other, new) || is_current && have_same_mother_and_gender(other, new))
     };
     if let Some(uid) = first(people, siblings, |other, _| is_one(other))? {
         return Ok(Some(uid));
@@ -52,11 +53,13 @@ pub(super) fn already<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, 
     // The generated personal id says nothing about identity.
     let new = Person { personal_id: String::new(), ..new.clone() };
     // People outside the writer's provinces are ignored.
-    first(people, namesakes, |other, is_near| is_near && may_be_one(other, &new) && !apart(other, &new))
+    first(people, namesakes, |other, is_near| {
+        is_near && may_be_one(other, &new) && !are_distinct(other, &new)
+    })
 }
 
-/// The first of these people whose record is in use and for whom `is_one` holds. Its second argument says whether the
-/// writer may know of them.
+/// Returns the first of these people whose record is not deactivated and for whom `is_one` returns true. The second argument of
+/// `is_one` says whether the writer may know of that person.
 fn first<V: View>(
     people: &Drafts<'_, V>,
     uids: impl IntoIterator<Item = u64>,
@@ -89,13 +92,14 @@ fn same_name(one: &Person, other: &Person) -> bool {
     matches!(likeness(one, other), Exact | Canonical | Variant)
 }
 
-/// Whether two children of one gender have one mother. She gives a name once, so the date of birth is the mistake.
-fn have_one_mother(one: &Person, other: &Person) -> bool {
+/// Whether two children have the same gender and mother. A mother does not use a name twice, so if their names are equal too,
+/// one of the birth dates is a mistake.
+fn have_same_mother_and_gender(one: &Person, other: &Person) -> bool {
     let mother = linked(one, RelationKind::Mother);
     mother.is_some() && mother == linked(other, RelationKind::Mother) && one.gender == other.gender
 }
 
-/// Whether two children of one mother may come from one birth, allowing for a mistake in one of the dates.
+/// Whether two siblings may come from the same birth, allowing for a mistake in one of the dates.
 fn born_together(one: &Person, other: &Person) -> bool {
     let months = |person: &Person| {
         let PartialDate { year, month, .. } = person.birth_date.unwrap_or_default();
@@ -103,11 +107,11 @@ fn born_together(one: &Person, other: &Person) -> bool {
         (year * 12 + first, year * 12 + last)
     };
     let (one, other) = (months(one), months(other));
-    one.0.max(other.0).saturating_sub(one.1.min(other.1)) <= PREGNANCY
+    one.0.max(other.0).saturating_sub(one.1.min(other.1)) <= SAME_BIRTH_MONTHS
 }
 
 /// Whether two records have different CMND numbers, or links to different parents.
-fn apart(one: &Person, other: &Person) -> bool {
+fn are_distinct(one: &Person, other: &Person) -> bool {
     let numbers = (&one.old_id_numbers, &other.old_id_numbers);
     let is_held = |number| numbers.1.contains(number);
     let parents = [RelationKind::Father, RelationKind::Mother];

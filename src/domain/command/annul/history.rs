@@ -9,11 +9,11 @@ use super::super::links::relation;
 use super::super::{Step, View, revision_of};
 use crate::command::Stop;
 
-/// The most versions that one decision reads. A decision delays all that follow it.
-const VERSIONS: usize = 500;
+/// The maximum number of versions that one query reads. A slow decision delays all later ones.
+const MAX_VERSIONS: usize = 500;
 
 /// Iterates over the versions of a record, newest first.
-struct Past<'v, V> {
+struct VersionCursor<'v, V> {
     view: &'v V,
     uid: u64,
     /// The revision of the last version returned; `None` at the start.
@@ -21,9 +21,9 @@ struct Past<'v, V> {
     left: usize,
 }
 
-impl<'v, V: View> Past<'v, V> {
+impl<'v, V: View> VersionCursor<'v, V> {
     fn of(view: &'v V, uid: u64) -> Self {
-        Self { view, uid, last: None, left: VERSIONS }
+        Self { view, uid, last: None, left: MAX_VERSIONS }
     }
 
     /// The next older version; the current one on the first call.
@@ -53,9 +53,9 @@ pub(super) fn change<V: View>(
     uid: u64,
     fits: impl Fn(&Person, &Person) -> bool,
 ) -> Step<V, Option<Change>> {
-    let mut past = Past::of(view, uid);
-    let mut newer = past.older()?;
-    while let Some(older) = past.older()? {
+    let mut cursor = VersionCursor::of(view, uid);
+    let mut newer = cursor.older()?;
+    while let Some(older) = cursor.older()? {
         let pair = (older.person.as_ref(), newer.as_ref().and_then(|row| row.person.as_ref()));
         if let (Some(before), Some(after)) = pair
             && fits(before, after)
@@ -78,8 +78,8 @@ pub(super) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Opti
     Ok(row.and_then(|row| row.person.clone()))
 }
 
-/// The uid of the record in use: this one, or the survivor of its merges.
-pub(super) fn stays<V: View>(view: &V, mut uid: u64) -> Step<V, u64> {
+/// Follows merges from `uid` and returns the uid of the final survivor, or `uid` itself if the record is not merged.
+pub(super) fn resolve_merges<V: View>(view: &V, mut uid: u64) -> Step<V, u64> {
     loop {
         let row = view.person(uid).map_err(Stop::View)?;
         match row.and_then(|row| row.person.as_ref().map(|person| person.merged_into)) {
@@ -99,7 +99,7 @@ pub(in super::super) struct Wedding {
     pub(super) followed: bool,
     /// Whether the marriage was annulled.
     pub(in super::super) annulled: bool,
-    /// When its end was recorded; 0 if it lasts.
+    /// The time at which the end of the marriage was recorded, or 0 if it has not ended.
     pub(in super::super) ended_ms: u64,
 }
 
@@ -111,18 +111,18 @@ struct Run {
     revisions: Vec<u64>,
     /// When the next version was written; 0 if there is none.
     ended_ms: u64,
-    /// The oldest of these versions only restored the marriage after another annulment: the marriage itself is older.
+    /// Whether the oldest of these versions is an annulment that restored the marriage. If so, the marriage began earlier.
     resumed: bool,
 }
 
 /// The last marriage of a person with a spouse. The uid of an unregistered spouse is 0.
 pub(in super::super) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> Step<V, Option<Wedding>> {
-    let mut past = Past::of(view, uid);
+    let mut cursor = VersionCursor::of(view, uid);
     let (mut annulled, mut followed) = (Vec::new(), false);
     let (mut run, mut interrupted): (Option<Run>, Option<Run>) = (None, None);
     let mut found: Option<Wedding> = None;
     let mut written_ms = 0;
-    while let Some(row) = past.older()? {
+    while let Some(row) = cursor.older()? {
         let ended_ms = std::mem::replace(&mut written_ms, row.written_at_ms);
         let Some(person) = &row.person else { break };
         let married = relation(person, RelationKind::Spouse).map(|spouse| spouse.person_uid);
@@ -137,7 +137,7 @@ pub(in super::super) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> Ste
             let mut there = match run.take() {
                 Some(run) => run,
                 None => {
-                    let spouse = stays(view, other)?;
+                    let spouse = resolve_merges(view, other)?;
                     let resumed = interrupted.take_if(|run| run.spouse == spouse);
                     resumed.unwrap_or_else(|| Run { spouse, ended_ms, ..Run::default() })
                 }

@@ -1,4 +1,4 @@
-//! An empty register: decides on a record without reading any other.
+//! A view of an empty registry, for deciding on a record without reading any other.
 
 use std::convert::Infallible;
 use std::sync::Arc;

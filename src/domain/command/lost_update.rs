@@ -1,14 +1,15 @@
-//! Two officers, one person: refuses to replace a value that has changed since the sender saw the record.
+//! Prevents lost updates when two officers edit the same person. A write is rejected if it would replace a value that changed
+//! after the sender read the record.
 //!
 //! ```text
-//! revision   12                    14                        the write
-//! name       Hoa                   Hoà Bình                  Hòa        the sender saw 12: refused
-//! address    Số 1                  Số 1                      Số 2       applied: only the name has changed since
+//! revision   12                    14                        the write, by a sender who saw revision 12
+//! name       Hoa                   Hoà Bình                  Hòa        rejected: the name has changed since
+//! address    Số 1                  Số 1                      Số 2       applied: the address has not changed since
 //! ```
 //!
-//! `RequestContext.seen_revision` says what the sender saw. Unlike the `expected_record_revision` of an update it covers all
-//! people whom a write changes, and leaves changes of other fields alone. Links to children are added by each birth, and never
-//! replace others.
+//! `RequestContext.seen_revision` is the revision that the sender read. Unlike an update's `expected_record_revision`, it covers
+//! every person that the write changes, and it ignores concurrent changes to other fields. Links to children never conflict,
+//! because a birth only adds one.
 
 use dancu_proto::error::rejection;
 use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
@@ -19,8 +20,8 @@ use super::patch::{copy, paths};
 use super::{Step, Stop, View, revision_of};
 use crate::level::CHANGES;
 
-/// Fields to which each event adds.
-const GROWING: [&str; 1] = ["provenance"];
+/// Fields that events only append to, and that therefore never conflict.
+const APPEND_ONLY: [&str; 1] = ["provenance"];
 
 /// Compares the changed drafts with what the sender saw.
 pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V> {
@@ -29,7 +30,7 @@ pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V> {
         return Ok(());
     }
     for draft in people.drafts().values() {
-        if let Some(field) = replaced(people, draft, seen)? {
+        if let Some(field) = conflicting_field(people, draft, seen)? {
             let detail = "has changed since you saw it: look at the record again, then decide";
             let field = [&draft.path, ".", field].concat();
             return Err(Stop::Rejected(Rejection {
@@ -41,8 +42,12 @@ pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V> {
     Ok(())
 }
 
-/// The first field that has changed since a revision and that the write changes too.
-fn replaced<V: View>(people: &Drafts<'_, V>, draft: &Draft, seen: u64) -> Step<V, Option<&'static str>> {
+/// Returns the first field that has changed since revision `seen` and that this write also changes.
+fn conflicting_field<V: View>(
+    people: &Drafts<'_, V>,
+    draft: &Draft,
+    seen: u64,
+) -> Step<V, Option<&'static str>> {
     let mut row = draft.row.clone();
     // Earlier writes of the same batch are the sender's own.
     let request_id = &people.stamp.origin.context.request_id;
@@ -52,7 +57,7 @@ fn replaced<V: View>(people: &Drafts<'_, V>, draft: &Draft, seen: u64) -> Step<V
         row = people.view.version_before(draft.after.uid, revision_of(&own)).map_err(Stop::View)?;
     }
     let Some(latest) = row.filter(|row| revision_of(row) > seen) else { return Ok(None) };
-    // Somebody who was added since, or whose history was compacted, was not seen in another state.
+    // If the person was added later or the history was compacted, there is no earlier version to compare with.
     let then = people.view.version_before(draft.after.uid, seen + 1).map_err(Stop::View)?;
     let read = |row: &PersonRow| people.reworded(row).or_else(|| row.person.clone()).map(without_children);
     let (Some(then), Some(latest)) = (then.and_then(|row| read(&row)), read(&latest)) else {
@@ -60,7 +65,7 @@ fn replaced<V: View>(people: &Drafts<'_, V>, draft: &Draft, seen: u64) -> Step<V
     };
     let before = without_children(draft.before().cloned().unwrap_or_default());
     let after = without_children(draft.after.clone());
-    let mut fields = paths().filter(|path| !path.contains('.') && !GROWING.contains(path));
+    let mut fields = paths().filter(|path| !path.contains('.') && !APPEND_ONLY.contains(path));
     let differs = |path: &str, one: &Person, other: &Person| {
         let mut copied = one.clone();
         copy(path, &mut copied, other);
@@ -103,7 +108,7 @@ mod tests {
         event(Life::Correction(correction))
     }
 
-    /// Another request by somebody who saw the register at this revision.
+    /// The context of another request, whose sender read the registry at this revision.
     fn seeing(seen_revision: u64) -> RequestContext {
         RequestContext { seen_revision, request_id: "r-2".into(), ..context() }
     }
@@ -125,7 +130,7 @@ mod tests {
         assert_eq!(refused(&outcome), (ErrorReason::RevisionConflict, "correction.birth_name"));
         assert_eq!((why.current_record_revision, why.detail.contains("Hoà")), (2, false));
         assert_eq!(record(&r, 1).birth_name, name("Hoà Bình"));
-        // Who saw it may replace it; so may a caller who says nothing; and an equal value replaces nothing.
+        // No conflict if the value is unchanged, if the sender saw the latest value, or if the sender gives no revision.
         applied(&run_as(&mut r, seeing(1), renamed("Hoà Bình")));
         applied(&run_as(&mut r, seeing(2), renamed("Hòa")));
         applied(&run_as(&mut r, seeing(0), renamed("Hoa")));
@@ -154,7 +159,7 @@ mod tests {
             birth.source = source;
             applied(&run_as(&mut r, seeing(1), Kind::Event(birth)));
         }
-        // Until the leader alone decides, all nodes must decide alike, and earlier ones do not know the field.
+        // In earlier cluster versions all nodes must decide identically, and older builds do not know the field.
         r.counters.level = CHANGES - 1;
         applied(&run_as(&mut r, seeing(1), renamed("Hoa")));
     }
