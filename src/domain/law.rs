@@ -22,8 +22,8 @@
 //! # Not checked
 //!
 //! The following are known only from press reports: law 118/2025/QH15 on residence and identification (in force since 1 July
-//! 2026), decree 58/2026/ND-CP on earlier numbers (since 15 March 2026), and the civil status law that takes effect on 1 March
-//! 2027. If you have their texts, check this table against them.
+//! 2026), decree 58/2026/ND-CP on earlier numbers (since 15 March 2026), and the civil status law that takes effect on
+//! 1 March 2027. If you have their texts, check this table against them.
 
 use dancu_proto::registry::PartialDate;
 
