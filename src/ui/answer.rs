@@ -1,5 +1,5 @@
-//! Shared output of answers: their metadata (freshness, answering node, how the key was resolved), and the results of
-//! writes.
+//! Prints the parts that many responses share: their metadata (freshness, serving node, how the person's key was resolved), the
+//! remaining guess budget, and the results of writes.
 
 use std::fmt::Display;
 use std::process::ExitCode;
@@ -15,7 +15,7 @@ use super::language::{fill, tr};
 use super::output::{Output, yes_or_no};
 use super::{Failure, json, words};
 
-/// The metadata of an answer, in one line.
+/// Formats the metadata of a response as one line.
 pub fn meta_text(meta: &ResponseMeta) -> String {
     let mode = Consistency::try_from(meta.consistency_served).unwrap_or_default();
     let age = match meta.staleness_bound_ms {
@@ -31,7 +31,7 @@ pub fn meta_text(meta: &ResponseMeta) -> String {
     fill("revision {} · {} · {} · by {} · term {}", &values)
 }
 
-/// The metadata of an answer, as JSON.
+/// Formats the metadata of a response as JSON.
 pub fn meta_json(meta: &ResponseMeta) -> Value {
     let mut whole = json::whole(meta);
     if meta.consistency_served() == Consistency::Unspecified {
@@ -40,7 +40,7 @@ pub fn meta_json(meta: &ResponseMeta) -> Value {
     whole
 }
 
-/// How the key was resolved to the person, one fact a line; empty if it named the person directly.
+/// Describes how the key was resolved to the person, with one fact per line. Returns an empty string for a direct match.
 pub fn resolution_text(how: &KeyResolution) -> String {
     let merged = match how.merged_from {
         0 => String::new(),
@@ -54,7 +54,7 @@ pub fn resolution_text(how: &KeyResolution) -> String {
     merged + &cancelled
 }
 
-/// The remaining budget of wrong claims, as an additional line; empty if no claim was wrong.
+/// Formats the remaining guess budget as an additional line. Returns an empty string if no verification attempt failed.
 fn guesses_text(guesses: Option<GuessBudget>) -> String {
     let told = |budget: GuessBudget| {
         let last = if budget.left == 0 {
@@ -68,17 +68,17 @@ fn guesses_text(guesses: Option<GuessBudget>) -> String {
     guesses.map(told).unwrap_or_default()
 }
 
-/// The same as JSON; null if no claim was wrong.
+/// Formats the remaining guess budget as JSON, or as null if no verification attempt failed.
 fn guesses_json(guesses: Option<GuessBudget>) -> Value {
     guesses.map_or(Value::Null, |budget| json!({ "left": budget.left, "until": until(&budget).to_string() }))
 }
 
-/// The day on which the wrong claims expire.
+/// Returns the day on which the failed verification attempts expire.
 fn until(budget: &GuessBudget) -> PartialDate {
     date::day_in_viet_nam(budget.until_ms)
 }
 
-/// Prints an answer and its metadata, with these lines before them.
+/// Prints a response and its metadata. The lines in `remark` precede the metadata.
 ///
 /// # Errors
 /// As [`Output::answer`].
@@ -94,7 +94,8 @@ pub fn print(
     output.answer(whole, text, || format!("{remark}{}", meta_text(&meta)))
 }
 
-/// Prints the verdicts on claims about a person as [`print()`] does, with the budget of wrong ones. Exit code 0 if all match, 1 if not.
+/// Like [`print()`], but for the result of a verification: also prints the remaining guess budget. The exit code is 0 if all
+/// claims match, and 1 if not.
 ///
 /// # Errors
 /// As [`Output::answer`].

@@ -1,4 +1,5 @@
-//! The connection and freshness options shared by all commands that contact a cluster.
+//! The command-line options shared by commands that contact a cluster (connection, read consistency, choice of person), and the
+//! conversion of client errors to messages and exit codes.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
@@ -71,10 +72,10 @@ pub struct Shown {
 }
 
 impl Shown {
-    /// The certificates.
+    /// Loads the certificates.
     ///
     /// # Errors
-    /// If one of their files cannot be used.
+    /// If a certificate or key file is unusable.
     pub fn certificates(&self) -> Result<Certificates, Failure> {
         let load = |folder: &Option<PathBuf>| {
             let loaded = folder.as_deref().map(Certificates::load).transpose();
@@ -88,38 +89,38 @@ impl Shown {
     }
 }
 
-/// The agency id if neither a certificate nor an option names one.
+/// The agency id that is used if neither a certificate nor an option specifies one.
 pub const NAMELESS: &str = "dancu-cli";
 
-/// A number in this range.
+/// Parses a number and checks that it is in `range`.
 pub fn number(text: &str, range: RangeInclusive<f64>) -> Result<f64, String> {
     let expected = || format!("expected {} to {}", range.start(), range.end());
     text.parse().ok().filter(|number| range.contains(number)).ok_or_else(expected)
 }
 
 impl Connect {
-    /// The time limit of a call.
+    /// The timeout for a call.
     pub fn timeout(&self) -> Duration {
         Duration::from_secs_f64(self.timeout)
     }
 
-    /// A client of these nodes. Connects at the first call.
+    /// Creates a client for the configured endpoints. It connects on the first call.
     ///
     /// # Errors
     /// When an endpoint is not `host:port`, or a certificate cannot be used.
     pub fn client(&self) -> Result<Client, Failure> {
-        // A list may end with a comma.
+        // Tolerate a trailing comma in the list.
         let endpoints = self.endpoints.iter().filter(|address| !address.trim().is_empty()).cloned();
         Ok(Client::connect(endpoints.collect(), self.options()?)?)
     }
 
-    /// A client of this node alone, with a time limit of at most `limit`.
+    /// Creates a client for a single node, with a timeout of at most `limit`.
     pub fn client_of(&self, address: &str, limit: Duration) -> Result<Client, Failure> {
         let options = ClientOptions { deadline: self.timeout().min(limit), ..self.options()? };
         Ok(Client::connect(vec![address.to_owned()], options)?)
     }
 
-    /// The options of such a client.
+    /// Builds the client options.
     ///
     /// # Errors
     /// When a certificate cannot be used.
@@ -141,15 +142,16 @@ impl Connect {
 }
 
 impl Failure {
-    /// The failure of a write. If its outcome is unknown, another line says how to repeat it.
+    /// Converts the error of a write. If the outcome is unknown, appends the retry hint from `again` on a new line.
     pub fn of_write(error: ClientError, again: impl FnOnce() -> String) -> Self {
         let next = if error.is_unknown() { format!("\n{}", again()) } else { String::new() };
         Self::from(error).reworded(|text| text + &next)
     }
 }
 
-/// A refusal in Vietnamese: the field, and what exactly is wrong with it; the reason if that has no translation.
-fn in_vietnamese(reason: ErrorReason, field: &str, message: &str) -> String {
+/// Translates a rejection into Vietnamese: the field and the detailed message. If the message has no translation, falls back to
+/// the translated error reason.
+fn translate_rejection(reason: ErrorReason, field: &str, message: &str) -> String {
     let reason = reason_name(reason);
     let detail = message.strip_prefix(field).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(message);
     match (told(detail), tr(reason)) {
@@ -161,7 +163,7 @@ fn in_vietnamese(reason: ErrorReason, field: &str, message: &str) -> String {
     }
 }
 
-/// The doubts of a write, and how to confirm them.
+/// Describes the plausibility warnings that made a write fail, and how to confirm them.
 fn doubts(error: &ClientError) -> String {
     let doubts = error.doubts();
     let sentences: Vec<String> = doubts.iter().map(|doubt| words::doubt(*doubt)).collect();
@@ -180,7 +182,7 @@ impl From<ClientError> for Failure {
         use tonic::Code;
         let text = match error.field() {
             _ if is_vietnamese() && error.reason() == ErrorReason::Doubtful => doubts(&error),
-            field if is_vietnamese() => in_vietnamese(error.reason(), field, error.message()),
+            field if is_vietnamese() => translate_rejection(error.reason(), field, error.message()),
             "" => error.to_string(),
             field if error.message().contains(field) => error.to_string(),
             field => format!("{field}: {error}"),
@@ -259,7 +261,7 @@ pub struct Whom {
 }
 
 impl Whom {
-    /// The key of the API.
+    /// Returns the person's key for the API.
     pub fn key(&self) -> PersonKey {
         let old = || self.old_id.clone().map(Key::OldIdNumber);
         let uid = || self.uid.map(Key::PersonUid);
@@ -274,8 +276,9 @@ mod tests {
     use crate::language::{Language, within};
 
     #[test]
-    fn refusal_says_in_the_language_of_the_reader_what_it_is_about() {
-        let told = |reason, field, message| within(Language::Vi, || in_vietnamese(reason, field, message));
+    fn rejection_is_translated_with_its_field() {
+        let told =
+            |reason, field, message| within(Language::Vi, || translate_rejection(reason, field, message));
         for (reason, field, message, expected) in [
             (
                 ErrorReason::EventConflict,

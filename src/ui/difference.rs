@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::language::tr;
 
-/// The differing fields, before and after; empty if there are none.
+/// Lists the fields that differ, with their old and new values. Returns an empty string if there are none.
 pub fn difference(before: &Value, after: &Value) -> String {
     let mut changes = Vec::new();
     compare("", before, after, &mut changes);
@@ -26,7 +26,7 @@ fn compare(path: &str, before: &Value, after: &Value, changes: &mut Vec<String>)
     }
 }
 
-/// A value in one line.
+/// Formats a value on one line.
 pub fn text(value: &Value) -> String {
     let all = |values: &mut dyn Iterator<Item = &Value>, between: &str| {
         values.map(text).collect::<Vec<_>>().join(between)

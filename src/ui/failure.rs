@@ -1,5 +1,6 @@
-//! Failures of commands. Every subcommand returns `Ok` or one `Failure`, which `main` prints as one line and turns into
-//! the exit code. And the files of commands, whose errors name the file.
+//! The error type of commands, and file helpers whose errors include the file name.
+//!
+//! Every subcommand returns either `Ok` or a `Failure`, which `main` prints and converts to the exit code.
 
 use std::fs::File;
 use std::io;
@@ -10,35 +11,35 @@ use dancu_proto::registry::Rejection;
 use dancu_runtime::tls::authority::AuthorityError;
 use serde::de::DeserializeOwned;
 
-/// A failed command. The text says what happened, what it means for the data, and what to do next.
+/// A failed command. The message says what happened, what it means for the data, and what to do next.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// The cluster answered, and the answer is negative: a mismatch, a conflict, an unknown person. Exit code 1.
+    /// The cluster gave a negative answer, such as a mismatch, a conflict or an unknown person. Exit code 1.
     #[error("{0}")]
     Negative(String),
     /// The command line, the configuration or the input is invalid. Exit code 2.
     #[error("{0}")]
     Input(String),
-    /// No node could be reached, or there is no majority. Exit code 3.
+    /// No node could be reached, or there is no quorum. Exit code 3.
     #[error("{0}")]
     Unavailable(String),
-    /// A fault of a node: its disk, its data folder, its port. Exit code 4.
+    /// A node has a fault, for example with its disk, its data directory or a port. Exit code 4.
     #[error("{0}")]
     Fault(String),
 }
 
 impl Failure {
-    /// Invalid input, as another part of the program describes it.
+    /// Wraps an error as [`Failure::Input`].
     pub fn input(why: impl ToString) -> Self {
         Self::Input(why.to_string())
     }
 
-    /// A fault, as another part of the program describes it.
+    /// Wraps an error as [`Failure::Fault`].
     pub fn fault(why: impl ToString) -> Self {
         Self::Fault(why.to_string())
     }
 
-    /// 1 to 4; see the variants.
+    /// Returns the exit code, from 1 to 4.
     pub fn code(&self) -> u8 {
         match self {
             Self::Negative(_) => 1,
@@ -48,7 +49,7 @@ impl Failure {
         }
     }
 
-    /// The same with another text, made from the present one.
+    /// Transforms the message and keeps the exit code.
     pub fn reworded(self, text: impl FnOnce(String) -> String) -> Self {
         match self {
             Self::Negative(now) => Self::Negative(text(now)),
@@ -58,7 +59,8 @@ impl Failure {
         }
     }
 
-    /// The same for a yes/no question: exit code 1 means "no" and never a missing answer.
+    /// Converts `Negative` to `Input`, for commands that answer a yes/no question. There, exit code 1 must mean "no" and never
+    /// "no answer".
     pub fn unanswered(self) -> Self {
         match self {
             Self::Negative(text) => Self::Input(text),
@@ -72,7 +74,7 @@ pub fn file_failure(action: &str, path: &Path, error: &io::Error) -> Failure {
     Failure::Input(format!("cannot {action} {}: {error}", path.display()))
 }
 
-/// The text of a file.
+/// Reads a file as a string.
 ///
 /// # Errors
 /// When it cannot be read.
@@ -80,24 +82,24 @@ pub fn read_text(path: &Path) -> Result<String, Failure> {
     std::fs::read_to_string(path).map_err(|error| file_failure("read", path, &error))
 }
 
-/// What a TOML file says.
+/// Reads and parses a TOML file.
 ///
 /// # Errors
-/// When it cannot be read, or says something else.
+/// If the file cannot be read or parsed.
 pub fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
     let read = toml::from_str(&read_text(path)?);
     read.map_err(|problem| Failure::Input(format!("{}: {problem}", path.display())))
 }
 
-/// Creates or empties a file with personal data, which only its owner can read.
+/// Creates or truncates a file for personal data. A new file is readable only by its owner.
 ///
 /// # Errors
-/// Those of the file system.
+/// If the file cannot be opened.
 pub fn create_private(path: &Path) -> io::Result<File> {
     File::options().write(true).create(true).truncate(true).mode(0o600).open(path)
 }
 
-/// The failure for invalid JSON.
+/// Converts a JSON parse error to a failure.
 pub fn malformed(rejection: &Rejection) -> Failure {
     match rejection.field.as_str() {
         "" => Failure::Input(rejection.detail.clone()),

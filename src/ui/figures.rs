@@ -1,4 +1,5 @@
-//! Figures as a table, CSV and JSON; and the pyramid of ages: men to the left, women to the right, the oldest on top.
+//! Formats population statistics as a table, CSV or JSON, and draws the age pyramid: men on the left, women on the right, and the
+//! oldest at the top.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -14,7 +15,7 @@ use crate::language::{fill, tr};
 use crate::output::{grouped, table};
 use crate::{Failure, language};
 
-/// A property in a table.
+/// A dimension by which the statistics are grouped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Column {
     /// The kind of event.
@@ -23,7 +24,7 @@ pub enum Column {
     Month,
     /// The province.
     Province,
-    /// The former province of a move.
+    /// The province of origin of a move.
     From,
     /// The gender.
     Gender,
@@ -34,7 +35,7 @@ pub enum Column {
 }
 
 impl Column {
-    /// The columns of a table with these groups, in the order of its rows.
+    /// Returns the columns for these groupings, in the order by which the rows are sorted.
     pub fn of(by: &[StatisticsGroup], events: bool) -> Vec<Self> {
         let provinces = by.contains(&StatisticsGroup::Province);
         let all = [
@@ -49,7 +50,7 @@ impl Column {
         all.into_iter().filter_map(|(column, is_there)| is_there.then_some(column)).collect()
     }
 
-    /// Its heading.
+    /// The column header.
     fn name(self) -> &'static str {
         match self {
             Self::Event => "event",
@@ -61,12 +62,13 @@ impl Column {
         }
     }
 
-    /// Its name in CSV and JSON, where an age is a number: a spreadsheet would read 5-9 as a day.
+    /// The column's name in CSV and JSON. These formats give an age group as its lowest age, because a spreadsheet would read 5-9
+    /// as a date.
     fn key(self) -> &'static str {
         if matches!(self, Self::Age | Self::YearOfAge) { "age_from" } else { self.name() }
     }
 
-    /// The value of a figure in this column; empty if it has none.
+    /// Formats a row's value in this column, or returns an empty string if it has none.
     fn value(self, count: &StatisticsCount) -> String {
         match self {
             Self::Event => word(count.event()).to_owned(),
@@ -80,7 +82,7 @@ impl Column {
     }
 }
 
-/// A province with the edition of its code, as in 24@v34.
+/// Formats a province with its code and edition, such as `24@v34`.
 fn province(province: Option<&StatisticsProvince>) -> String {
     let known = |province: &StatisticsProvince| {
         let edition = word(province.edition());
@@ -89,18 +91,18 @@ fn province(province: Option<&StatisticsProvince>) -> String {
     province.map(known).unwrap_or_default()
 }
 
-/// The figures of an answer.
+/// The statistics in a response.
 pub struct Figures {
-    /// The properties by which they are grouped.
+    /// The dimensions by which the counts are grouped.
     pub columns: Vec<Column>,
-    /// The figures.
+    /// One count for each group.
     pub counts: Vec<StatisticsCount>,
-    /// The day on which ages were counted.
+    /// The reference date for ages.
     pub ages_on: Option<PartialDate>,
 }
 
 impl Figures {
-    /// A table; the pyramid of ages for the groups gender and age.
+    /// Formats the counts as a table, or as an age pyramid if they are grouped by gender and age only.
     pub fn text(&self) -> String {
         if self.columns == [Column::Gender, Column::Age] {
             return pyramid(&self.counts);
@@ -121,7 +123,7 @@ impl Figures {
         table(&header, self.counts.iter().map(row).collect())
     }
 
-    /// The figures with the day of the ages and the metadata.
+    /// Formats the counts as JSON, with the reference date for ages and the response metadata.
     pub fn json(&self, meta: &ResponseMeta, exact: bool) -> Value {
         let count = |count: &StatisticsCount| {
             let mut object = Map::new();
@@ -145,7 +147,7 @@ impl Figures {
         })
     }
 
-    /// Writes comma-separated values with a header. Provinces have their code, its edition and their name.
+    /// Writes the counts as CSV with a header. A province takes three columns: code, edition and name.
     ///
     /// # Errors
     /// If the output cannot be written, unless its reader has closed it.
@@ -189,23 +191,23 @@ impl Figures {
     }
 }
 
-/// The last group has this age and all higher ones.
+/// The last age group includes this age and all higher ones.
 const LAST_AGE: u32 = 100;
 
-/// The length of the longest bar.
-const LONGEST: u64 = 24;
+/// The length of the longest bar, in characters.
+const MAX_BAR_WIDTH: u64 = 24;
 
 /// People by gender and age.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Ages {
-    /// Men and women by the lowest age of their group.
+    /// The numbers of men and women, keyed by the lowest age of the group.
     pub groups: BTreeMap<u32, [u64; 2]>,
     /// People of unknown gender.
     pub unknown: u64,
 }
 
 impl Ages {
-    /// The sums of figures.
+    /// Sums the counts by gender and age.
     pub fn of<'a>(counts: impl IntoIterator<Item = &'a StatisticsCount>) -> Self {
         let mut ages = Self::default();
         for count in counts {
@@ -218,27 +220,27 @@ impl Ages {
         ages
     }
 
-    /// All men and all women.
+    /// Returns the total numbers of men and women.
     pub fn total(&self) -> [u64; 2] {
         self.groups.values().fold([0, 0], |[men, women], group| [men + group[0], women + group[1]])
     }
 }
 
-/// The name of a group of ages: `95–99`, `100+`. With a hyphen a spreadsheet would read the fifth to the ninth of a month.
+/// Formats an age group: `95–99`, `100+`. Uses an en dash, because a spreadsheet would read `5-9` as a date.
 pub fn age_group(from: u32) -> String {
     if from < LAST_AGE { format!("{from}–{}", from + 4) } else { age(from) }
 }
 
-/// The name of an age in years.
+/// Formats an age in years.
 pub fn age(years: u32) -> String {
     if years < LAST_AGE { years.to_string() } else { format!("{LAST_AGE}+") }
 }
 
-/// Draws the ages in steps of five years. People of unknown gender are in the line below.
+/// Draws the age pyramid in steps of five years. The number of people of unknown gender follows on a separate line.
 pub fn pyramid(counts: &[StatisticsCount]) -> String {
     let Ages { groups, unknown } = Ages::of(counts);
     let most = groups.values().flatten().copied().max().unwrap_or_default().max(1);
-    let bar = |people: u64| "█".repeat(usize::try_from(people * LONGEST / most).unwrap_or_default());
+    let bar = |people: u64| "█".repeat(usize::try_from(people * MAX_BAR_WIDTH / most).unwrap_or_default());
     let line = |(age, [men, women]): (&u32, &[u64; 2])| {
         let age = age_group(*age);
         format!("{:>12} {:>24} {age:^7} {:<24} {}\n", grouped(*men), bar(*men), bar(*women), grouped(*women))
@@ -275,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_have_three_forms() {
+    fn statistics_are_formatted_as_table_csv_and_json() {
         let by = [StatisticsGroup::Age, StatisticsGroup::Province];
         let figures = Figures {
             columns: Column::of(&by, false),
@@ -299,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn figure_without_groups_is_a_number() {
+    fn ungrouped_count_is_a_plain_number() {
         let figures = Figures { columns: Vec::new(), counts: vec![count(1230, None, 0)], ages_on: None };
         assert_eq!(figures.text(), "1,230");
     }

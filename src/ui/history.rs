@@ -1,12 +1,12 @@
-//! The changes of a record, with time and author. A change is told in words: the event that explains it, then
-//! what is new.
+//! Describes the history of a record in human-readable form. Each change has a time, an author, the event that explains it, and
+//! the values that changed:
 //!
 //! ```text
 //! move: permanent residence: Số 1, Bắc Giang (as before July 2025) → Số 12, Phường Hoàn Kiếm, Hà Nội. source: CT08 12/2026
 //! death: died on 2026-12-20
 //! ```
 //!
-//! The register keeps records and not events, so the event is recognised by its effect.
+//! The registry stores versions of records, not events, so the event is inferred from the difference between two versions.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -46,20 +46,21 @@ pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
     versions.iter().map(version).collect()
 }
 
-/// A version of a record in words.
+/// A human-readable description of one version of a record.
 pub struct Line {
     pub revision: u64,
-    /// When it was written, in milliseconds since 1970.
+    /// When it was written, in milliseconds since the Unix epoch.
     pub written_at_ms: u64,
     /// The agency that wrote it.
     pub agency: String,
-    /// The officer on whose behalf it did.
+    /// The officer on whose behalf the agency wrote it.
     pub officer: String,
     /// What changed, and by which event.
     pub change: String,
 }
 
-/// The versions in words, newest first. `before` is the predecessor of the last one. Names are those of relatives, by uid.
+/// Describes the versions, newest first. `before` is the predecessor of the oldest one, and `names` maps relatives' uids to
+/// names.
 pub fn lines(
     versions: &[PersonVersion],
     before: Option<&PersonVersion>,
@@ -69,7 +70,7 @@ pub fn lines(
     versions.iter().zip(earlier).map(|(version, earlier)| line(version, earlier, names)).collect()
 }
 
-/// The relatives whom the versions name: the uids of their records.
+/// Returns the uids of the relatives that the versions refer to.
 pub fn relatives(versions: &[PersonVersion]) -> BTreeSet<u64> {
     let people = versions.iter().filter_map(|version| version.person.as_ref());
     people.flat_map(|person| &person.relations).map(|relative| relative.person_uid).collect()
@@ -113,19 +114,19 @@ pub fn versions_text(versions: &[PersonVersion], before: Option<&PersonVersion>)
     table(&header, lines(versions, before, &HashMap::new()).into_iter().map(row).collect())
 }
 
-/// The doubts that were confirmed with a version.
+/// Returns the plausibility warnings that were confirmed when a version was written.
 fn confirmed(version: &PersonVersion) -> Vec<&str> {
     let by = version.written_by.iter();
     by.flat_map(RequestContext::confirmed).map(word).collect()
 }
 
-/// The change from a version's predecessor.
+/// Describes the change between two consecutive versions.
 fn change(earlier: &PersonVersion, later: &PersonVersion, names: &HashMap<u64, String>) -> String {
     let [earlier, later] = [earlier, later].map(|version| version.person.clone().unwrap_or_default());
     told(&earlier, &later, names)
 }
 
-/// The annulled event of a version, and the grounds.
+/// Describes the event that a version annuls, and the grounds for the annulment.
 fn annulment(annuls: &Annulment) -> String {
     let what = match annuls.kind() {
         AnnulledKind::Death => "the death",
@@ -142,7 +143,8 @@ fn annulment(annuls: &Annulment) -> String {
     }
 }
 
-/// The change from one version to the next; empty if nothing differs. Names are those of relatives, by uid.
+/// Describes the change between two states of a person, or returns an empty string if nothing differs. `names` maps relatives'
+/// uids to names.
 pub fn told(before: &Person, after: &Person, names: &HashMap<u64, String>) -> String {
     let events: Vec<&str> = events(before, after).into_iter().map(tr).collect();
     let (earlier, later) = (fields(before), fields(after));
@@ -164,7 +166,7 @@ pub fn told(before: &Person, after: &Person, names: &HashMap<u64, String>) -> St
     if source.is_empty() { told } else { format!("{told}. {}", fill("source: {}", &[&source])) }
 }
 
-/// The events that explain the difference.
+/// Infers the events that explain the difference.
 fn events(before: &Person, after: &Person) -> Vec<&'static str> {
     let status =
         |person: &Person| person.physical_status.as_ref().map(PhysicalStatus::kind).unwrap_or_default();
@@ -205,16 +207,16 @@ fn events(before: &Person, after: &Person) -> Vec<&'static str> {
     all.into_iter().filter_map(|(happened, name)| happened.then_some(name)).collect()
 }
 
-/// The fields of a record that tell what changed.
+/// Returns the fields that are compared between versions.
 fn fields(person: &Person) -> Map<String, Value> {
     let mut fields = json::fields(person);
-    // Every version has its own revision, and the source is told apart.
+    // The revision differs in every version, and the provenance is reported separately.
     fields.remove("record_revision");
     fields.remove("provenance");
     fields
 }
 
-/// What became of a person.
+/// Describes whether a person is alive, dead or missing, and since when.
 fn status(person: &Person) -> String {
     let status = person.physical_status.unwrap_or_default();
     let since = status.since.map(words::date);
@@ -227,7 +229,8 @@ fn status(person: &Person) -> String {
     }
 }
 
-/// The values of a field before and after; of a list what is new and what is gone; of a name its parts.
+/// Describes the change of one field: the added and removed items of a list, the changed parts of a name, or otherwise the old
+/// and the new value.
 fn difference(
     field: &str,
     before: Option<&Value>,
@@ -259,7 +262,7 @@ fn difference(
     }
 }
 
-/// An item of a list. A relative is told by name.
+/// Describes a list item by filling in the template `text`. A relative is shown by name.
 fn item(text: &str, field: &str, value: &Value, names: &HashMap<u64, String>) -> String {
     let kind = value.get("kind").filter(|_| field == "relations").map(|kind| words::line("kind", kind));
     let uid = value.get("person_uid").and_then(Value::as_u64);
@@ -362,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn clerks_read_what_happened_and_no_paths() {
+    fn changes_are_described_without_field_paths() {
         let name = |given: &str| Some(PersonName { given: given.into(), ..PersonName::default() });
         let before = Person { birth_name: name("Thúy"), ..Person::default() };
         let corrected = Person { birth_name: name("Thùy"), ..Person::default() };

@@ -1,7 +1,8 @@
-//! What the command line and the console share: the message catalogs, terminal output, exit codes, connection options, and
-//! records, policies, accesses and cluster states in words.
+//! Presentation code that the command line and the console share: message catalogs, terminal output, exit codes, connection
+//! options, and human-readable descriptions of records, policies, accesses and cluster status.
 //!
-//! This crate reaches a cluster only through the client. It must not know a node's internals, file imports or any subcommand.
+//! This crate reaches a cluster only through the client. It must not depend on a node's internals, file imports or any
+//! subcommand.
 
 pub mod answer;
 pub mod audit;

@@ -1,4 +1,4 @@
-//! Standard output: text, or one JSON value (`--json`).
+//! Writes a command's result to standard output, as text or as one JSON value (`--json`), and formats tables and numbers.
 
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -18,7 +18,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// JSON, or text.
+    /// Selects JSON output if `json` is true, and text otherwise.
     pub fn new(json: bool) -> Self {
         Self { json }
     }
@@ -28,7 +28,8 @@ impl Output {
         self.json
     }
 
-    /// Prints a result: `json` with `--json`, otherwise `text`. The exit code is that of a command that ends with it.
+    /// Prints a result: `json` with `--json`, otherwise `text`. Returns the success exit code, so that a command can end with
+    /// this call.
     ///
     /// # Errors
     /// If standard output cannot be written, unless its reader has closed it.
@@ -41,8 +42,8 @@ impl Output {
         Ok(ExitCode::SUCCESS)
     }
 
-    /// The same with the metadata of an answer, which goes to standard error, so that the result can be piped without
-    /// it.
+    /// Like [`Output::result`], but in text mode also prints the response metadata `about`. The metadata goes to standard error,
+    /// so that the result can be piped without it.
     ///
     /// # Errors
     /// As [`Output::result`].
@@ -60,7 +61,7 @@ impl Output {
         Ok(ExitCode::SUCCESS)
     }
 
-    /// Prints a remark, but not with `--json`.
+    /// Prints an informational line, except with `--json`.
     ///
     /// # Errors
     /// As [`Output::result`].
@@ -69,29 +70,29 @@ impl Output {
     }
 }
 
-/// The exit code of a yes/no question: 1 for no.
+/// Returns the exit code for a yes/no question: 0 for yes, 1 for no.
 pub fn yes_or_no(yes: bool) -> ExitCode {
     ExitCode::from(u8::from(!yes))
 }
 
-/// The style of a progress bar, which shows itself on a terminal only.
+/// Creates a progress bar style. Progress bars are shown only on a terminal.
 pub fn bar_style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).expect("the template is well-formed")
 }
 
-/// The answer to a question on the terminal; `None` without a terminal.
+/// Prompts the user and returns the reply, or `None` if standard input is not a terminal.
 pub fn asked(question: &str) -> Option<String> {
     if !io::stdin().is_terminal() {
         return None;
     }
     eprint!("{question}");
     let mut answer = String::new();
-    // What cannot be read confirms nothing.
+    // A read error leaves the reply empty, which confirms nothing.
     let _ = io::stdin().read_line(&mut answer);
     Some(answer.trim().to_owned())
 }
 
-/// Joins texts of one or more lines, without the empty ones.
+/// Joins blocks of text with newlines, skipping empty ones.
 pub fn paragraphs(texts: &[String]) -> String {
     let texts = texts.iter().map(|text| text.trim_end()).filter(|text| !text.is_empty());
     texts.collect::<Vec<_>>().join("\n")
@@ -105,7 +106,8 @@ pub fn line(text: impl Display) -> Result<(), Failure> {
     is_read(writeln!(io::stdout().lock(), "{text}")).map(drop)
 }
 
-/// Whether the output still has a reader. A closed pipe, as in `| head`, is not a failure.
+/// Interprets the result of a write to the output. Returns false if the reader has closed the pipe, as `| head` does, which is
+/// not a failure.
 ///
 /// # Errors
 /// If writing failed for another reason.
@@ -117,23 +119,23 @@ pub fn is_read(written: io::Result<()>) -> Result<bool, Failure> {
     }
 }
 
-/// The mark by which spreadsheets recognise CSV in UTF-8.
+/// The byte order mark by which spreadsheets recognize a CSV file as UTF-8.
 pub const UTF_8: &str = "\u{feff}";
 
-/// The first characters of a formula.
-const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
+/// The characters that make a spreadsheet treat a cell as a formula if they come first.
+const FORMULA_PREFIXES: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
-/// A text for a cell of CSV, which no spreadsheet takes for a formula.
+/// Escapes a CSV cell so that spreadsheets do not interpret it as a formula.
 pub fn no_formula(text: &str) -> Cow<'_, str> {
-    if text.starts_with(FORMULA) { format!("'{text}").into() } else { text.into() }
+    if text.starts_with(FORMULA_PREFIXES) { format!("'{text}").into() } else { text.into() }
 }
 
-/// A table with a header and without lines. Long cells wrap between words on a terminal.
+/// Formats a table with a header and no borders. On a terminal, long cells wrap between words.
 pub fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
-    arranged(header, rows, terminal_width()).trim_fmt()
+    build_table(header, rows, terminal_width()).trim_fmt()
 }
 
-fn arranged(header: &[&str], rows: Vec<Vec<String>>, width: Option<u16>) -> Table {
+fn build_table(header: &[&str], rows: Vec<Vec<String>>, width: Option<u16>) -> Table {
     let mut table = Table::new();
     let header = header.iter().map(|name| tr(name));
     table.load_style(presets::NOTHING).set_header(header).add_rows(rows);
@@ -155,17 +157,17 @@ fn longest_word(table: &Table, column: usize) -> u16 {
     u16::try_from(words.flatten().max().unwrap_or(0)).unwrap_or(u16::MAX)
 }
 
-/// The same without wrapping: if the terminal is too narrow, columns are omitted, those with the highest number first.
-/// Columns with 0 always stay.
+/// Like [`table`], but drops columns instead of wrapping if the terminal is too narrow. Each header has a rank: the highest ranks
+/// are dropped first, and rank 0 is never dropped.
 pub fn table_that_fits(header: &[(&str, u8)], rows: Vec<Vec<String>>) -> String {
-    fitted(header, rows, terminal_width())
+    drop_columns_to_fit(header, rows, terminal_width())
 }
 
-fn fitted(header: &[(&str, u8)], mut rows: Vec<Vec<String>>, width: Option<u16>) -> String {
+fn drop_columns_to_fit(header: &[(&str, u8)], mut rows: Vec<Vec<String>>, width: Option<u16>) -> String {
     let mut header = header.to_vec();
     loop {
         let names: Vec<&str> = header.iter().map(|(name, _)| *name).collect();
-        let text = arranged(&names, rows.clone(), None).trim_fmt();
+        let text = build_table(&names, rows.clone(), None).trim_fmt();
         let widest = text.lines().map(|line| line.chars().count()).max().unwrap_or(0);
         let least_needed = header.iter().enumerate().max_by_key(|(_, (_, rank))| *rank);
         match (width, least_needed) {
@@ -185,10 +187,10 @@ fn terminal_width() -> Option<u16> {
 
 /// Wraps a line at the width of the terminal.
 pub fn folded(line: &str) -> String {
-    terminal_width().map_or_else(|| line.to_owned(), |width| folded_at(line, width.into()))
+    terminal_width().map_or_else(|| line.to_owned(), |width| wrap_at(line, width.into()))
 }
 
-fn folded_at(line: &str, width: usize) -> String {
+fn wrap_at(line: &str, width: usize) -> String {
     let (mut text, mut column) = (String::with_capacity(line.len()), 0);
     for word in line.split(' ') {
         let length = word.chars().count();
@@ -239,7 +241,7 @@ pub fn signed(difference: i64) -> String {
     format!("{sign}{}", grouped(difference.unsigned_abs()))
 }
 
-/// A word of a command that readers copy, quoted for a shell if necessary.
+/// Quotes a word for the shell if necessary, for use in commands that users copy.
 pub fn shell_word(word: &str) -> String {
     // `try_quote` fails for NUL characters only, which no command line can contain.
     shlex::try_quote(&word.replace('\0', "")).map(Into::into).unwrap_or_default()
@@ -268,9 +270,9 @@ mod tests {
     #[test]
     fn lines_wrap_between_words() {
         let line = "central-3 does not answer: start it again";
-        assert_eq!(folded_at(line, 80), line);
-        assert_eq!(folded_at(line, 20), "central-3 does not\nanswer: start it\nagain");
-        assert_eq!(folded_at("a-word-that-is-longer than", 5), "a-word-that-is-longer\nthan");
+        assert_eq!(wrap_at(line, 80), line);
+        assert_eq!(wrap_at(line, 20), "central-3 does not\nanswer: start it\nagain");
+        assert_eq!(wrap_at("a-word-that-is-longer than", 5), "a-word-that-is-longer\nthan");
     }
 
     #[test]
@@ -279,13 +281,13 @@ mod tests {
         let rows = || vec![row.map(str::to_owned).to_vec()];
         let header = ["node", "name", "state", "address"];
         for width in [20, 40, 60, 80] {
-            let text = arranged(&header, rows(), Some(width)).trim_fmt();
+            let text = build_table(&header, rows(), Some(width)).trim_fmt();
             for word in row.iter().flat_map(|cell| cell.split(' ')) {
                 assert!(text.contains(word), "{word} is broken at {width}:\n{text}");
             }
         }
         let ranked = [("node", 0), ("name", 0), ("state", 1), ("address", 2)];
-        let shown = |width| fitted(&ranked, rows(), width);
+        let shown = |width| drop_columns_to_fit(&ranked, rows(), width);
         assert!(shown(None).contains("7001") && shown(Some(80)).contains("7001"));
         assert!(!shown(Some(40)).contains("7001") && shown(Some(40)).contains("out of service"));
         assert!(shown(Some(5)).contains("central-1") && !shown(Some(5)).contains("service"));

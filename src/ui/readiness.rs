@@ -1,4 +1,4 @@
-//! Waits for single nodes while a cluster is formed.
+//! Helpers that poll individual nodes while a cluster is being bootstrapped.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use tokio::time::{Instant, sleep};
 use crate::Failure;
 
 /// Interval between checks of the nodes' progress.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Asks until there is an answer; `None` if there is none within `limit`.
+/// Calls `ask` until it returns a value. Returns `None` if `limit` elapses first.
 ///
 /// # Errors
-/// Those of a question.
+/// The first error that `ask` returns.
 pub async fn poll<T>(
     limit: Duration,
     ask: impl AsyncFn() -> Result<Option<T>, Failure>,
@@ -22,13 +22,13 @@ pub async fn poll<T>(
     let deadline = Instant::now() + limit;
     loop {
         match ask().await? {
-            None if Instant::now() < deadline => sleep(POLL).await,
+            None if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
             answer => return Ok(answer),
         }
     }
 }
 
-/// A client of a single node, with these certificates.
+/// Creates a client for a single node, with these certificates.
 ///
 /// # Errors
 /// When the address is not `host:port`.
@@ -67,11 +67,11 @@ pub async fn add(cluster: &Client, peer_address: &str, limit: Duration) -> Resul
     loop {
         match cluster.add_node(peer_address.to_owned()).await {
             Ok(member) => return Ok(member),
-            // Repeating the request completes one that was interrupted.
+            // A retry completes a request that was interrupted.
             Err(error)
                 if Instant::now() < deadline && (error.is_unknown() || error.retry_after().is_some()) =>
             {
-                sleep(POLL).await;
+                sleep(POLL_INTERVAL).await;
             }
             Err(error) => return Err(error.into()),
         }
@@ -81,7 +81,7 @@ pub async fn add(cluster: &Client, peer_address: &str, limit: Duration) -> Resul
 /// Waits until the node serves linearizable reads, confirmed by a leader.
 ///
 /// # Errors
-/// If it does not within `limit`.
+/// If the node is not ready within `limit`.
 pub async fn ready(node: &Client, limit: Duration) -> Result<NodeStatus, Failure> {
     let is_confirmed = |status: &NodeStatus| status.leader_id != 0 && status.staleness_bound_ms != u32::MAX;
     let status = poll(limit, async || Ok(Some(local_status(node).await?).filter(is_confirmed))).await?;

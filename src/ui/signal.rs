@@ -1,13 +1,13 @@
-//! The signals that stop a long-running command.
+//! Handles the signals that stop a long-running command.
 
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Failure;
 
-/// Waits for the first SIGINT or SIGTERM. From then on a second one ends the process at once.
+/// Waits for the first SIGINT or SIGTERM. After that, a second signal terminates the process immediately.
 ///
 /// # Errors
-/// If the process cannot listen to signals.
+/// If the signal handlers cannot be installed.
 pub async fn stop_signal() -> Result<(), Failure> {
     let failed = |e| Failure::Fault(format!("cannot listen to signals: {e}"));
     let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;

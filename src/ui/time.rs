@@ -1,5 +1,6 @@
-//! Times on the command line: Vietnamese local time in input and text, UTC in JSON. Texts have the usual form of the language:
-//! 31/01/2026 10:00:00 in Vietnamese, 2026-01-31 10:00:00 in English.
+//! Parses and formats times. Input and text output use the local time of Viet Nam, and JSON uses UTC.
+//!
+//! Text output follows the convention of the language: 31/01/2026 10:00:00 in Vietnamese, and 2026-01-31 10:00:00 in English.
 
 use dancu_domain::date::day_in_viet_nam;
 use dancu_proto::registry::PartialDate;
@@ -15,18 +16,18 @@ const VIET_NAM: Offset = Offset::constant(7);
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The heading of a column with times.
+/// The header of a column that contains times.
 pub const TIME: &str = "time (UTC+7)";
 
-/// Parses an instant, in milliseconds since 1970; a date alone means the start of that day.
+/// Parses a point in time into milliseconds since the Unix epoch. A date without a time means the start of that day.
 ///
 /// # Errors
-/// The expected format.
+/// If the format is invalid, or the time is before 1970.
 pub fn since(text: &str) -> Result<u64, String> {
     instant(text, Span::new())
 }
 
-/// The same for the end of a period: a date alone means the end of that day, so that the day is included.
+/// Like [`since`], but for the end of a period. A date without a time means the end of that day, so that the day is included.
 ///
 /// # Errors
 /// As [`since`].
@@ -51,36 +52,36 @@ pub fn today() -> PartialDate {
     day_in_viet_nam(now_ms())
 }
 
-/// An instant as text, to the second.
+/// Formats a timestamp as local time, to the second.
 pub fn local(ms: u64) -> String {
-    shown(ms, if is_vietnamese() { "%d/%m/%Y %H:%M:%S" } else { "%Y-%m-%d %H:%M:%S" })
+    format_local(ms, if is_vietnamese() { "%d/%m/%Y %H:%M:%S" } else { "%Y-%m-%d %H:%M:%S" })
 }
 
-/// The date of an instant in Viet Nam.
+/// Formats the local date of a timestamp.
 pub fn local_date(ms: u64) -> String {
-    shown(ms, if is_vietnamese() { "%d/%m/%Y" } else { "%Y-%m-%d" })
+    format_local(ms, if is_vietnamese() { "%d/%m/%Y" } else { "%Y-%m-%d" })
 }
 
-/// The month of an instant in English: December 2026.
+/// Formats the month of a timestamp in English, for example December 2026.
 pub fn month(ms: u64) -> String {
-    shown(ms, "%B %Y")
+    format_local(ms, "%B %Y")
 }
 
-fn shown(ms: u64, format: &str) -> String {
+fn format_local(ms: u64, format: &str) -> String {
     timestamp(ms).map(|time| VIET_NAM.to_datetime(time).strftime(format).to_string()).unwrap_or_default()
 }
 
-/// An instant as JSON.
+/// Formats a timestamp in UTC, for JSON.
 pub fn utc(ms: u64) -> String {
     timestamp(ms).map(|time| time.to_string()).unwrap_or_default()
 }
 
-/// The number of an instant's day in Viet Nam; 1970-01-01 is day 0.
+/// Returns the day number of a timestamp in local time. 1970-01-01 is day 0.
 pub fn day(ms: u64) -> u64 {
     ms.saturating_add(DAY_MS * 7 / 24) / DAY_MS
 }
 
-/// The date of a day, as commands take it.
+/// Formats a day number as a date that commands accept.
 pub fn date(day: u64) -> String {
     utc(day.saturating_mul(DAY_MS)).chars().take("2026-01-31".len()).collect()
 }
@@ -95,7 +96,7 @@ fn timestamp(ms: u64) -> Option<Timestamp> {
     Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()
 }
 
-/// The age of an event, in its largest unit.
+/// Formats how long ago `at_ms` was, in the largest unit that gives a value of at least 2.
 pub fn ago(at_ms: u64, now_ms: u64) -> String {
     let seconds = now_ms.saturating_sub(at_ms) / 1000;
     let units = [("{} days ago", 86_400), ("{} hours ago", 3600), ("{} minutes ago", 60)];

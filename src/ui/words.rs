@@ -1,6 +1,7 @@
-//! The values of a record in words, in the language of the reader: names instead of codes, and one form of dates for each language.
+//! Formats the values of a record for people, in the user's language. Codes are replaced with names, and dates follow the
+//! convention of the language.
 //!
-//! They take the JSON form of a record, whose field names say what a value means.
+//! The functions work on the JSON form of a record, and use the field name to decide what a value means.
 
 use dancu_domain::matching::ethnicity_name;
 use dancu_domain::units::{self, Unit};
@@ -12,20 +13,20 @@ use crate::difference;
 use crate::json::{Kind, Words, kind_of, named, word};
 use crate::language::{fill, is_vietnamese, tr};
 
-/// Fields besides dates that need their name before the value when several values share a line.
-const NAMED: [&str; 4] = ["level", "credential_class", "person_uid", "lock_reason"];
+/// Fields, other than dates, that are prefixed with their name when several values share a line.
+const LABELED_FIELDS: [&str; 4] = ["level", "credential_class", "person_uid", "lock_reason"];
 
-/// Where a paper was copied from, which tells a reader nothing about it.
-const OF_COPIES: [&str; 2] = ["source_system", "source_revision"];
+/// Fields that record where a credential was copied from. They are not displayed, because they say nothing about the credential.
+const SOURCE_FIELDS: [&str; 2] = ["source_system", "source_revision"];
 
-/// The systems from which records come.
+/// The source systems of records, with their descriptions.
 const SYSTEMS: [(&str, &str); 3] = [
     ("residence", "data of residence"),
     ("civil-status", "data of civil status"),
     ("gplx", "data of driving licences"),
 ];
 
-/// Ministries by the first part of their codes (QCVN 102:2016/BTTTT), as far as they still have these names.
+/// Ministries by the first part of their agency code (QCVN 102:2016/BTTTT). Only those that still have these names are listed.
 const MINISTRIES: [(&str, &str); 11] = [
     ("G01", "Bộ Công an"),
     ("G02", "Bộ Công Thương"),
@@ -41,19 +42,19 @@ const MINISTRIES: [(&str, &str); 11] = [
 ];
 
 /// Fields that come first in a line, in this order.
-const FIRST: [&str; 10] =
+const LEADING_FIELDS: [&str; 10] =
     ["type", "kind", "family", "middle", "given", "number", "name", "address", "document", "agency"];
 
 pub fn name(field: &str) -> String {
     tr(&field.replace('_', " ")).to_owned()
 }
 
-/// The value of an enum for people who read no API; empty if unspecified.
+/// Formats an enum value for readers who do not know the API. Returns an empty string if the value is unspecified.
 pub fn in_words(value: impl Words) -> String {
     name(word(value))
 }
 
-/// A date as readers of the language write it: 31/01/2026 in Vietnamese, 2026-01-31 in English.
+/// Formats a date for the current language: 31/01/2026 in Vietnamese, 2026-01-31 in English.
 pub fn date(date: PartialDate) -> String {
     match date {
         date if !is_vietnamese() => date.to_string(),
@@ -73,7 +74,7 @@ pub fn line(field: &str, value: &Value) -> String {
         }
         Value::Array(items) => items.iter().map(|item| line(field, item)).collect::<Vec<_>>().join("; "),
         Value::String(group) if field == "blood_type" && group.len() <= 2 => group.to_uppercase(),
-        // All others may be text of people, which is never translated.
+        // Translate only enum values. Other strings may be user input, which is never translated.
         Value::String(text) if kind_of(field) == Some(Kind::Word) => name(text),
         Value::String(text) if is_date(field) => text.parse().map_or_else(|_| text.clone(), date),
         Value::String(code) if field == "ethnicity" => ethnicity_name(code).unwrap_or(code).to_owned(),
@@ -94,20 +95,21 @@ fn is_date(field: &str) -> bool {
     kind_of(field) == Some(Kind::Date)
 }
 
-/// The province of a place code, the first three digits of a personal id. Other codes are countries.
+/// Formats a place code (the first three digits of a personal id) with the name of its province. Country codes are left
+/// unchanged.
 fn province(code: &str) -> String {
     let province = code.strip_prefix('0').and_then(|code| units::find(UnitEdition::V63, code));
     province.map_or_else(|| code.to_owned(), |province| format!("{} ({code})", province.name))
 }
 
-/// An agency by its code, such as G15 or G01.00070: its ministry, if that has the code.
+/// Returns the ministry for an agency code such as G15 or G01.00070, or the code itself if the ministry is unknown.
 fn agency(code: &str) -> String {
     let ministry = code.split('.').next().unwrap_or_default();
     let known = MINISTRIES.iter().find(|(known, _)| *known == ministry);
     known.map_or(code, |(_, name)| name).to_owned()
 }
 
-/// A paper by its kind and number, and everything else about it.
+/// Formats a credential as two strings: its type and number, and its remaining details.
 pub fn paper(paper: &Value) -> (String, String) {
     let of = |is_wanted: fn(&str) -> bool| {
         let parts = paper.as_object().into_iter().flatten().filter(|(field, _)| is_wanted(field));
@@ -117,32 +119,34 @@ pub fn paper(paper: &Value) -> (String, String) {
         )
     };
     let is_name = |field: &str| matches!(field, "type" | "number");
-    (of(is_name), of(|field| !matches!(field, "type" | "number") && !OF_COPIES.contains(&field)))
+    (of(is_name), of(|field| !matches!(field, "type" | "number") && !SOURCE_FIELDS.contains(&field)))
 }
 
-/// A value behind its name, if it would not be understood without.
+/// Formats a value, prefixed with the field name if it would be unclear on its own.
 fn part_of_line(field: &str, part: &Value) -> String {
     let value = line(field, part);
-    if is_date(field) || NAMED.contains(&field) { format!("{} {value}", name(field)) } else { value }
+    if is_date(field) || LABELED_FIELDS.contains(&field) { format!("{} {value}", name(field)) } else { value }
 }
 
 fn in_order(parts: &Map<String, Value>) -> Vec<(&str, &Value)> {
     let mut parts: Vec<_> = parts.iter().map(|(field, part)| (field.as_str(), part)).collect();
-    parts.sort_by_key(|(field, _)| FIRST.iter().position(|first| first == field).unwrap_or(FIRST.len()));
+    parts.sort_by_key(|(field, _)| {
+        LEADING_FIELDS.iter().position(|first| first == field).unwrap_or(LEADING_FIELDS.len())
+    });
     parts
 }
 
-/// Whether these are the parts of an address.
+/// Whether an object is an address.
 fn is_place(parts: &Map<String, Value>) -> bool {
     ["unit_code", "detail", "country"].iter().any(|field| parts.contains_key(*field))
 }
 
-/// An address in words.
+/// Formats an address.
 fn place(parts: &Map<String, Value>) -> String {
     let text = |field: &str| parts.get(field).and_then(Value::as_str).unwrap_or_default();
     let edition = if text("unit_edition") == "v63" { UnitEdition::V63 } else { UnitEdition::V34 };
     let code = text("unit_code");
-    let unit = units::find(edition, code).map_or_else(|| code.to_owned(), called);
+    let unit = units::find(edition, code).map_or_else(|| code.to_owned(), unit_name);
     [text("detail"), &unit, text("country")]
         .into_iter()
         .filter(|part| !part.is_empty())
@@ -150,15 +154,15 @@ fn place(parts: &Map<String, Value>) -> String {
         .join(", ")
 }
 
-/// A unit with its province, without codes.
-fn called(unit: &Unit) -> String {
+/// Formats an administrative unit with its province, without codes.
+fn unit_name(unit: &Unit) -> String {
     let province = if unit.code.len() == 2 { "" } else { unit.province_name };
     let name =
         [unit.name, province].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
     if unit.edition == UnitEdition::V63 { fill("{} (as before July 2025)", &[&name]) } else { name }
 }
 
-/// The unit of an address in words, for tables; the country for one abroad.
+/// Formats the administrative unit of an address for tables, or the country if the address is abroad.
 pub fn unit(address: &Address) -> String {
     match units::find(address.unit_edition(), &address.unit_code) {
         Some(unit) => described(unit),
@@ -167,19 +171,19 @@ pub fn unit(address: &Address) -> String {
     }
 }
 
-/// The code and the edition in a text such as 00070@v34.
+/// Parses a unit code with its edition, such as `00070@v34`.
 pub fn code_and_edition(text: &str) -> Option<(&str, UnitEdition)> {
     let (code, edition) = text.split_once('@')?;
     Some((code, named(edition)?))
 }
 
-/// A unit with its code and its province.
+/// Formats an administrative unit with its province and its code.
 pub fn described(unit: &Unit) -> String {
     let province = if unit.code.len() == 2 { String::new() } else { format!(", {}", unit.province_name) };
     format!("{}{province} ({}@{})", unit.name, unit.code, word(unit.edition))
 }
 
-/// A doubt as a sentence.
+/// Formats a plausibility warning as a sentence.
 pub fn doubt(doubt: Doubt) -> String {
     let mut letters = tr(doubt_text(doubt)).chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
@@ -198,7 +202,7 @@ mod tests {
     use super::*;
     use crate::language::{Language, within};
 
-    /// The names of all fields in a person, with those in its parts; of each message apart.
+    /// Returns the field names of `Person` and of every message nested in it, grouped by message.
     fn fields() -> Vec<(String, Vec<String>)> {
         let set = FileDescriptorSet::decode(DESCRIPTORS).unwrap();
         let messages: Vec<_> = set.file.iter().flat_map(|file| &file.message_type).collect();
@@ -234,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn every_word_of_a_person_is_translated() {
+    fn every_enum_value_of_a_person_is_translated() {
         let set = FileDescriptorSet::decode(DESCRIPTORS).unwrap();
         let words = [
             "Gender",
@@ -314,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn paper_has_a_name_and_no_codes_of_systems() {
+    fn credential_is_shown_without_source_fields() {
         let licence = json!({ "type": "driving_licence", "number": "79", "credential_class": "B", "issuing_authority": "Sở Xây dựng",
             "source_system": "gplx", "source_revision": "7", "status": "valid" });
         let told = within(Language::Vi, || paper(&licence));

@@ -1,4 +1,4 @@
-//! The audit trail in words and as JSON, for `dancu audit` and the console.
+//! Formats the audit trail as text and as JSON, for `dancu audit` and the console.
 
 pub mod usage;
 pub mod words;
@@ -10,7 +10,7 @@ use dancu_proto::registry::{AccessRecord, ErrorReason, LogCoverage};
 use crate::language::{fill, tr};
 use crate::time;
 
-/// The nodes of which not all records were searched.
+/// Returns a message for each node whose audit log was not searched completely.
 pub fn gaps(coverage: &[LogCoverage]) -> Vec<String> {
     let behind = coverage.iter().filter(|of| of.held < of.known || of.asked_at_ms == 0);
     let remark = |of: &LogCoverage| {
@@ -24,7 +24,7 @@ pub fn gaps(coverage: &[LogCoverage]) -> Vec<String> {
     behind.map(remark).collect()
 }
 
-/// The reason why an access was refused; empty if it was answered.
+/// Returns the reason why an access was rejected, or an empty string if it succeeded.
 pub fn reason(record: &AccessRecord) -> &'static str {
     match record.reason() {
         ErrorReason::Unspecified => "",

@@ -1,4 +1,4 @@
-//! Counts of accesses by caller, procedure, method and day.
+//! Counts the accesses in the audit trail by caller, procedure, method and day.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,33 +14,33 @@ use crate::json::joined;
 use crate::output::{grouped, table};
 use crate::time;
 
-/// The most accesses in one request.
-const PAGE: u32 = 500;
+/// Maximum number of accesses per request.
+const PAGE_SIZE: u32 = 500;
 
-/// Rows of the table. Procedures are text of callers, so their number has no other limit.
+/// Maximum number of rows in the table. Callers supply procedure codes as free text, so nothing else bounds the number.
 pub const MOST: usize = 10_000;
 
-/// Who used which method in which procedure.
+/// The key by which accesses are grouped: caller, procedure and method.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Use {
     /// The agency by name and id, or another caller.
     pub caller: String,
     /// The code of the procedure.
     pub procedure: String,
-    /// The method: "Verification/Verify".
+    /// The gRPC method, for example `Verification/Verify`.
     pub method: String,
 }
 
-/// Numbers of accesses.
+/// Access counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
-    /// All of them.
+    /// All calls.
     pub calls: u64,
-    /// Those that were refused.
+    /// Calls that were rejected.
     pub refused: u64,
     /// Claims that did not match.
     pub mismatches: u64,
-    /// People concerned, each time.
+    /// People accessed. A person is counted once for each access.
     pub people: u64,
 }
 
@@ -54,7 +54,7 @@ impl Counts {
     }
 }
 
-/// The accesses of a period, counted.
+/// The access counts for a period.
 #[derive(Default)]
 pub struct Uses {
     /// By caller, procedure and method.
@@ -68,29 +68,29 @@ pub struct Uses {
 }
 
 impl Uses {
-    /// Counts the accesses of a request, newest first and page by page. It ends early after `patience`, or when there are too many
-    /// different uses.
+    /// Counts the accesses that match a query, newest first and page by page. Stops early when `timeout` elapses or the table is
+    /// full.
     ///
     /// # Errors
     /// As [`Client::query_accesses`].
     pub async fn count(
         client: &Client,
         names: &Names,
-        mut asked: QueryAccessesRequest,
-        patience: Duration,
+        mut query: QueryAccessesRequest,
+        timeout: Duration,
     ) -> Result<Self, ClientError> {
-        asked.limit = PAGE;
-        let (end, mut uses, mut oldest_ms) = (Instant::now() + patience, Self::default(), 0);
+        query.limit = PAGE_SIZE;
+        let (end, mut uses, mut oldest_ms) = (Instant::now() + timeout, Self::default(), 0);
         loop {
-            let Ok(answer) = timeout_at(end, client.query_accesses(asked.clone())).await else { break };
+            let Ok(answer) = timeout_at(end, client.query_accesses(query.clone())).await else { break };
             let answer = answer?;
             uses.coverage = answer.coverage;
             for access in &answer.accesses {
                 uses.add(access, names);
                 oldest_ms = access.time_ms;
             }
-            asked.page = answer.next_page;
-            if asked.page.is_empty() {
+            query.page = answer.next_page;
+            if query.page.is_empty() {
                 return Ok(uses);
             }
             if uses.is_full() {
@@ -109,7 +109,7 @@ impl Uses {
         self.by_day.entry(time::day(access.time_ms)).or_default().add(access);
     }
 
-    /// Whether the table has no room for further uses.
+    /// Whether the table has exceeded [`MOST`] rows.
     pub fn is_full(&self) -> bool {
         self.by_use.len() > MOST
     }

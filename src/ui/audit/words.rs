@@ -1,4 +1,5 @@
-//! Accesses in words, for tables of the command line and for the console: who, what for, and what was seen.
+//! Describes audit records in human-readable form, for the command line and the console: who accessed what, and for which
+//! purpose.
 
 use std::collections::BTreeMap;
 
@@ -21,23 +22,23 @@ pub struct Names {
 }
 
 impl Names {
-    /// All names that the register has.
+    /// Collects all names that the registry has.
     pub fn of(known: &ReadPoliciesResponse) -> Self {
         let agencies = known.agencies.iter().map(|agency| (agency.agency_id.clone(), agency.name.clone()));
         Self { agencies: agencies.collect(), procedures: purposes(known.procedures.iter().cloned()) }
     }
 
-    /// Only the procedures that every register has, for a caller who may not read the others. Agencies are then shown by their ids.
+    /// Contains only the built-in procedures, for callers who may not read the policies. Agencies are then shown by their ids.
     pub fn built_in() -> Self {
         Self { procedures: purposes(access::procedures()), ..Self::default() }
     }
 
-    /// The names that this client may read.
+    /// Fetches the names, or falls back to the built-in ones if the client cannot read the policies.
     pub async fn known_to(client: &Client) -> Self {
         client.read_policies().await.map_or_else(|_| Self::built_in(), |known| Self::of(&known))
     }
 
-    /// The names in disclosed accesses.
+    /// Collects the names that come with disclosed accesses.
     pub fn disclosed(accesses: &[DisclosedAccess]) -> Self {
         let mut names = Self::default();
         for of in accesses {
@@ -48,7 +49,7 @@ impl Names {
         names
     }
 
-    /// The caller of an access: an agency by name and id, any other caller by its certificate.
+    /// Describes the caller of an access: an agency by its name and id, and any other caller by its certificate subject.
     pub fn caller(&self, access: &AccessRecord, context: &RequestContext) -> String {
         let agency = agency_of(access, context);
         match self.agencies.get(agency) {
@@ -61,7 +62,7 @@ impl Names {
         }
     }
 
-    /// A procedure by its code and purpose.
+    /// Describes a procedure by its code and purpose.
     pub fn procedure(&self, code: &str) -> String {
         match self.procedures.get(code) {
             Some(purpose) if !code.is_empty() && !purpose.is_empty() => format!("{code} {}", tr(purpose)),
@@ -69,7 +70,7 @@ impl Names {
         }
     }
 
-    /// The agencies with a name, by id.
+    /// Returns the id and name of each agency, ordered by id.
     pub fn agencies(&self) -> impl Iterator<Item = (&str, &str)> {
         self.agencies.iter().map(|(id, name)| (id.as_str(), name.as_str()))
     }
@@ -87,21 +88,21 @@ pub fn agency_of<'a>(access: &'a AccessRecord, context: &'a RequestContext) -> &
     }
 }
 
-/// An access as the person concerned reads it.
+/// An access, described so that the person concerned can understand it.
 pub struct AccessInWords {
-    /// In Viet Nam.
+    /// The local time in Viet Nam.
     pub time: String,
     /// The agency, or another caller.
     pub who: String,
-    /// As the caller named it.
+    /// The purpose that the caller stated.
     pub purpose: String,
-    /// With the consent, if it is one.
+    /// The legal basis, with the consent id if there is one.
     pub basis: String,
-    /// With its purpose.
+    /// The code and the purpose of the procedure.
     pub procedure: String,
-    /// What the caller learned, or why it was refused.
+    /// What the caller learned, or why the call was rejected.
     pub what: String,
-    /// Until when the person must not learn of it.
+    /// If the access is withheld from the person, a note that says until when.
     pub withheld: Option<String>,
 }
 
@@ -123,7 +124,7 @@ impl AccessInWords {
     }
 }
 
-/// What a method shows of a person if its record names neither fields nor a result.
+/// Describes what a method reveals about a person. Used when the audit record lists neither fields nor a result.
 pub fn shown_by(method: &str) -> &str {
     match method {
         "PopulationRegistry/ReadPerson"
@@ -140,7 +141,7 @@ pub fn shown_by(method: &str) -> &str {
     }
 }
 
-/// The result of a method in one word, or the description of a change.
+/// Formats the result in an audit record: an enum name is converted to lower case, and a description of a change is kept.
 fn result(text: &str) -> String {
     let is_name = text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
     if is_name { text.to_lowercase().replace('_', " ") } else { text.to_owned() }
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn person_reads_names_instead_of_codes() {
+    fn disclosed_access_shows_names_instead_of_codes() {
         let of = |access| DisclosedAccess {
             access: Some(access),
             agency_name: "Ngân hàng Một".into(),

@@ -1,5 +1,6 @@
-//! Everything in a cluster that needs a person, the most urgent first, each with the commands that help. `diagnosis` has the most
-//! important problem alone, in one line.
+//! Lists every problem in a cluster that needs an operator's attention, most urgent first, each with the commands that fix it.
+//!
+//! In contrast, `diagnosis` reports only the most important problem, in one line.
 
 #[cfg(test)]
 mod tests;
@@ -13,19 +14,19 @@ use crate::cluster::certificates;
 use crate::language::{fill, tr};
 use crate::time::{local, local_date};
 
-/// A backup without a new entry for this long is interrupted. The alert rules have the same limit.
-const BACKUP_LATE_MS: u64 = 300_000;
+/// A backup counts as interrupted if nothing was archived for this long. The alert rules use the same threshold.
+const BACKUP_STALE_MS: u64 = 300_000;
 
-/// A certificate that ends within this time needs a person this week. The alert rules have the same limit.
+/// A certificate that expires within this time needs attention this week. The alert rules use the same threshold.
 const CERTIFICATE_SOON_MS: u64 = 21 * 86_400_000;
 
-/// Shows why a node is in trouble.
-const LOG: &str = "journalctl -u dancu@node -n 50";
+/// The command that shows the end of a node's log.
+const SHOW_LOG: &str = "journalctl -u dancu@node -n 50";
 
-/// How soon a person is needed.
+/// How soon an operator must act.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Urgency {
-    /// Calls fail, or will within hours.
+    /// Requests are failing, or will fail within hours.
     Now,
     /// It can wait until the next morning.
     Soon,
@@ -36,7 +37,7 @@ pub enum Urgency {
 /// Where commands are to be run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// On the machine of each node concerned.
+    /// On the machine of each affected node.
     Node,
     /// On the machine of the operator.
     Operator,
@@ -45,17 +46,17 @@ pub enum Place {
 /// A problem with its remedy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Advice {
-    /// How soon it is needed.
+    /// How soon an operator must act.
     pub urgency: Urgency,
-    /// Names of the nodes concerned; empty for the whole cluster.
+    /// Names of the affected nodes; empty if the problem affects the whole cluster.
     pub nodes: Vec<String>,
     /// The problem and its remedy.
     pub text: String,
-    /// The reason in a node's own words; may be empty.
+    /// The reason as the node reported it; may be empty.
     pub reason: String,
     /// Where the commands are to be run.
     pub place: Place,
-    /// The commands, one a line.
+    /// The commands, one per line.
     pub commands: String,
 }
 
@@ -74,26 +75,28 @@ impl Advice {
     }
 }
 
-/// Everything that needs a person at the time `now_ms`. The first node is the contacted one, as for [`Diagnosis::of`].
+/// Returns all problems that need attention at the time `now_ms`. The first node must be the contacted one, as for
+/// [`Diagnosis::of`].
 pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
-    // Without a majority no node is ready, and the voters that are down are named already.
-    let stands_still = Diagnosis::of(nodes).finding == Finding::NoWrites;
-    let is_told = |node: &NodeStatus| match trouble(node) {
-        Some(Trouble::NotReady) => stands_still,
-        Some(Trouble::Silent) => stands_still && node.voter && !is_electing(nodes),
+    // Without a quorum, no node is ready and the cluster-wide advice lists the voters that are down. Do not repeat either per
+    // node.
+    let no_writes = Diagnosis::of(nodes).finding == Finding::NoWrites;
+    let is_covered = |node: &NodeStatus| match trouble(node) {
+        Some(Trouble::NotReady) => no_writes,
+        Some(Trouble::Silent) => no_writes && node.voter && !is_electing(nodes),
         _ => false,
     };
-    let mut all: Vec<Advice> = of_cluster(nodes).into_iter().collect();
-    all.extend(nodes.iter().filter(|node| !is_told(node)).filter_map(of_node));
-    all.extend(nodes.iter().filter_map(|node| of_backup(node, now_ms)));
-    all.extend(nodes.iter().flat_map(|node| of_certificates(node, now_ms)));
-    all.extend(of_upgrade(nodes));
+    let mut all: Vec<Advice> = cluster_advice(nodes).into_iter().collect();
+    all.extend(nodes.iter().filter(|node| !is_covered(node)).filter_map(node_advice));
+    all.extend(nodes.iter().filter_map(|node| backup_advice(node, now_ms)));
+    all.extend(nodes.iter().flat_map(|node| certificate_advice(node, now_ms)));
+    all.extend(upgrade_advice(nodes));
     let mut all = grouped(all);
     all.sort_by_key(|advice| advice.urgency);
     all
 }
 
-/// One advice for all nodes with the same problem.
+/// Merges the advice for nodes that have the same problem.
 fn grouped(all: Vec<Advice>) -> Vec<Advice> {
     let mut groups: Vec<Advice> = Vec::new();
     for advice in all {
@@ -108,15 +111,15 @@ fn grouped(all: Vec<Advice>) -> Vec<Advice> {
     groups
 }
 
-/// A problem of the whole cluster.
-fn of_cluster(nodes: &[NodeStatus]) -> Option<Advice> {
+/// Returns the advice for a problem that affects the whole cluster, if any.
+fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
     let diagnosis = Diagnosis::of(nodes);
     let first = nodes.first();
     let (place, commands) = match diagnosis.finding {
         Finding::NoWrites if first.is_none_or(|asked| asked.removed) => {
             (Place::Operator, "dancu console -e HOST:PORT".to_owned())
         }
-        Finding::NoWrites if is_electing(nodes) => (Place::Node, LOG.to_owned()),
+        Finding::NoWrites if is_electing(nodes) => (Place::Node, SHOW_LOG.to_owned()),
         Finding::NoWrites => (Place::Node, "systemctl restart dancu@node".to_owned()),
         Finding::Waiting => {
             let peer =
@@ -132,8 +135,8 @@ fn of_cluster(nodes: &[NodeStatus]) -> Option<Advice> {
     Some(Advice::new(urgency, diagnosis.text, place, commands))
 }
 
-/// The problem of a node, worded so that it fits several nodes too.
-fn of_node(node: &NodeStatus) -> Option<Advice> {
+/// Returns the advice for a node's problem, if any. The text does not mention the node, so that it can be merged with others.
+fn node_advice(node: &NodeStatus) -> Option<Advice> {
     let soon = |text: &str, commands: String| Advice::new(Urgency::Soon, tr(text), Place::Node, commands);
     let advice = match trouble(node)? {
         Trouble::Silent => soon(
@@ -145,12 +148,12 @@ fn of_node(node: &NodeStatus) -> Option<Advice> {
             Urgency::Soon,
             tr("the data folder is lost: remove the node, and add it again as a new one"),
             Place::Operator,
-            added_again(node),
+            readd_commands(node),
         ),
-        Trouble::OutOfService => of_reason("out of service", &node.problem),
-        Trouble::NotReady => of_reason("not ready: only old data is served there", &node.not_ready),
+        Trouble::OutOfService => advice_from_reason("out of service", &node.problem),
+        Trouble::NotReady => advice_from_reason("not ready: only old data is served there", &node.not_ready),
         Trouble::DiskStalled | Trouble::Stalled => {
-            of_reason("stalled", node.stall.as_ref().map_or("", |stall| &stall.detail))
+            advice_from_reason("stalled", node.stall.as_ref().map_or("", |stall| &stall.detail))
         }
         Trouble::DiskFills(free) => Advice {
             urgency: if free < 5 { Urgency::Now } else { Urgency::Soon },
@@ -160,23 +163,26 @@ fn of_node(node: &NodeStatus) -> Option<Advice> {
             ),
             ..soon("", "du -xh --max-depth=3 / | sort -h | tail -n 20".to_owned())
         },
-        // See `of_backup`.
+        // Handled by `backup_advice`.
         Trouble::Backup => return None,
     };
     Some(advice.about(node))
 }
 
-/// A node says why it does not serve. Its text often has the command that helps.
-fn of_reason(text: &str, reason: &str) -> Advice {
+/// Builds the advice from the reason that a node reported. If the reason quotes `dancu` commands, they become the remedy.
+fn advice_from_reason(text: &str, reason: &str) -> Advice {
     let quoted: Vec<&str> =
         reason.split('`').skip(1).step_by(2).filter(|part| part.starts_with("dancu ")).collect();
-    let (place, commands) =
-        if quoted.is_empty() { (Place::Node, LOG.to_owned()) } else { (Place::Operator, quoted.join("\n")) };
+    let (place, commands) = if quoted.is_empty() {
+        (Place::Node, SHOW_LOG.to_owned())
+    } else {
+        (Place::Operator, quoted.join("\n"))
+    };
     Advice::new(Urgency::Soon, tr(text), place, commands).because(reason)
 }
 
-/// The commands that replace an emptied node by itself.
-fn added_again(node: &NodeStatus) -> String {
+/// Returns the commands that remove a wiped node and add it again as a new member.
+fn readd_commands(node: &NodeStatus) -> String {
     let member = node.member.clone().unwrap_or_default();
     let mut commands =
         format!("dancu cluster remove {}\ndancu cluster add {}", member.node_id, member.peer_address);
@@ -186,15 +192,15 @@ fn added_again(node: &NodeStatus) -> String {
     commands
 }
 
-fn of_backup(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
+fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
     let backup = node.backup.as_ref()?;
-    let advice = if now_ms.saturating_sub(backup.newest_ms) > BACKUP_LATE_MS {
+    let advice = if now_ms.saturating_sub(backup.newest_ms) > BACKUP_STALE_MS {
         let text = "nothing was written to the backup since {}: the log of the node says why";
-        Advice::new(Urgency::Now, fill(text, &[&local(backup.newest_ms)]), Place::Node, LOG)
+        Advice::new(Urgency::Now, fill(text, &[&local(backup.newest_ms)]), Place::Node, SHOW_LOG)
             .because(&backup.problem)
     } else if !backup.problem.is_empty() {
         let text = "the backup fails or is incomplete: if all disks failed now, changes would be lost";
-        Advice::new(Urgency::Soon, tr(text), Place::Node, LOG).because(&backup.problem)
+        Advice::new(Urgency::Soon, tr(text), Place::Node, SHOW_LOG).because(&backup.problem)
     } else if backup.gaps > 0 {
         let text = "the backup has a gap: some instants cannot be restored. Check the connection to it";
         let shown = "runuser -u dancu -- dancu backup status --config /etc/dancu/node.toml";
@@ -205,7 +211,7 @@ fn of_backup(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
     Some(advice.about(node))
 }
 
-fn of_certificates(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
+fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
     let about = move |(circle, what, ends): (Circle, Expiring, u64)| {
         let text = match (what, circle) {
             (Expiring::Certificate, Circle::Clients) => {
@@ -235,7 +241,7 @@ fn of_certificates(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advic
     certificates::due(node, now_ms).map(about)
 }
 
-fn of_upgrade(nodes: &[NodeStatus]) -> Option<Advice> {
+fn upgrade_advice(nodes: &[NodeStatus]) -> Option<Advice> {
     let upgrade = Upgrade::of(nodes)?;
     let advice = Advice::new(Urgency::Later, upgrade.remark()?, Place::Operator, "dancu cluster upgrade");
     let keepers: Vec<&str> = upgrade.waits_for.iter().map(|keeper| keeper.name.as_str()).collect();

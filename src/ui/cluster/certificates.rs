@@ -1,4 +1,4 @@
-//! The expiry of a node's certificates, read from its status.
+//! Reads the expiry times of a node's certificates from its status.
 
 use dancu_proto::cluster::{CertificateStatus, NodeStatus};
 use dancu_runtime::machine::now_ms;
@@ -23,7 +23,7 @@ pub fn notices(node: &NodeStatus) -> Vec<Notice> {
     ends(node).flat_map(|(circle, ends)| ends.notices(circle, now)).collect()
 }
 
-/// The same without words: what expires at which listener, and when, in milliseconds since 1970.
+/// Like [`notices`], but returns structured data: the listener, what expires, and when, in milliseconds since the Unix epoch.
 pub fn due(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = (Circle, Expiring, u64)> {
     let due = move |(circle, ends): (Circle, Ends)| {
         ends.due(now_ms / 1000).map(move |(what, ends)| (circle, what, ends * 1000))

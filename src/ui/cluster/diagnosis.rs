@@ -1,4 +1,4 @@
-//! Diagnoses a cluster from the states of its nodes: the most important problem in one line, with the remedy.
+//! Diagnoses a cluster from the status of its nodes, and reports the most important problem and its remedy in one line.
 //!
 //! | finding | writes | exit code of `dancu cluster status` |
 //! |---|---|---|
@@ -21,7 +21,7 @@ use crate::language::{fill, tr};
 pub enum Finding {
     /// No problem.
     Well,
-    /// The contacted node waits for a cluster.
+    /// The contacted node does not belong to a cluster yet.
     Waiting,
     /// There is a problem, but writes are possible.
     Trouble,
@@ -64,7 +64,7 @@ impl Diagnosis {
         }
     }
 
-    /// Diagnoses a cluster. The first node is the contacted one; the states of the others are as it sees them.
+    /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
     pub fn of(nodes: &[NodeStatus]) -> Self {
         let Some(asked) = nodes.first() else {
             return Self::new(Finding::NoWrites, tr("no node answers"));
@@ -77,23 +77,24 @@ impl Diagnosis {
             return Self::new(Finding::NoWrites, what);
         }
         let voters: Vec<_> = nodes.iter().filter(|node| node.voter).collect();
-        let (needed, taking_part) =
-            (voters.len() / 2 + 1, voters.iter().filter(|node| takes_part(node)).count());
-        let missing: Vec<_> = voters.iter().filter(|node| !takes_part(node)).map(|node| name(node)).collect();
-        if taking_part < needed {
+        let (needed, participating) =
+            (voters.len() / 2 + 1, voters.iter().filter(|node| is_participating(node)).count());
+        let missing: Vec<_> =
+            voters.iter().filter(|node| !is_participating(node)).map(|node| name(node)).collect();
+        if participating < needed {
             let what = fill(
                 "NO WRITES: {} of {} voters can be reached, {} are needed. Start {} again, or repair the network. If \
                  they are lost for good: `dancu recover look`",
-                &[&taking_part, &voters.len(), &needed, &missing.join(tr(" and "))],
+                &[&participating, &voters.len(), &needed, &missing.join(tr(" and "))],
             );
             return Self::new(Finding::NoWrites, what);
         }
         let stalled: Vec<_> = voters
             .iter()
-            .filter(|node| takes_part(node) && cannot_store(node))
+            .filter(|node| is_participating(node) && cannot_store(node))
             .map(|node| name(node))
             .collect();
-        let Some(spare) = (taking_part - stalled.len()).checked_sub(needed) else {
+        let Some(spare) = (participating - stalled.len()).checked_sub(needed) else {
             let what = fill(
                 "NO WRITES: the disk of {} is stalled, and the other voters are no majority",
                 &[&stalled.join(tr(" and "))],
@@ -127,7 +128,7 @@ fn waiting(node: &NodeStatus) -> Diagnosis {
     Diagnosis::new(Finding::Waiting, what)
 }
 
-/// A majority takes part: describes other problems.
+/// Diagnoses a cluster that has a quorum. `spare` is the number of further voters that it can lose.
 fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis {
     let troubled: Vec<_> = nodes.iter().filter_map(|node| Some((node, trouble(node)?))).collect();
     // Voters first, because writes depend on them.
@@ -139,10 +140,10 @@ fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis
     if troubled.len() > 1 {
         text += &fill(" (and {} more, see below)", &[&(troubled.len() - 1)]);
     }
-    // A leader may write nothing while two voters differ.
-    let leads_well =
+    // Do not promise that writes continue if the leader is not ready: it may reject writes while two voters have diverged.
+    let leader_is_ready =
         !nodes.iter().any(|node| node.state() == NodeState::Leader && !node.not_ready.is_empty());
-    if !missing.is_empty() && leads_well {
+    if !missing.is_empty() && leader_is_ready {
         text += &match spare {
             0 => tr(". Writes continue; one more voter lost stops all writes").to_owned(),
             spare => fill(". Writes continue; they survive the loss of {} more", &[&spare]),
@@ -154,26 +155,26 @@ fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis
 /// The problem of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trouble {
-    /// It does not answer.
+    /// The node does not respond.
     Silent,
-    /// It runs with an empty data folder.
+    /// The node runs with an empty data directory.
     Emptied,
-    /// It has left service.
+    /// The node has stopped serving.
     OutOfService,
-    /// It answers no linearizable calls.
+    /// The node does not serve linearizable requests.
     NotReady,
-    /// This percentage of its disk is free.
+    /// The node is low on disk space. The value is the percentage that is free.
     DiskFills(u64),
-    /// Its backup fails, is old or incomplete.
+    /// The node's backup is failing, stale or incomplete.
     Backup,
-    /// An operation of its disk does not complete.
+    /// A disk operation on the node does not complete.
     DiskStalled,
-    /// It waits for other nodes, or they cannot connect to it.
+    /// The node is waiting for other nodes, or they cannot connect to it.
     Stalled,
 }
 
 impl Trouble {
-    /// The rest of a sentence after the node's name.
+    /// Returns the description of the problem, as a predicate that follows the node's name.
     fn text(self) -> String {
         let text = match self {
             Self::Silent => "does not answer: start it again, or repair the network",
@@ -214,33 +215,35 @@ fn stall(node: &NodeStatus) -> Option<StallCause> {
     node.stall.as_ref().map(dancu_proto::cluster::Stall::cause)
 }
 
-/// True for a node that acknowledges no entries because of its disk.
+/// Whether a stalled disk keeps the node from acknowledging log entries.
 fn cannot_store(node: &NodeStatus) -> bool {
     matches!(stall(node), Some(StallCause::LogDisk | StallCause::StateDisk))
 }
 
-/// True if the leader reports that writes do not complete or, if the contacted node does not reach it, its followers do.
+/// Whether the leader reports that writes do not commit. If the leader is unreachable, uses the reports of the other nodes.
 fn commits_nothing(nodes: &[NodeStatus], leader: u64) -> bool {
     let awaits_commit = |node: &NodeStatus| stall(node) == Some(StallCause::Commit);
-    match nodes.iter().find(|node| id(node) == leader && takes_part(node)) {
+    match nodes.iter().find(|node| id(node) == leader && is_participating(node)) {
         Some(leader) => cannot_store(leader) || awaits_commit(leader),
         None => nodes.iter().any(awaits_commit),
     }
 }
 
-fn takes_part(node: &NodeStatus) -> bool {
+fn is_participating(node: &NodeStatus) -> bool {
     matches!(node.state(), NodeState::Follower | NodeState::Candidate | NodeState::Leader)
 }
 
-/// The id of the leader: it says so itself or, if the contacted node does not reach it, a majority follows it.
+/// Returns the id of the leader. That is the node that reports itself as leader or, if the contacted node cannot reach it, the
+/// node that a quorum follows.
 pub fn leader_id(nodes: &[NodeStatus]) -> Option<u64> {
     let leaders = nodes.iter().filter(|node| node.state() == NodeState::Leader);
     if let Some(leader) = leaders.max_by_key(|node| node.term) {
         return Some(id(leader));
     }
     let voters = || nodes.iter().filter(|node| node.voter);
-    let followers = |leader: u64| voters().filter(move |node| takes_part(node) && node.leader_id == leader);
-    // Followers keep naming a leader that has gone until they elect another one.
+    let followers =
+        |leader: u64| voters().filter(move |node| is_participating(node) && node.leader_id == leader);
+    // Followers keep reporting a dead leader until they elect a new one, so at least one of them must still hear from it.
     let leads = |leader: u64| {
         followers(leader).count() > voters().count() / 2
             && followers(leader).any(|node| stall(node) != Some(StallCause::Leader))
@@ -249,20 +252,20 @@ pub fn leader_id(nodes: &[NodeStatus]) -> Option<u64> {
     named.find(|leader| *leader != 0 && leads(*leader))
 }
 
-/// Whether the cluster is probably in an election: most voters are reachable, but none leads. The state may soon
-/// change.
+/// Whether an election is probably in progress: a quorum is reachable, but there is no leader. The status may change soon.
 pub fn is_electing(nodes: &[NodeStatus]) -> bool {
     let voters = || nodes.iter().filter(|node| node.voter);
-    voters().filter(|node| takes_part(node)).count() > voters().count() / 2
+    voters().filter(|node| is_participating(node)).count() > voters().count() / 2
         && !nodes.iter().any(|node| node.state() == NodeState::Leader)
 }
 
-/// The objection to removing a node from the cluster; `None` for most nodes.
+/// Returns a warning if removing this node would lose the quorum or looks like a mistake. Returns `None` in most cases.
 pub fn against_removal(nodes: &[NodeStatus], node_id: u64) -> Option<String> {
     let is_it = |node: &&NodeStatus| id(node) == node_id;
     let it = nodes.iter().filter(is_it).find(|node| node.voter)?;
     let others: Vec<_> = nodes.iter().filter(|node| node.voter && !is_it(node)).collect();
-    let missing: Vec<_> = others.iter().filter(|node| !takes_part(node)).map(|node| name(node)).collect();
+    let missing: Vec<_> =
+        others.iter().filter(|node| !is_participating(node)).map(|node| name(node)).collect();
     let (left, needed) = (others.len() - missing.len(), others.len() / 2 + 1);
     let who = missing.join(" and ");
     if left < needed {
@@ -272,7 +275,7 @@ pub fn against_removal(nodes: &[NodeStatus], node_id: u64) -> Option<String> {
             others.len()
         ));
     }
-    (takes_part(it) && !missing.is_empty()).then(|| {
+    (is_participating(it) && !missing.is_empty()).then(|| {
         format!(
             "{} votes and works, and {who} cannot be reached: is it the node that you want to remove?",
             name(it)
@@ -280,12 +283,12 @@ pub fn against_removal(nodes: &[NodeStatus], node_id: u64) -> Option<String> {
     })
 }
 
-/// The id of a node; 0 for one that is no member.
+/// Returns the id of a node, or 0 if it is not a member.
 pub fn id(node: &NodeStatus) -> u64 {
     node.member.as_ref().map_or(0, |member| member.node_id)
 }
 
-/// The name of a node in a text.
+/// Returns the name of a node for use in messages.
 pub fn name(node: &NodeStatus) -> String {
     match &node.member {
         Some(member) if !member.name.is_empty() => member.name.clone(),

@@ -1,4 +1,4 @@
-//! The state of a cluster in words, for `dancu cluster` and the console.
+//! Interprets and formats the status of a cluster, for `dancu cluster` and the console.
 
 pub mod advice;
 pub mod certificates;
@@ -13,7 +13,7 @@ pub use upgrade::Upgrade;
 
 use dancu_proto::registry::FeedFollower;
 
-/// The revisions that a consumer lacks when the register is at `revision`; `None` while it receives its first copy.
+/// Returns how many revisions a feed consumer lags behind `revision`, or `None` while it is receiving its initial snapshot.
 pub fn behind(follower: &FeedFollower, revision: u64) -> Option<u64> {
     (follower.complete_revision != 0).then(|| revision.saturating_sub(follower.complete_revision))
 }

@@ -1,4 +1,4 @@
-//! The state of the nodes of a cluster, as JSON and as a table.
+//! Formats the status of a cluster's nodes as JSON and as a table.
 
 use std::fmt::Write as _;
 
@@ -21,7 +21,8 @@ pub fn state_word(state: NodeState) -> String {
     }
 }
 
-/// Entries that the leader has and the node has not applied; `None` if the leader is unknown.
+/// Returns the number of the leader's log entries that the node has not applied, or `None` if the leader is unknown or the node
+/// is unreachable.
 pub fn lag(node: &NodeStatus, nodes: &[NodeStatus]) -> Option<u64> {
     let leader = nodes.iter().filter(|n| n.state() == NodeState::Leader).max_by_key(|n| n.term)?;
     (node.state() != NodeState::Unspecified).then(|| leader.last_log_index.saturating_sub(node.applied_index))
@@ -31,7 +32,7 @@ pub fn nodes_json(nodes: &[NodeStatus]) -> Vec<Value> {
     nodes.iter().map(|node| node_json(node, nodes)).collect()
 }
 
-/// A node as JSON. Its leader is searched among `nodes`.
+/// Formats a node as JSON. `nodes` is used to find the leader, from which the lag is computed.
 pub fn node_json(n: &NodeStatus, nodes: &[NodeStatus]) -> Value {
     let in_words = json!({
         "member": whole(&n.member.clone().unwrap_or_default()),
@@ -43,12 +44,12 @@ pub fn node_json(n: &NodeStatus, nodes: &[NodeStatus]) -> Value {
         "level": n.levels.as_ref().map(whole),
     });
     let mut status = joined(whole(n), in_words);
-    // They are there as "level".
+    // The output has this field under the name "level".
     status.as_object_mut().and_then(|fields| fields.remove("levels"));
     status
 }
 
-/// The columns of the table, and the order in which they are dropped on a narrow terminal.
+/// The columns of the table, each with a rank. On a narrow terminal, the highest ranks are dropped first, and rank 0 never.
 const COLUMNS: [(&str, u8); 13] = [
     ("node", 0),
     ("name", 0),
@@ -65,17 +66,17 @@ const COLUMNS: [(&str, u8); 13] = [
     ("address", 8),
 ];
 
-/// The diagnosis, the table of nodes, and the problems of each node.
+/// Formats the diagnosis, the table of nodes, and the problems of each node.
 pub fn status_text(cluster_id: &str, nodes: &[NodeStatus]) -> String {
     described(&Diagnosis::of(nodes), cluster_id, nodes)
 }
 
-/// The same with a given diagnosis.
+/// Like [`status_text`], but with a given diagnosis.
 pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) -> String {
     let mut nodes = nodes.to_vec();
     nodes.sort_by_key(id);
     let rows = nodes.iter().map(|n| status_row(n, &nodes)).collect();
-    // The Vietnamese headings are about people: "role" is there the role in a household.
+    // Keep the headers in English. The Vietnamese translations are meant for people: "role" would become the role in a household.
     let shown = within(Language::En, || table_that_fits(&COLUMNS, rows));
     let title = if cluster_id.is_empty() { String::new() } else { format!("cluster {cluster_id}\n") };
     let mut text = format!("{}\n{title}{shown}", folded(&diagnosis.text));
@@ -83,11 +84,11 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
         let member = node.member.clone().unwrap_or_default();
         let trouble = match node.state() {
             _ if !node.problem.is_empty() => node.problem.clone(),
-            // The first line already names the missing cluster.
+            // The diagnosis already says that there is no cluster.
             NodeState::Waiting => continue,
             _ => node.not_ready.clone(),
         };
-        // A stalled disk is also the reason why a node is not ready.
+        // A stalled disk is also reported as the reason why the node is not ready. Print it only once.
         let trouble = if node.stall.as_ref().is_some_and(|stall| stall.detail == trouble) {
             String::new()
         } else {
@@ -113,8 +114,8 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
     text
 }
 
-/// Unfinished operations of a node: a snapshot that it receives, a change of voters, which the leader finishes, and long work in the
-/// background.
+/// Describes a node's operations in progress: an incoming snapshot, a membership change (only for the leader, which completes
+/// it), and long-running background tasks.
 pub fn under_way(n: &NodeStatus) -> Vec<String> {
     let ids = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let receiving = n.receiving.map(|it| {
@@ -171,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn background_work_says_how_far_it_is() {
+    fn background_tasks_report_their_progress() {
         for task in BACKGROUND {
             let progress = BackgroundProgress { task: task.to_owned(), done: 3 << 20, size: 12 << 20 };
             let node = NodeStatus { background: vec![progress], ..NodeStatus::default() };

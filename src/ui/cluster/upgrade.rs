@@ -1,4 +1,5 @@
-//! The progress of an upgrade: the cluster version, the next one, and the nodes that hold it back.
+//! Reports the progress of an upgrade: the current cluster version (`level` in the code), the next one, and the nodes that block
+//! it.
 
 use std::fmt::Write as _;
 
@@ -14,20 +15,21 @@ use crate::time::{local, utc};
 /// The progress of an upgrade.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Upgrade {
-    /// The level of the cluster.
+    /// The current cluster version.
     pub level: u32,
-    /// The highest level that any node supports.
+    /// The highest cluster version that any node supports.
     pub highest: u32,
-    /// The version of that node.
+    /// The release of the node that supports `highest`.
     version: String,
-    /// When the leader raises the level by itself, in milliseconds since 1970; 0 while a node keeps it.
+    /// When the leader will raise the cluster version automatically, in milliseconds since the Unix epoch; 0 while a node blocks
+    /// it.
     pub rises_at_ms: u64,
-    /// The nodes that keep the level.
+    /// The nodes that block the upgrade.
     pub waits_for: Vec<Keeper>,
 }
 
 impl Upgrade {
-    /// The progress for these nodes; `None` if none of them reports its level.
+    /// Computes the progress from the status of the nodes. Returns `None` if no node reports a cluster version.
     pub fn of(nodes: &[NodeStatus]) -> Option<Self> {
         let levels = || nodes.iter().filter_map(|node| node.levels.as_ref());
         let newest = nodes.iter().max_by_key(|node| node.levels.as_ref().map(|levels| levels.highest))?;
@@ -40,17 +42,17 @@ impl Upgrade {
             waits_for: Vec::new(),
         };
         if !upgrade.is_finished() {
-            upgrade.waits_for = nodes.iter().filter_map(|node| upgrade.keeper(node)).collect();
+            upgrade.waits_for = nodes.iter().filter_map(|node| upgrade.blocker(node)).collect();
         }
         Some(upgrade)
     }
 
-    /// Whether the cluster is at the highest level that its nodes support.
+    /// Whether the cluster version is the highest that any node supports.
     pub fn is_finished(&self) -> bool {
         self.level >= self.highest
     }
 
-    fn keeper(&self, node: &NodeStatus) -> Option<Keeper> {
+    fn blocker(&self, node: &NodeStatus) -> Option<Keeper> {
         let member = node.member.clone().unwrap_or_default();
         let name = &member.name;
         let help = match (node.state(), &node.levels) {
@@ -122,7 +124,7 @@ impl Upgrade {
     }
 }
 
-/// A node that keeps the level of its cluster.
+/// A node that keeps the cluster version from being raised.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Keeper {
     node_id: u64,
@@ -150,7 +152,7 @@ mod tests {
     const NEW: LevelStatus = LevelStatus { level: 3, lowest: 0, highest: 4, held: false, rises_at_ms: 0 };
 
     #[test]
-    fn node_that_keeps_the_level_is_named_with_a_remedy() {
+    fn blocking_node_is_listed_with_a_remedy() {
         use NodeState::{Follower, Leader, Learner, Unspecified};
         let leader = node(1, Leader, Some(NEW));
         let nodes = [
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn level_without_obstacles_has_a_time() {
+    fn unblocked_upgrade_shows_its_scheduled_time() {
         let due = LevelStatus { rises_at_ms: 1_769_792_407_000, ..NEW };
         let mut nodes = [node(1, NodeState::Leader, Some(due)), node(2, NodeState::Follower, Some(NEW))];
         let upgrade = Upgrade::of(&nodes).unwrap();

@@ -1,4 +1,4 @@
-//! The JSON form of people and events on the command line: see [`dancu_proto::json`].
+//! Helpers for the JSON form of people and events on the command line. The form itself is defined in [`dancu_proto::json`].
 
 #[cfg(test)]
 mod tests;
@@ -19,7 +19,8 @@ pub fn kind_at(path: &str) -> Option<Kind> {
     Person::MESSAGE.kind_at(path)
 }
 
-/// The type of the fields with this name in a record, an event and their parts. No name has two.
+/// Returns the type of the field with this name in a person, an event, or any message nested in them. Fields with the same name
+/// always have the same type.
 pub fn kind_of(name: &str) -> Option<Kind> {
     static KINDS: LazyLock<HashMap<&str, Kind>> = LazyLock::new(|| {
         let (mut kinds, mut messages) = (HashMap::new(), vec![Person::MESSAGE, Event::MESSAGE]);
@@ -32,7 +33,7 @@ pub fn kind_of(name: &str) -> Option<Kind> {
     KINDS.get(name).copied()
 }
 
-/// Normalises all text to NFC, the form that the registry accepts. True if something changed.
+/// Normalizes all strings to NFC, the form that the registry accepts. Returns true if anything changed.
 pub fn normalise(message: &mut impl Texts) -> bool {
     let mut changed = false;
     message.texts(&mut |text| {
@@ -44,7 +45,7 @@ pub fn normalise(message: &mut impl Texts) -> bool {
     changed
 }
 
-/// The fields of a record, without the empty ones.
+/// Returns the non-empty fields of a record.
 pub fn fields(person: &Person) -> Map<String, Value> {
     match json!(person) {
         Value::Object(fields) => fields,
@@ -52,7 +53,7 @@ pub fn fields(person: &Person) -> Map<String, Value> {
     }
 }
 
-/// A message with all of its fields, of which the usual form leaves out the empty ones.
+/// Serializes a message with all of its fields, including the empty ones that the regular JSON form omits.
 pub fn whole<M: Fields + Serialize>(message: &M) -> Value {
     let mut whole = json!(message);
     complete(&mut whole, M::MESSAGE);
@@ -84,7 +85,7 @@ fn empty(field: &Field) -> Value {
     }
 }
 
-/// An object with the fields of another one. Null has none.
+/// Adds the fields of `more` to `object`. A null `more` adds nothing.
 pub fn joined(mut object: Value, more: Value) -> Value {
     if let (Value::Object(fields), Value::Object(more)) = (&mut object, more) {
         fields.extend(more);
@@ -92,7 +93,7 @@ pub fn joined(mut object: Value, more: Value) -> Value {
     object
 }
 
-/// An object with another name for one of its fields.
+/// Renames a field of an object.
 pub fn renamed(mut object: Value, from: &str, to: &str) -> Value {
     let value = object[from].take();
     if let Value::Object(fields) = &mut object {

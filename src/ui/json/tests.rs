@@ -1,4 +1,4 @@
-//! The JSON form of a person converts in both directions without loss, and rejects unknown fields.
+//! Tests that the JSON form of people and events round-trips without loss, and that invalid input is rejected.
 
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
@@ -35,7 +35,7 @@ fn some<T: std::fmt::Debug>(of: impl Strategy<Value = T>) -> impl Strategy<Value
     vec(of, 0..3)
 }
 
-/// Any word of an enum, or none.
+/// Any value of an enum, including the unspecified one.
 fn word<E: Words>() -> impl Strategy<Value = i32> {
     prop::sample::select([&[0][..], E::NUMBERS].concat())
 }

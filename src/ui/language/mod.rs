@@ -1,7 +1,8 @@
-//! The language of what people read: English or Vietnamese, by `--lang` or the locale of the terminal.
+//! Localization of user-facing messages. The language is English or Vietnamese, as selected by `--lang` or the locale.
 //!
-//! The code has the English text, and `vietnamese/` its translation. A text without a translation stays English; `tests.rs` finds
-//! those that a clerk could read. JSON, CSV, exit codes and the words of options are the same in both languages.
+//! The English string in the code is the key of its translation in `vietnamese/`. A string without a translation is shown in
+//! English, and `tests.rs` fails if a clerk could see such a string. JSON, CSV, exit codes and option values are the same in both
+//! languages.
 
 #[cfg(any(test, feature = "test-util"))]
 pub mod spelling;
@@ -30,28 +31,28 @@ pub enum Language {
     Vi,
 }
 
-/// The variables that name the locale of messages, the strongest first.
-const LOCALES: [&str; 3] = ["LC_ALL", "LC_MESSAGES", "LANG"];
+/// The environment variables that set the message locale, in order of precedence.
+const LOCALE_VARIABLES: [&str; 3] = ["LC_ALL", "LC_MESSAGES", "LANG"];
 
-static CHOSEN: OnceLock<Language> = OnceLock::new();
+static PROCESS_LANGUAGE: OnceLock<Language> = OnceLock::new();
 
 static VIETNAMESE: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| texts().copied().collect());
 
 thread_local! {
-    /// The language of the text that this thread is writing, if it differs from the process's.
-    static HERE: Cell<Option<Language>> = const { Cell::new(None) };
+    /// Overrides the process's language on this thread.
+    static THREAD_LANGUAGE: Cell<Option<Language>> = const { Cell::new(None) };
 }
 
-/// Chooses the language before the command line is parsed, so that the help has it too.
+/// Sets the language of the process. It is called before the command line is parsed, so that the help is translated too.
 pub fn choose(words: &[OsString]) {
     let variable = |name: &&str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let locale = LOCALES.iter().find_map(variable).unwrap_or_default();
-    // Only the first choice counts, and there is one in each process.
-    let _ = CHOSEN.set(named(words).unwrap_or_else(|| of_locale(&locale)));
+    let locale = LOCALE_VARIABLES.iter().find_map(variable).unwrap_or_default();
+    // Only the first call has an effect, and each process makes only one.
+    let _ = PROCESS_LANGUAGE.set(from_args(words).unwrap_or_else(|| from_locale(&locale)));
 }
 
-/// The language in `--lang vi` or `--lang=vi`. The parser reports any other value.
-fn named(words: &[OsString]) -> Option<Language> {
+/// Finds `--lang vi` or `--lang=vi` in the arguments. Invalid values are ignored here, and clap reports them later.
+fn from_args(words: &[OsString]) -> Option<Language> {
     let language = |word: &str| <Language as clap::ValueEnum>::from_str(word, true).ok();
     let mut words = words.iter().map(|word| word.to_str().unwrap_or_default());
     while let Some(word) = words.next() {
@@ -64,36 +65,36 @@ fn named(words: &[OsString]) -> Option<Language> {
     None
 }
 
-/// `vi`, `vi_VN.UTF-8`
-fn of_locale(locale: &str) -> Language {
+/// Returns the language of a locale name such as `vi` or `vi_VN.UTF-8`.
+fn from_locale(locale: &str) -> Language {
     let language = locale.split(['_', '.', '@']).next().unwrap_or_default();
     if language == "vi" { Language::Vi } else { Language::En }
 }
 
 /// The language of this process.
 pub fn chosen() -> Language {
-    CHOSEN.get().copied().unwrap_or_default()
+    PROCESS_LANGUAGE.get().copied().unwrap_or_default()
 }
 
-/// Writes a text in another language than the process's: each reader of the console chooses one.
+/// Runs `write` with a different language on this thread. The console uses this, because each of its users chooses a language.
 pub fn within<T>(language: Language, write: impl FnOnce() -> T) -> T {
-    let before = HERE.replace(Some(language));
+    let before = THREAD_LANGUAGE.replace(Some(language));
     let written = write();
-    HERE.set(before);
+    THREAD_LANGUAGE.set(before);
     written
 }
 
-/// Whether people read Vietnamese.
+/// Whether the current language is Vietnamese.
 pub fn is_vietnamese() -> bool {
-    HERE.get().unwrap_or_else(chosen) == Language::Vi
+    THREAD_LANGUAGE.get().unwrap_or_else(chosen) == Language::Vi
 }
 
-/// The text in the chosen language.
+/// Translates a string into the current language.
 pub fn tr(english: &str) -> &str {
     if is_vietnamese() { vietnamese(english) } else { english }
 }
 
-/// A word of the API, such as `never_married`, for people: as it is in English, in words in Vietnamese.
+/// Formats an API enum value such as `never_married`: unchanged in English, and translated in Vietnamese.
 pub fn word(api: &str) -> String {
     if is_vietnamese() { vietnamese(&api.replace('_', " ")).to_owned() } else { api.to_owned() }
 }
@@ -102,7 +103,8 @@ fn vietnamese(english: &str) -> &str {
     VIETNAMESE.get(english).copied().unwrap_or(english)
 }
 
-/// The field at a path of the API, such as `move.movers[1].household_role`, by its last part that has a name in Vietnamese.
+/// Returns the Vietnamese name for an API field path such as `move.movers[1].household_role`, using the last path segment that
+/// has a translation.
 pub fn field(path: &str) -> &str {
     let name = |part: &str| {
         let part = part.split('[').next().unwrap_or_default().replace('_', " ");
@@ -111,20 +113,20 @@ pub fn field(path: &str) -> &str {
     path.rsplit('.').find_map(name).unwrap_or(path)
 }
 
-/// The text in the chosen language, with these values in the place of each `{}`.
+/// Translates a template and replaces each `{}` with the next value.
 pub fn fill(english: &str, values: &[&dyn Display]) -> String {
-    filled(tr(english), values)
+    substitute(tr(english), values)
 }
 
-fn filled(text: &str, values: &[&dyn Display]) -> String {
+fn substitute(text: &str, values: &[&dyn Display]) -> String {
     let mut values = values.iter();
     let mut parts = text.split("{}");
-    let mut filled = parts.next().unwrap_or_default().to_owned();
+    let mut result = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         if let Some(value) = values.next() {
-            filled += &value.to_string();
+            result += &value.to_string();
         }
-        filled += part;
+        result += part;
     }
-    filled
+    result
 }

@@ -1,9 +1,10 @@
-//! Finds English in Vietnamese texts: a word that is no Vietnamese syllable, and no name or abbreviation that readers know.
+//! Finds untranslated English in Vietnamese text, for tests. A word counts as English if it is neither a Vietnamese syllable nor
+//! a known name or abbreviation.
 
 use crate::language::syllable::is_syllable;
 
-/// Names, abbreviations and words of commands that stand in Vietnamese texts.
-const KNOWN: [&str; 47] = [
+/// Names, abbreviations and command words that are allowed in Vietnamese text.
+const ALLOWED_WORDS: [&str; 47] = [
     "AB",
     "B",
     "C",
@@ -53,19 +54,19 @@ const KNOWN: [&str; 47] = [
     "đ",
 ];
 
-/// The English words of a text or page.
+/// Returns the English words in a message or an HTML page. Markup, code and options are ignored.
 pub fn english(text: &str) -> Vec<String> {
-    let text = without(&without(text, "<pre>", "</pre>"), "<code>", "</code>");
-    let text = without(&without(&text, "<", ">"), "`", "`");
-    let text = without(&text, "&", ";");
+    let text = strip_spans(&strip_spans(text, "<pre>", "</pre>"), "<code>", "</code>");
+    let text = strip_spans(&strip_spans(&text, "<", ">"), "`", "`");
+    let text = strip_spans(&text, "&", ";");
     let text = text.split_whitespace().filter(|word| !word.starts_with("--") && !word.contains('='));
     let text = text.collect::<Vec<_>>().join(" ");
     let words = text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
-    words.filter(|word| !KNOWN.contains(word) && !is_syllable(word)).map(str::to_owned).collect()
+    words.filter(|word| !ALLOWED_WORDS.contains(word) && !is_syllable(word)).map(str::to_owned).collect()
 }
 
-/// The text without what stands between these marks, and without them.
-fn without(text: &str, start: &str, end: &str) -> String {
+/// Removes every span from `start` to `end`, including the delimiters.
+fn strip_spans(text: &str, start: &str, end: &str) -> String {
     let (mut kept, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, after)) = rest.split_once(start) {
         let Some((_, after)) = after.split_once(end) else { break };

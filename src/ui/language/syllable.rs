@@ -1,11 +1,12 @@
-//! Whether a word is a Vietnamese syllable: the test by which old encodings are detected.
+//! Checks whether a word is a valid Vietnamese syllable. The check is used to detect legacy text encodings.
 //!
-//! A syllable is an onset, a rhyme and a tone. There are few onsets and rhymes, and a rhyme that ends in a stop has one
-//! of two tones, so text in the wrong encoding rarely consists of syllables: "Nguyeãn" is not one; "Nguyễn" is.
+//! A syllable consists of an onset, a rhyme and a tone. There are few onsets and rhymes, and a rhyme that ends in a stop
+//! consonant can have only two of the tones. Text that was decoded with the wrong encoding therefore rarely consists of valid
+//! syllables: "Nguyễn" is valid, but "Nguyeãn" is not.
 
 use unicode_normalization::UnicodeNormalization;
 
-/// Longer ones first, because the first match is used.
+/// The onsets. Longer ones come first, because the first match is used.
 const ONSETS: [&str; 27] = [
     "ngh", "ng", "nh", "gh", "gi", "kh", "ch", "ph", "qu", "th", "tr", "b", "c", "d", "đ", "g", "h", "k",
     "l", "m", "n", "p", "r", "s", "t", "v", "x",

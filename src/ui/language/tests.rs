@@ -1,4 +1,5 @@
-//! Every text that a clerk can read has a Vietnamese one without English words, so that no new message can be forgotten.
+//! Scans the source code to check that every string that a clerk can see has a Vietnamese translation without English words. A
+//! new message therefore cannot be left untranslated by accident.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,8 +8,8 @@ use super::spelling::english;
 use super::vietnamese::texts;
 use super::*;
 
-/// Where texts for people come from.
-const FOLDERS: [&str; 12] = [
+/// The source paths that contain user-facing strings.
+const SOURCE_PATHS: [&str; 12] = [
     "src/cli",
     "src/console",
     "src/forms",
@@ -23,8 +24,8 @@ const FOLDERS: [&str; 12] = [
     "proto",
 ];
 
-/// What refuses the calls of clerks. Rules for operators and nodes are not among them.
-const REFUSALS: [&str; 17] = [
+/// The source paths with rejection messages that clerks can get. Rules for operators and nodes are not included.
+const REJECTION_PATHS: [&str; 17] = [
     "src/proto/error.rs",
     "src/domain/identifier.rs",
     "src/domain/text.rs",
@@ -44,8 +45,8 @@ const REFUSALS: [&str; 17] = [
     "src/forms/values.rs",
 ];
 
-/// Files in these folders whose texts no clerk reads: rules for operators and nodes, tables, and models for tests.
-const OTHERS: [&str; 11] = [
+/// Files under those paths whose strings no clerk sees: rules for operators and nodes, data tables, and test models.
+const NON_CLERK_FILES: [&str; 11] = [
     "policy.rs",
     "checkpoint.rs",
     "receipt_key.rs",
@@ -59,8 +60,9 @@ const OTHERS: [&str; 11] = [
     "random.rs",
 ];
 
-/// Texts about faults of the program, and parts of texts that are told in another way.
-const UNTOLD: [&str; 12] = [
+/// Strings that need no translation: messages about internal errors, and fragments of messages that are translated in another
+/// way.
+const UNTRANSLATED: [&str; 12] = [
     " as person {}",
     "{}{}. Nothing was written. If it is right all the same, send it again with a new request_id and {} in context.confirmed (dancu: --confirm {})",
     "a command must say what to do",
@@ -75,7 +77,7 @@ const UNTOLD: [&str; 12] = [
     "AS_OF needs a revision from 1, or as_of_ms",
 ];
 
-/// The Rust and proto files below a path, and data with texts, without translations and tests.
+/// Reads the Rust, proto and data files under a path, excluding translations and tests.
 fn sources(path: &str) -> Vec<(PathBuf, String)> {
     let mut paths = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)];
     assert!(paths[0].exists(), "{path} has moved");
@@ -95,7 +97,7 @@ fn sources(path: &str) -> Vec<(PathBuf, String)> {
     files
 }
 
-/// The texts in code, each with what stands before it. A value in a text is `{}`.
+/// Extracts the string literals from code, each with the code that precedes it. Placeholders are reduced to `{}`.
 fn literals(code: &str) -> Vec<(String, String)> {
     let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
     let code = lines.collect::<Vec<_>>().join("\n").replace("'\"'", "' '");
@@ -113,7 +115,7 @@ fn literals(code: &str) -> Vec<(String, String)> {
     found
 }
 
-/// A text that is written on several lines.
+/// Joins the lines of a string literal that uses backslash continuations.
 fn joined(text: &str) -> String {
     let mut lines = text.split("\\\n");
     let first = lines.next().unwrap_or_default().to_owned();
@@ -132,20 +134,20 @@ fn without_names(text: &str) -> String {
     plain
 }
 
-/// Whether a text has nothing to translate besides its values.
+/// Whether a string has nothing to translate apart from its placeholders.
 fn is_plain(text: &str) -> bool {
     !text.replace("{}", "").contains(char::is_alphabetic) || text == "{} ms"
 }
 
 #[test]
-fn texts_are_found_in_code() {
+fn string_literals_are_extracted() {
     let code = "// \"no\"\nlet a = tr(\"one \\\n   line\"); fill(\"{name} of {:>3} \\\"x\\\"\", '\"');";
     let texts: Vec<String> = literals(code).into_iter().map(|(_, text)| text).collect();
     assert_eq!(texts, ["one line", "{} of {} \"x\""]);
 }
 
 #[test]
-fn every_text_on_the_way_to_a_reader_has_a_translation() {
+fn every_string_passed_to_tr_or_fill_has_a_translation() {
     let mut missing = Vec::new();
     for (path, code) in
         ["src/cli", "src/console", "src/forms", "src/lists", "src/ui"].into_iter().flat_map(sources)
@@ -168,16 +170,17 @@ fn every_text_on_the_way_to_a_reader_has_a_translation() {
 #[test]
 fn every_refusal_that_a_clerk_can_get_has_a_translation() {
     let mut missing = Vec::new();
-    for (path, code) in REFUSALS.iter().flat_map(|path| sources(path)) {
-        if OTHERS.iter().any(|name| path.ends_with(name)) {
+    for (path, code) in REJECTION_PATHS.iter().flat_map(|path| sources(path)) {
+        if NON_CLERK_FILES.iter().any(|name| path.ends_with(name)) {
             continue;
         }
         for (before, text) in literals(&code) {
             let for_programmers = ["expect(", "unreachable!(", "reason = ", "starts_with("];
-            let is_told = text.trim().contains(' ')
+            let is_message = text.trim().contains(' ')
                 && !is_plain(&text)
                 && !for_programmers.iter().any(|end| before.ends_with(end));
-            if is_told && !UNTOLD.contains(&text.as_str()) && !VIETNAMESE.contains_key(text.as_str()) {
+            if is_message && !UNTRANSLATED.contains(&text.as_str()) && !VIETNAMESE.contains_key(text.as_str())
+            {
                 missing.push((path.clone(), text));
             }
         }
@@ -185,8 +188,9 @@ fn every_refusal_that_a_clerk_can_get_has_a_translation() {
     assert!(missing.is_empty(), "without a translation in language/vietnamese: {missing:#?}");
 }
 
-/// What clerks read of files and records. Their texts often arrive finished, so that each is told as a reader gets it.
-const CLERKS: [&str; 8] = [
+/// The source paths with messages about files and records that clerks see. These are often formatted before they are translated,
+/// so the test fills in each template and translates the result.
+const CLERK_PATHS: [&str; 8] = [
     "src/forms",
     "src/ui/history.rs",
     "src/lists/import",
@@ -197,23 +201,25 @@ const CLERKS: [&str; 8] = [
     "src/cli/unit.rs",
 ];
 
-/// Modules there that are for tests alone, words that files have, and the examples below the help of events, which are JSON.
-const NOT_READ: [&str; 7] =
+/// Files under those paths that are skipped: test-only modules, words that occur in input files, and the JSON examples in the
+/// help of `dancu event`.
+const SKIPPED_FILES: [&str; 7] =
     ["cases.rs", "desk.rs", "workbooks.rs", "fuzz.rs", "syllable.rs", "values/words.rs", "event/mod.rs"];
 
-/// Parts of a mapping, of formats and of the help.
-const CODE: [&str; 6] = [" = ", "format 3", "birth_date, ", "[constants]", "ddmmyyyy", ", for example "];
+/// Substrings that mark a string as part of an import mapping, a format, or the help.
+const CODE_MARKERS: [&str; 6] =
+    [" = ", "format 3", "birth_date, ", "[constants]", "ddmmyyyy", ", for example "];
 
 #[test]
-fn finished_texts_for_clerks_are_vietnamese() {
+fn formatted_messages_for_clerks_are_translated() {
     let mut left = Vec::new();
-    for (path, code) in CLERKS.iter().flat_map(|path| sources(path)) {
-        if NOT_READ.iter().any(|name| path.ends_with(name)) {
+    for (path, code) in CLERK_PATHS.iter().flat_map(|path| sources(path)) {
+        if SKIPPED_FILES.iter().any(|name| path.ends_with(name)) {
             continue;
         }
         for (before, text) in literals(&code) {
             let for_programmers = ["expect(", "unreachable!(", "reason = ", "starts_with(", "value_name = "];
-            let is_code = text.starts_with("dancu ") || CODE.iter().any(|code| text.contains(code));
+            let is_code = text.starts_with("dancu ") || CODE_MARKERS.iter().any(|code| text.contains(code));
             let is_known = [&*text, text.trim()].iter().any(|text| VIETNAMESE.contains_key(text));
             if !text.trim().contains(' ')
                 || is_code
@@ -244,26 +250,26 @@ fn translations_are_vietnamese() {
 #[test]
 fn translations_are_complete_and_in_use() {
     let mut code = String::new();
-    for (_, text) in FOLDERS.iter().flat_map(|folder| sources(folder)) {
+    for (_, text) in SOURCE_PATHS.iter().flat_map(|folder| sources(folder)) {
         code += &text;
     }
-    // Comments with the help of options are wrapped, and strings may be.
+    // Help texts are doc comments, which are wrapped across lines. String literals may be wrapped too.
     let plain = |text: &str| {
         let text = text.replace("///", " ").replace("\\\n", " ").replace("\\\"", "\"").replace("\\n", " ");
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let code = without_names(&plain(&code).to_lowercase());
-    assert_eq!(VIETNAMESE.len(), texts().count(), "a text is there twice: {:?}", twice());
+    assert_eq!(VIETNAMESE.len(), texts().count(), "a text is there twice: {:?}", duplicates());
     for (english, vietnamese) in texts() {
         let places = |text: &str| text.matches("{}").count();
         assert!(!vietnamese.is_empty() && places(english) == places(vietnamese), "{english}");
-        // Names of enums and fields have underscores.
+        // In the code, the names of enum values and fields have underscores.
         let used = [plain(english).to_lowercase(), english.replace(' ', "_").to_lowercase()];
         assert!(used.iter().any(|used| code.contains(used)), "no longer in use: {english}");
     }
 }
 
-fn twice() -> Vec<&'static str> {
+fn duplicates() -> Vec<&'static str> {
     let mut all: Vec<&str> = texts().map(|(english, _)| *english).collect();
     all.sort_unstable();
     all.windows(2).filter(|pair| pair[0] == pair[1]).map(|pair| pair[0]).collect()
@@ -272,15 +278,15 @@ fn twice() -> Vec<&'static str> {
 #[test]
 fn language_follows_the_option_or_the_locale() {
     let words = |words: &str| words.split(' ').map(OsString::from).collect::<Vec<_>>();
-    assert_eq!(named(&words("dancu --lang vi person get")), Some(Language::Vi));
-    assert_eq!(named(&words("dancu person get --lang=EN")), Some(Language::En));
-    assert_eq!([named(&words("dancu --lang")), named(&words("dancu --language=vi"))], [None, None]);
-    let locales = ["vi_VN.UTF-8", "vi", "en_US.UTF-8", "C.UTF-8", "", "vie"].map(of_locale);
+    assert_eq!(from_args(&words("dancu --lang vi person get")), Some(Language::Vi));
+    assert_eq!(from_args(&words("dancu person get --lang=EN")), Some(Language::En));
+    assert_eq!([from_args(&words("dancu --lang")), from_args(&words("dancu --language=vi"))], [None, None]);
+    let locales = ["vi_VN.UTF-8", "vi", "en_US.UTF-8", "C.UTF-8", "", "vie"].map(from_locale);
     assert_eq!(locales, [Language::Vi, Language::Vi, Language::En, Language::En, Language::En, Language::En]);
 }
 
 #[test]
-fn each_reader_has_a_language() {
+fn language_override_is_scoped() {
     assert_eq!(tr("gender"), "gender");
     let inner =
         || (tr("gender").to_owned(), within(Language::En, || tr("gender").to_owned()), tr("age").to_owned());
@@ -289,9 +295,9 @@ fn each_reader_has_a_language() {
 }
 
 #[test]
-fn values_take_the_places_in_a_text() {
-    assert_eq!(filled("{} of {}, {}", &[&1, &"two"]), "1 of two, ");
-    assert_eq!(filled("none", &[&1]), "none");
+fn placeholders_are_substituted() {
+    assert_eq!(substitute("{} of {}, {}", &[&1, &"two"]), "1 of two, ");
+    assert_eq!(substitute("none", &[&1]), "none");
     assert_eq!(
         (super::vietnamese("gender"), super::vietnamese("no such text")),
         ("giới tính", "no such text")

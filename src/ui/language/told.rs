@@ -1,5 +1,7 @@
-//! Texts that arrive finished: what the registry, its client or the parser of the command line says. In the table, `{}` stands for
-//! each of their values.
+//! Translates messages that are already formatted, such as errors from the registry, the client or clap.
+//!
+//! The message is matched against the English templates in the translation table, in which `{}` stands for a value. The extracted
+//! values are then substituted into the Vietnamese template.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -7,47 +9,47 @@ use std::fmt::Display;
 use std::sync::LazyLock;
 
 use super::vietnamese::texts;
-use super::{VIETNAMESE, filled, is_vietnamese};
+use super::{VIETNAMESE, is_vietnamese, substitute};
 
-/// Characters that a template needs besides its values. One with fewer would be found in texts that are not its own.
-const OWN: usize = 7;
+/// Minimum number of literal characters in a template. A shorter template would match unrelated messages.
+const MIN_LITERAL_CHARS: usize = 7;
 
-/// What stands before words that a person typed, which are never translated.
-const BEFORE_WORDS_OF_USERS: [&str; 3] = ["called ", "\"", "cannot read "];
+/// A value that follows one of these strings is user input, which is never translated.
+const USER_INPUT_PREFIXES: [&str; 3] = ["called ", "\"", "cannot read "];
 
-/// A text with values: its parts between them, and the translation.
+/// A message template: the literal parts between its placeholders, and its translation.
 struct Template {
     parts: Vec<&'static str>,
     vietnamese: &'static str,
 }
 
-/// All templates, those with the longest text of their own first.
+/// All templates, sorted so that those with the most literal text are tried first.
 static TEMPLATES: LazyLock<Vec<Template>> = LazyLock::new(|| {
     let template = |(english, vietnamese): &(&'static str, &'static str)| Template {
         parts: english.split("{}").collect(),
         vietnamese,
     };
     let mut all: Vec<Template> = texts().map(template).collect();
-    all.retain(|template| template.parts.len() > 1 && template.own() >= OWN);
-    all.sort_by_key(|template| Reverse(template.own()));
+    all.retain(|template| template.parts.len() > 1 && template.literal_chars() >= MIN_LITERAL_CHARS);
+    all.sort_by_key(|template| Reverse(template.literal_chars()));
     all
 });
 
-/// A finished text in the language of the reader. What has no translation stays as it is.
+/// Translates a formatted message into the current language. Anything without a translation is left unchanged.
 pub fn told(text: &str) -> Cow<'_, str> {
     if text.is_empty() || !is_vietnamese() {
         return Cow::Borrowed(text);
     }
     let whole = VIETNAMESE.get(text).map(|known| (*known).to_owned());
     let whole = whole.or_else(|| TEMPLATES.iter().find_map(|template| template.told(text)));
-    whole.or_else(|| by_parts(text)).map_or(Cow::Borrowed(text), Cow::Owned)
+    whole.or_else(|| translate_piecewise(text)).map_or(Cow::Borrowed(text), Cow::Owned)
 }
 
-/// Translates lines, sentences and items one by one, and what follows a number, a field, an address or a file; `None` if nothing is
-/// known.
-fn by_parts(text: &str) -> Option<String> {
+/// Translates a message piecewise: its lines, sentences or list items, or the text after a leading number, field, address or file
+/// name. Returns `None` if no piece has a translation.
+fn translate_piecewise(text: &str) -> Option<String> {
     let each = |between: &str| {
-        // A text without it would be asked about again.
+        // Without this check, a message that lacks the separator would recurse forever.
         let parts = text.contains(between).then(|| text.split(between).map(told));
         let parts: Vec<Cow<'_, str>> = parts?.collect();
         parts.iter().any(|part| matches!(part, Cow::Owned(_))).then(|| parts.join(between))
@@ -69,11 +71,11 @@ fn by_parts(text: &str) -> Option<String> {
 }
 
 impl Template {
-    fn own(&self) -> usize {
+    fn literal_chars(&self) -> usize {
         self.parts.iter().map(|part| part.chars().count()).sum()
     }
 
-    /// The translation of a text that this template made.
+    /// Translates the message if it matches this template.
     fn told(&self, text: &str) -> Option<String> {
         let (first, others) = self.parts.split_first()?;
         let (mut before, mut rest) = (*first, text.strip_prefix(*first)?);
@@ -81,21 +83,21 @@ impl Template {
         for (place, part) in others.iter().copied().enumerate() {
             let is_last = place + 1 == others.len();
             let end = if is_last { rest.strip_suffix(part).map(str::len) } else { rest.find(part) };
-            // Lines are told one by one.
+            // A value cannot span lines, because lines are translated separately.
             let end = end.filter(|end| !rest[..*end].contains('\n'))?;
             values.push((before, &rest[..end]));
             (before, rest) = (part, &rest[end + part.len()..]);
         }
-        // Only now is it certain that the text is of this template.
+        // Translate the values only now that the whole template is known to match.
         let values: Vec<String> = values.into_iter().map(|(before, text)| value(before, text)).collect();
         let values: Vec<&dyn Display> = values.iter().map(|value| value as &dyn Display).collect();
-        Some(filled(self.vietnamese, &values))
+        Some(substitute(self.vietnamese, &values))
     }
 }
 
-/// A value in a text: another text, or words of the API.
+/// Translates a value that was extracted from a message. The value may be a nested message or a list of API names.
 fn value(before: &str, text: &str) -> String {
-    if BEFORE_WORDS_OF_USERS.iter().any(|start| before.ends_with(start)) {
+    if USER_INPUT_PREFIXES.iter().any(|start| before.ends_with(start)) {
         return text.to_owned();
     }
     if let Cow::Owned(told) = told(text) {
@@ -114,7 +116,7 @@ mod tests {
     use crate::language::{Language, within};
 
     #[test]
-    fn finished_texts_are_translated_with_their_values() {
+    fn formatted_messages_are_translated_with_their_values() {
         for (english, vietnamese) in [
             ("is not married", "không có quan hệ hôn nhân"),
             ("at most 200 characters", "nhiều nhất 200 ký tự"),

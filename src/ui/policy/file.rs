@@ -1,4 +1,5 @@
-//! The TOML form of procedures, policies and agencies. Its words are the protobuf enum names in lower case, without their prefix.
+//! The TOML file format for procedures, policies and agencies. Enum values are the protobuf names in lower case, without their
+//! prefix.
 
 use dancu_domain::policy::{is_sensitive, is_sensitive_attribute};
 use dancu_proto::registry::{
@@ -11,10 +12,10 @@ use serde_json::Value;
 use crate::json::{Words, renamed, whole, word};
 use crate::{Failure, json};
 
-/// The word for all values.
+/// The wildcard that stands for all values.
 pub(super) const ALL: &str = "*";
 
-/// A file. Lists may contain "*" for all; that includes sensitive fields only in a policy that is `sensitive`.
+/// A policy file. A list may be the wildcard `*`, which includes sensitive fields only if the policy is marked `sensitive`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
@@ -27,10 +28,10 @@ pub struct File {
 }
 
 impl File {
-    /// The items to apply.
+    /// Converts the file to API messages.
     ///
     /// # Errors
-    /// For an unknown word.
+    /// If the file contains an unknown enum value.
     pub fn parts(self) -> Result<Parts, Failure> {
         let procedures = self.procedure.into_iter().map(|p| {
             Ok(Procedure {
@@ -129,8 +130,8 @@ struct FileAgency {
 /// The items of a file, as API messages.
 type Parts = (Vec<Procedure>, Vec<AccessPolicy>, Vec<Agency>);
 
-/// A policy that permits everything for every purpose: for development clusters, and for the agency that maintains the
-/// register.
+/// Returns a policy that permits everything for every purpose. It is meant for development clusters and for the agency that
+/// maintains the registry.
 pub fn everything(name: &str, law: &str) -> AccessPolicy {
     let all = [ALL.to_owned()];
     let known = "every word of the list of all is known";
@@ -155,29 +156,34 @@ fn number<E: Words>(word: &str, at: &str) -> Result<i32, Failure> {
     known.ok_or_else(|| Failure::Input(format!("{at}: there is no \"{word}\"")))
 }
 
-/// The numbers of the words in a list; for `*` all that it means.
-fn numbers<E: Words>(words: &[String], at: &str, is_meant: impl Fn(E) -> bool) -> Result<Vec<i32>, Failure> {
+/// Converts enum names to numbers. The wildcard `*` expands to all values for which `in_wildcard` returns true.
+fn numbers<E: Words>(
+    words: &[String],
+    at: &str,
+    in_wildcard: impl Fn(E) -> bool,
+) -> Result<Vec<i32>, Failure> {
     if words == [ALL] {
         let all = E::NUMBERS.iter().copied();
-        return Ok(all.filter(|number| E::try_from(*number).is_ok_and(&is_meant)).collect());
+        return Ok(all.filter(|number| E::try_from(*number).is_ok_and(&in_wildcard)).collect());
     }
     words.iter().map(|word| number::<E>(word, at)).collect()
 }
 
-/// Fields by name; `*` for all, without the sensitive ones unless `sensitive` is set.
+/// Parses field names. The wildcard `*` excludes the sensitive fields unless `sensitive` is set.
 pub fn fields(words: &[String], at: &str, sensitive: bool) -> Result<Vec<i32>, Failure> {
     numbers(words, at, |field: PersonField| sensitive || !is_sensitive(field))
 }
 
-/// Operations by name; `*` for all except three that earlier versions do not know and few agencies need: `statistics` shows small
-/// groups of people in the whole country, `disclose_accesses` what others asked about a person, and `token` is for agencies without
-/// personal ids.
+/// Parses operation names. The wildcard `*` excludes three operations that earlier versions do not know and that few agencies
+/// need: `statistics` reveals small groups of people across the country, `disclose_accesses` reveals what other agencies
+/// requested about a person, and `token` is for agencies that work without personal ids.
 pub fn operations(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
     let special = [Operation::Statistics, Operation::DiscloseAccesses, Operation::Token];
     numbers(words, at, |operation| !special.contains(&operation))
 }
 
-/// Kinds of papers by name. `*` is the same as none: what the policy may name.
+/// Parses credential types. The wildcard `*` yields an empty list, which stands for all non-sensitive types, or for all types in
+/// a sensitive policy.
 fn papers(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
     numbers(words, at, |_: CredentialType| false)
 }
@@ -194,7 +200,7 @@ fn bases(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
     words.iter().map(named).collect()
 }
 
-/// Attributes by name, optionally with the weakest permitted match strength after "=".
+/// Parses attribute names, each optionally followed by `=` and the weakest permitted match strength.
 pub fn permissions(words: &[String], at: &str, sensitive: bool) -> Result<Vec<VerifyPermission>, Failure> {
     let mut permissions = Vec::new();
     for word in words {
@@ -202,8 +208,8 @@ pub fn permissions(words: &[String], at: &str, sensitive: bool) -> Result<Vec<Ve
             None => (word.as_str(), MatchStrength::Canonical.into()),
             Some((attribute, strength)) => (attribute, number::<MatchStrength>(strength, at)?),
         };
-        let is_meant = |attribute| sensitive || !is_sensitive_attribute(attribute);
-        let attributes = numbers::<Attribute>(&[attribute.to_owned()], at, is_meant)?;
+        let in_wildcard = |attribute| sensitive || !is_sensitive_attribute(attribute);
+        let attributes = numbers::<Attribute>(&[attribute.to_owned()], at, in_wildcard)?;
         permissions.extend(attributes.into_iter().map(|attribute| VerifyPermission { attribute, weakest }));
     }
     Ok(permissions)
@@ -213,9 +219,9 @@ pub fn agency_json(agency: &Agency) -> Value {
     renamed(whole(agency), "agency_id", "id")
 }
 
-/// A policy as JSON, with its words as in files.
+/// Formats a policy as JSON, with the same value names as in policy files.
 pub fn policy_json(policy: &AccessPolicy) -> Value {
-    // Calls without a legal basis have a word of their own.
+    // An unspecified legal basis needs an explicit name, because it permits calls that state none.
     let basis = |basis| if basis == LegalBasis::Unspecified { "unspecified" } else { word(basis) };
     let mut json = whole(policy);
     json["legal_bases"] = policy.legal_bases().map(basis).collect();
@@ -227,7 +233,7 @@ pub fn procedure_json(procedure: &Procedure) -> Value {
     renamed(whole(procedure), "procedure_code", "code")
 }
 
-/// A permission in the form of a file.
+/// Formats a verification permission as in a policy file.
 pub fn permission_word(permission: &VerifyPermission) -> String {
     let attribute = word(permission.attribute());
     match permission.weakest() {
@@ -238,7 +244,7 @@ pub fn permission_word(permission: &VerifyPermission) -> String {
     }
 }
 
-/// The items in the sample file.
+/// Loads the sample file `cluster/policy.toml`.
 #[cfg(any(test, feature = "test-util"))]
 pub fn sample() -> dancu_domain::policy::Policies {
     use dancu_domain::policy::{Policies, change};

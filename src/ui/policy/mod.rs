@@ -1,4 +1,4 @@
-//! Access policies as files, as JSON and in words, for `dancu policy` and the console.
+//! Parses access policy files, and formats policies as JSON and as text, for `dancu policy` and the console.
 
 pub mod file;
 pub mod show;

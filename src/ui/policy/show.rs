@@ -1,4 +1,4 @@
-//! `dancu policy show`: agencies, policies and procedures as JSON, as tables, and one agency in words.
+//! The output of `dancu policy show`: agencies, policies and procedures as JSON or tables, and a description of a single agency.
 
 use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ pub fn one_json(agency: &Agency, all: &ReadPoliciesResponse) -> Value {
     json!({ "agency": agency_json(agency), "policies": policies })
 }
 
-/// An agency and what it may do, in words.
+/// Describes an agency and its permissions.
 pub fn one_text(agency: &Agency, all: &ReadPoliciesResponse) -> String {
     let names = Names::of(all);
     let rows = |lines: Vec<words::Line>| {
@@ -40,7 +40,7 @@ pub fn one_text(agency: &Agency, all: &ReadPoliciesResponse) -> String {
     text
 }
 
-/// Everything as JSON.
+/// Formats all agencies, policies and procedures as JSON.
 pub fn all_json(all: &ReadPoliciesResponse) -> Value {
     json!({
         "agencies": all.agencies.iter().map(agency_json).collect::<Vec<_>>(),
@@ -49,7 +49,7 @@ pub fn all_json(all: &ReadPoliciesResponse) -> Value {
     })
 }
 
-/// Everything as tables.
+/// Formats all agencies and policies as tables, followed by the number of procedures.
 pub fn all_text(all: &ReadPoliciesResponse) -> String {
     let or = |text: String, otherwise: &str| if text.is_empty() { otherwise.to_owned() } else { text };
     let agency = |agency: &Agency| {

@@ -1,4 +1,4 @@
-//! Licences in words, for `dancu policy show` and the console.
+//! Describes an agency's permissions in human-readable form, for `dancu policy show` and the console.
 
 use dancu_domain::policy::budget;
 use dancu_domain::units;
@@ -12,10 +12,10 @@ use crate::json::word;
 use crate::language::{fill, tr};
 use crate::words::in_words;
 
-/// A label and its text, both in the language of the reader.
+/// A label and its text, both in the user's language.
 pub type Line = (String, String);
 
-/// What an agency may do, apart from its policies.
+/// Describes the limits that apply to an agency regardless of its policies: provinces, daily quota and guess budget.
 pub fn limits(agency: &Agency) -> Vec<Line> {
     let whole = || tr("the whole country").to_owned();
     let provinces = if agency.provinces.is_empty() { whole() } else { provinces(&agency.provinces) };
@@ -27,7 +27,7 @@ pub fn limits(agency: &Agency) -> Vec<Line> {
     lines([("provinces", provinces), ("calls a day", calls), ("wrong claims", guesses)])
 }
 
-/// The names of provinces.
+/// Formats province codes as a list of names.
 pub fn provinces(codes: &[String]) -> String {
     let name = |code: &String| {
         units::find(UnitEdition::V34, code).map_or_else(|| code.clone(), |unit| unit.name.to_owned())
@@ -35,7 +35,7 @@ pub fn provinces(codes: &[String]) -> String {
     list(codes.iter().map(name), ", ")
 }
 
-/// What a policy permits. Empty parts are left out.
+/// Describes what a policy permits. Empty parts are omitted.
 pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
     let withheld = match policy.withheld_days {
         0 => String::new(),
@@ -49,13 +49,16 @@ pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
         ("may verify", attributes(&policy.verify)),
         ("may change", some_fields(&policy.write)),
         ("only the papers", list(policy.papers().map(word).map(str::to_owned), ", ")),
-        ("may also", list(policy.operations().map(|operation| tr(deed(operation)).to_owned()), "; ")),
+        (
+            "may also",
+            list(policy.operations().map(|operation| tr(describe_operation(operation)).to_owned()), "; "),
+        ),
         ("accesses are withheld", withheld),
         ("by the law", policy.law.clone()),
     ])
 }
 
-/// Lines with their labels; those without a text are left out.
+/// Translates the labels, and omits lines whose text is empty.
 pub fn lines<const N: usize>(all: [(&str, String); N]) -> Vec<Line> {
     let all = all.into_iter().filter(|(_, text)| !text.is_empty());
     all.map(|(label, text)| (tr(label).to_owned(), text)).collect()
@@ -65,7 +68,7 @@ fn list(parts: impl Iterator<Item = String>, between: &str) -> String {
     parts.collect::<Vec<_>>().join(between)
 }
 
-/// Purposes as the calls name them.
+/// Formats a list of purposes, using the names that requests use.
 pub fn purposes(purposes: &[String]) -> String {
     let name = |purpose: &String| if purpose == ALL { tr("every purpose") } else { purpose }.to_owned();
     list(purposes.iter().map(name), "; ")
@@ -82,7 +85,7 @@ fn bases(policy: &AccessPolicy) -> String {
     list(policy.legal_bases().map(name), ", ")
 }
 
-/// A long list that has everything, or everything but sensitive data, in a few words.
+/// Returns a short summary if the list contains everything, or exactly everything that is not sensitive.
 fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<&'static str> {
     let has_all = |all: Vec<T>| all.iter().all(|item| has.contains(item));
     match (has_all(all(true)), has_all(all(false))) {
@@ -94,7 +97,7 @@ fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<&'stat
     }
 }
 
-/// Fields of a record.
+/// Describes a list of record fields.
 pub fn some_fields(numbers: &[i32]) -> String {
     let all = |sensitive| fields(&[ALL.to_owned()], "", sensitive).unwrap_or_default();
     let known = numbers.iter().filter_map(|number| PersonField::try_from(*number).ok());
@@ -116,8 +119,8 @@ fn attributes(verify: &[VerifyPermission]) -> String {
     whole(&numbers, all).map_or_else(|| list(verify.iter().map(name), ", "), |words| tr(words).to_owned())
 }
 
-/// An operation in English words.
-fn deed(operation: Operation) -> &'static str {
+/// Describes an operation in English.
+fn describe_operation(operation: Operation) -> &'static str {
     match operation {
         Operation::Unspecified => "",
         Operation::Find => "search people by name",
@@ -176,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn long_lists_are_short_in_words() {
+    fn complete_lists_are_summarized() {
         let all = everything("all", "none");
         assert!(shown(&all).contains("may read: everything\nmay verify: everything\n"), "{}", shown(&all));
         let plain = AccessPolicy { read: fields(&[ALL.to_owned()], "", false).unwrap(), ..all };
@@ -184,16 +187,16 @@ mod tests {
     }
 
     #[test]
-    fn every_operation_has_words_in_both_languages() {
+    fn every_operation_is_described_in_both_languages() {
         let known = (1..64).filter_map(|number| Operation::try_from(number).ok());
         for operation in known {
-            let words = deed(operation);
+            let words = describe_operation(operation);
             assert!(!words.is_empty() && within(Language::Vi, || tr(words) != words), "{operation:?}");
         }
     }
 
     #[test]
-    fn agency_of_a_province_names_it() {
+    fn provincial_agency_shows_its_province() {
         let police = sample().agencies().find(|agency| agency.agency_id == "G01.24").cloned().unwrap();
         let lines = limits(&police);
         assert_eq!(lines[0], ("provinces".to_owned(), "Bắc Ninh".to_owned()));

@@ -1,4 +1,4 @@
-//! Advice for clusters with problems.
+//! Tests of the advice for clusters with various problems.
 
 use NodeState::{Follower, Leader, Learner, OutOfService, Unspecified as Gone, Waiting};
 use dancu_proto::cluster::{BackupStatus, CertificateStatus, LevelStatus, Member, NodeState};
@@ -7,7 +7,7 @@ use super::*;
 
 const NOW: u64 = 1_800_000_000_000;
 
-/// Nodes n1, n2, ..: three voters, then learners.
+/// Creates nodes n1, n2 and so on. The first three are voters, and the rest are learners.
 fn nodes(states: &[NodeState]) -> Vec<NodeStatus> {
     let node = |(node_id, state): (u64, &NodeState)| NodeStatus {
         member: Some(Member {
@@ -23,7 +23,7 @@ fn nodes(states: &[NodeState]) -> Vec<NodeStatus> {
     (1..).zip(states).map(node).collect()
 }
 
-fn told(nodes: &[NodeStatus]) -> Vec<(Urgency, String, String)> {
+fn summary(nodes: &[NodeStatus]) -> Vec<(Urgency, String, String)> {
     let all = advice(nodes, NOW).into_iter();
     all.map(|advice| (advice.urgency, advice.nodes.join(" "), advice.commands)).collect()
 }
@@ -43,22 +43,22 @@ fn every_problem_has_a_command() {
         (Urgency::Soon, "n5", "journalctl"),
         (Urgency::Soon, "n7", "dancu certs renew"),
     ];
-    let told = told(&cluster);
-    assert_eq!(told.len(), expected.len(), "{told:#?}");
-    for ((urgency, names, commands), expected) in told.iter().zip(expected) {
+    let summary = summary(&cluster);
+    assert_eq!(summary.len(), expected.len(), "{summary:#?}");
+    for ((urgency, names, commands), expected) in summary.iter().zip(expected) {
         assert_eq!((*urgency, names.as_str()), (expected.0, expected.1));
         assert!(commands.starts_with(expected.2), "{commands}");
     }
 }
 
 #[test]
-fn lost_majority_is_told_once() {
+fn lost_quorum_is_reported_once() {
     let mut cluster = nodes(&[Follower, Gone, Gone, Learner, Gone]);
     "no leader has confirmed this node".clone_into(&mut cluster[3].not_ready);
-    let told = told(&cluster);
-    assert_eq!(told.len(), 2, "{told:#?}");
-    assert!(told[0].0 == Urgency::Now && told[0].2.contains("restart"), "{told:#?}");
-    assert_eq!(told[1].1, "n5");
+    let summary = summary(&cluster);
+    assert_eq!(summary.len(), 2, "{summary:#?}");
+    assert!(summary[0].0 == Urgency::Now && summary[0].2.contains("restart"), "{summary:#?}");
+    assert_eq!(summary[1].1, "n5");
 }
 
 #[test]
@@ -83,14 +83,14 @@ fn certificates_become_urgent() {
             ends_ms: NOW + days_left * day,
             authority_ends_ms: NOW + 1000 * day,
         }];
-        told(&cluster).first().map(|(urgency, ..)| *urgency)
+        summary(&cluster).first().map(|(urgency, ..)| *urgency)
     };
     let expected = [Some(Urgency::Now), Some(Urgency::Soon), Some(Urgency::Later), None];
     assert_eq!([0, 20, 29, 31].map(urgency), expected);
 }
 
 #[test]
-fn backup_with_a_problem_is_told_with_its_reason() {
+fn backup_problem_is_reported_with_its_reason() {
     let mut cluster = nodes(&[Leader, Follower, Follower, Learner]);
     let problem = "the newest changes cannot be restored".to_owned();
     cluster[3].backup = Some(BackupStatus { newest_ms: NOW, problem, ..BackupStatus::default() });

@@ -1,4 +1,4 @@
-//! Diagnoses of clusters in all states, in both languages.
+//! Tests of the diagnosis for clusters in every state, in both languages.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use dancu_proto::cluster::Member;
 use super::*;
 use crate::language::{Language, within};
 
-/// Nodes n1, n2, ..: voters in these states, then learners.
+/// Creates nodes n1, n2 and so on with these states, voters first.
 fn nodes(voters: &[NodeState], learners: &[NodeState]) -> Vec<NodeStatus> {
     let all = voters.iter().map(|state| (state, true)).chain(learners.iter().map(|state| (state, false)));
     let node = |(node_id, (state, voter)): (u64, (&NodeState, bool))| NodeStatus {
@@ -117,7 +117,7 @@ fn low_disk_space_follows_the_setting_of_the_node() {
 }
 
 #[test]
-fn answering_node_may_have_a_problem() {
+fn responding_node_may_have_a_problem() {
     let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
     (cluster[1].disk_size_bytes, cluster[1].disk_free_bytes) = (1000, 100);
     assert_eq!(Diagnosis::of(&cluster).finding, Finding::Well);
@@ -133,7 +133,7 @@ fn answering_node_may_have_a_problem() {
 }
 
 #[test]
-fn leader_in_doubt_promises_no_writes() {
+fn unready_leader_is_not_reported_as_writable() {
     let mut cluster = nodes(&[Leader, Follower, Gone], &[]);
     assert!(Diagnosis::of(&cluster).text.contains("Writes continue"));
     "its state differs from that of n2".clone_into(&mut cluster[0].not_ready);

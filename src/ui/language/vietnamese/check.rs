@@ -1,6 +1,6 @@
-//! What `dancu check` says about a list.
+//! Vietnamese translations for `dancu check` and the console's page for checking lists.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     ("token", "mã thay thế"),
@@ -18,7 +18,7 @@ pub const TEXTS: &[(&str, &str)] = &[
 
     ("another command checks this list: wait until it ends", "một lệnh khác đang đối chiếu danh sách này: hãy chờ lệnh đó xong"),
 
-    // The answer.
+    // The results.
     ("{} people", "{} người"),
     ("{} people are checked: the same command continues", "đã đối chiếu {} người: chạy lại lệnh này để tiếp tục"),
     ("without a personal id, and the agency has no licence to search by name", "không có số định danh, và cơ quan không được phép tìm theo họ tên"),
@@ -49,7 +49,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("not known", "sổ chưa có"),
     ("not licensed", "không được phép hỏi"),
 
-    // The page of the console.
+    // The console page.
     ("Lists", "Danh sách"),
     ("List", "Danh sách"),
     ("Compare a list with the register", "Đối chiếu danh sách với sổ đăng ký"),

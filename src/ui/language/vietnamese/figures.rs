@@ -1,12 +1,12 @@
-//! Texts about the population: the console's map, pyramid and events, and mistakes in `dancu stats`.
+//! Vietnamese translations for population statistics: the console's map, age pyramid and events, and the errors of `dancu stats`.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     ("Population", "Dân số"),
     ("Population of {}", "Dân số {}"),
 
-    // The choice.
+    // The filters.
     ("First day of", "Ngày đầu của"),
     ("34 provinces, since July 2025", "34 tỉnh, thành phố (từ tháng 7 năm 2025)"),
     ("63 provinces, before", "63 tỉnh, thành phố (trước đó)"),
@@ -14,7 +14,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Whole country", "Cả nước"),
     ("1 {}", "ngày 1 {}"),
 
-    // Missing figures.
+    // Statistics that are not available yet.
     ("Some figures are missing: {}", "Chưa có đủ số liệu: {}"),
     ("The nodes are counting, and the page shows each figure as soon as it is there.", "Hệ thống đang đếm; trang sẽ tự hiển thị từng số liệu ngay khi có."),
     ("Records read so far: {}", "Số hồ sơ đã đọc: {}"),
@@ -27,7 +27,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("The register has {} people today. Published figures begin with the first day of the next month.", "Hôm nay cơ sở dữ liệu có {} người. Số liệu công bố có từ ngày đầu tháng sau."),
     ("People today, {}", "Số dân hôm nay, {}"),
 
-    // The most important figures.
+    // The key indicators.
     ("People on {}", "Số dân {}"),
     ("Growth in a month", "Tăng, giảm trong 1 tháng"),
     ("Growth in a year", "Tăng, giảm trong 1 năm"),
@@ -67,7 +67,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Table", "Bảng số liệu"),
     ("Table for spreadsheets (CSV)", "Tải bảng tính (CSV)"),
 
-    // Mistakes in `dancu stats`.
+    // Errors of `dancu stats`.
     ("events have no ages: with --events, --by takes province, gender and month", "sự kiện không có nhóm tuổi: với --events, --by nhận `province`, `gender` và `month`"),
     ("--by month goes with --events", "`--by month` chỉ dùng cùng --events"),
     ("published figures have ages in steps of five years: use --by age; agencies with a licence for statistics can add --exact", "số liệu công bố chỉ có nhóm 5 tuổi: hãy dùng `--by age`; cơ quan được cấp phép thống kê có thể thêm --exact"),

@@ -1,6 +1,7 @@
-//! Help of the commands for clerks. Those for births, deaths, marriages, moves and corrections are in `mod.rs`.
+//! Vietnamese translations of the help for clerks' commands. The help for births, deaths, marriages, moves and corrections is in
+//! `mod.rs`.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     // Shared options.
@@ -27,7 +28,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("The revision at which you saw the records: refuse to replace a value that has changed since", "Phiên bản khi bạn xem hồ sơ: từ chối ghi đè nội dung đã được người khác thay đổi sau đó"),
     ("Confirm these doubts: signs of a mistake that a rejection named and that were checked", "Xác nhận các dấu hiệu nhầm lẫn mà lần từ chối trước đã nêu và đã được kiểm tra"),
 
-    // The register.
+    // Registry commands.
     ("Find people by name, also without diacritics, and show how closely each name matches; exit code 1 if there is none", "Tìm người theo họ tên, có dấu hoặc không dấu, kèm mức khớp của từng tên; mã thoát 1 nếu không có ai"),
     ("Whole name: family, middle, given", "Họ, chữ đệm và tên đầy đủ"),
     ("Date of birth: 1990-05-17, 1990-05 or 1990", "Ngày sinh: 1990-05-17, 1990-05 hoặc 1990"),
@@ -98,7 +99,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Names of fields, separated by commas, for example birth_name,permanent_residence", "Tên các mục, cách nhau bằng dấu phẩy, ví dụ birth_name,permanent_residence"),
     ("List the administrative procedures and their fields", "Liệt kê các thủ tục hành chính và các mục của chúng"),
 
-    // Administrative units and figures.
+    // Administrative units and statistics.
     ("Look up an administrative unit, and convert it to the other edition: dancu unit 24 --edition v63 --to v34", "Tra cứu đơn vị hành chính và chuyển sang danh mục kia: dancu unit 24 --edition v63 --to v34"),
     ("Code of the unit: 2 digits for a province, 3 for a district of v63, 5 for a commune. Or its name, in whole or in part, also without diacritics; or an address, as in \"P. Hoàn Kiếm, Hà Nội\"", "Mã đơn vị: 2 chữ số cho tỉnh, 3 cho huyện của v63, 5 cho xã. Hoặc tên, đầy đủ hay một phần, có dấu hoặc không dấu; hoặc một địa chỉ, ví dụ \"P. Hoàn Kiếm, Hà Nội\""),
     ("Edition of the code. It is required, because seven province codes name different provinces in the two editions", "Danh mục của mã. Bắt buộc, vì có bảy mã tỉnh chỉ các tỉnh khác nhau ở hai danh mục"),
@@ -143,7 +144,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Marital status", "Tình trạng hôn nhân"),
     ("Blood type", "Nhóm máu"),
 
-    // Around the help of every command.
+    // Headings and annotations in the help of every command.
     ("Usage", "Cách dùng"),
     ("[OPTIONS]", "[TÙY CHỌN]"),
     ("COMMAND", "LỆNH"),
@@ -157,7 +158,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Print version", "Xem phiên bản"),
     ("Print the help of a command", "Xem trợ giúp của một lệnh"),
 
-    // Mistakes in a command line.
+    // Usage errors.
     ("error", "lỗi"),
     ("these are missing: {}", "còn thiếu: {}"),
     ("'{}' needs a command", "'{}' cần thêm một lệnh"),

@@ -1,6 +1,6 @@
-//! What `dancu import` says about a file: its summary, the causes of rejected rows, and why a file or mapping cannot be read.
+//! Vietnamese translations for `dancu import`: its summary, the reasons for rejected rows, and errors in a file or a mapping.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     // The summary.
@@ -41,7 +41,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("IS", "LÀ"),
     ("WRITTEN AS", "VIẾT DẠNG"),
 
-    // What is not taken as the file says.
+    // Values that are imported differently from how the file states them.
     ("names no known commune: only the province, or the district of before July 2025, is taken as its unit", "không có tên xã, phường đã biết: chỉ ghi tỉnh, hoặc huyện của danh mục trước tháng 7 năm 2025"),
     ("names another unit than the code beside it, which is taken", "tên đơn vị khác với mã ở cột bên cạnh: ghi theo mã"),
     ("a role without the number of the household: it is not taken", "có quan hệ với chủ hộ nhưng không có số hồ sơ cư trú: không ghi quan hệ này"),
@@ -49,7 +49,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("struck through in the sheet, and imported all the same: struck_out_rows = false in the mapping leaves them out", "dòng bị gạch ngang trong trang tính vẫn được nhập: thêm `struck_out_rows = false` vào tệp ánh xạ để không nhập"),
     ("a sheet that seems to hold people too, and is not read: its columns differ, or the mapping names others", "trang tính này có vẻ cũng ghi người nhưng không được đọc: các cột khác nhau, hoặc tệp ánh xạ nêu trang khác"),
 
-    // People who are there already.
+    // People who are already registered.
     ("this number was cancelled, and the person has another one now", "số này đã bị hủy và người này nay có số khác"),
     ("several registered people have this name, birth date and gender, and nothing distinguishes them: add the personal id, or this person by dancu person create", "có nhiều người đã đăng ký cùng họ tên, ngày sinh và giới tính: hãy thêm số định danh, hoặc thêm người này bằng `dancu person create`"),
     ("an earlier line has a person with the same name, birth date and gender, and neither has a personal id: add the ids, or this person by dancu person create", "một dòng trước có người cùng họ tên, ngày sinh và giới tính, cả hai không có số định danh: hãy thêm số, hoặc thêm người này bằng `dancu person create`"),
@@ -134,7 +134,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("the letters are in {}, and no Unicode: add encoding = {} to the mapping, and they are converted", "chữ ở bảng mã {}, không phải Unicode: hãy thêm `encoding` = {} vào tệp ánh xạ để chuyển đổi"),
     ("this column and another one say different things of {}: mark one of them", "cột này và một cột khác ghi khác nhau về {}: hãy chỉ đánh dấu một cột"),
 
-    // The mapping, and the remarks in a generated one.
+    // The mapping, and the comments in a generated mapping.
     ("The columns of {}, recognised by their titles. Review and correct this file, then use it for the import.", "Các cột của {}, nhận biết theo tên cột. Hãy xem lại và sửa tệp này rồi dùng để nhập."),
     ("dancu import --help shows all that a mapping can say.", "`dancu import --help` nêu mọi điều có thể ghi ở đây."),
     ("Columns that are not imported.", "Các cột không nhập."),

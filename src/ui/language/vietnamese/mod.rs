@@ -1,13 +1,13 @@
-//! The Vietnamese texts, by the English ones in the code. `{}` stands for a value. Words of the API have spaces here instead of
-//! underscores.
+//! The Vietnamese translation tables, keyed by the English strings in the code. `{}` is a placeholder for a value. API names are
+//! written with spaces instead of underscores.
 //!
-//! * `mod.rs`: texts of the command line.
-//! * `help.rs`: help for clerks, and what clap says by itself.
-//! * `check.rs`: what a check of a list says.
-//! * `imports.rs`: what an import says about a file.
-//! * `records.rs`: fields and words of a record.
-//! * `refusals.rs`: what the registry, its client and the command line say when they refuse something.
-//! * `operations.rs`, `figures.rs`, `people.rs`: texts of the console alone, by its pages.
+//! * `mod.rs`: command-line output.
+//! * `help.rs`: the help for clerks, and clap's built-in messages.
+//! * `check.rs`: the messages of `dancu check`.
+//! * `imports.rs`: the messages of `dancu import`.
+//! * `records.rs`: the field names and enum values of a record.
+//! * `refusals.rs`: rejection messages from the registry, the client and the command line.
+//! * `operations.rs`, `figures.rs`, `people.rs`: mostly the console, grouped by page.
 
 mod check;
 mod figures;
@@ -18,7 +18,7 @@ mod people;
 mod records;
 mod refusals;
 
-/// All texts: English and Vietnamese.
+/// Returns all pairs of an English string and its translation.
 pub fn texts() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     [
         TEXTS,
@@ -35,7 +35,7 @@ pub fn texts() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     .flatten()
 }
 
-/// The help for clerks, which names options and their words.
+/// Returns the translations of the help for clerks, which contain English option names and values.
 #[cfg(test)]
 pub fn help() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     help::TEXTS.iter()
@@ -60,7 +60,7 @@ const TEXTS: &[(&str, &str)] = &[
     ("please check: {}", "xin kiểm tra: {}"),
     ("to {}", "đến {}"),
 
-    // How a person was found, and wrong claims.
+    // Key resolution and the guess budget.
     ("this record, {}, was merged into the one shown", "hồ sơ {} đã được hợp nhất vào hồ sơ này"),
     ("this number was cancelled", "số này đã bị hủy"),
     ("\ntoken: {}", "\nmã thay thế: {}"),
@@ -111,7 +111,7 @@ const TEXTS: &[(&str, &str)] = &[
     ("It is the record uid={}.", "Đó là hồ sơ uid={}."),
     ("Nothing was written. If it was checked and is right, repeat the command with --confirm {}", "Chưa ghi nội dung nào. Nếu đã kiểm tra và đúng, hãy chạy lại lệnh với --confirm {}"),
 
-    // Headings of tables.
+    // Column headers.
     ("revision", "phiên bản"),
     ("time (UTC+7)", "thời gian (UTC+7)"),
     ("agency", "cơ quan"),
@@ -257,7 +257,7 @@ const TEXTS: &[(&str, &str)] = &[
     ("vital interest", "bảo vệ tính mạng, sức khỏe"),
     ("court", "quyết định của Tòa án"),
 
-    // Rejections. The registry's own words follow in brackets.
+    // Error reasons. The registry's detailed message follows in parentheses.
     ("ID_STRUCTURE_INVALID", "số định danh không đúng cấu trúc"),
     ("NAME_CHARSET", "họ tên có ký tự không hợp lệ"),
     ("DATE_INVALID", "ngày không hợp lệ"),

@@ -1,6 +1,6 @@
-//! Texts of the console about the cluster: overview, nodes, backups, feeds.
+//! Vietnamese translations for the console's cluster pages: overview, nodes, backups and feeds.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     ("Overview", "Tổng quan"),
@@ -45,7 +45,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("its backup: {}", "bản sao lưu của nút: {}"),
     ("has {} % of its disk left: make room", "chỉ còn trống {} % ổ đĩa: hãy giải phóng dung lượng"),
 
-    // What needs a person, with commands.
+    // Advice for operators, with commands.
     ("no answer: start it again, or repair the network", "không trả lời: hãy khởi động lại hoặc sửa mạng"),
     ("the data folder is lost: remove the node, and add it again as a new one", "thư mục dữ liệu đã mất: hãy loại nút khỏi cụm rồi thêm lại như một nút mới"),
     ("out of service", "ngừng phục vụ"),

@@ -1,9 +1,9 @@
-//! Texts of the console about people and those who ask for them: register, agencies, accesses.
+//! Vietnamese translations for the console's pages on the registry, agencies and accesses.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
-    // Agencies and accesses, also on the command line. What was seen of a person:
+    // Agencies and accesses, also used on the command line. First, what an access revealed about a person:
     ("the whole record", "toàn bộ hồ sơ"),
     ("the whole record with its history", "toàn bộ hồ sơ và lịch sử thay đổi"),
     ("consents", "các sự đồng ý"),
@@ -19,7 +19,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("proof", "bằng chứng"),
     ("no purpose stated", "không nêu mục đích"),
 
-    // Licences.
+    // Permissions.
     ("provinces", "địa bàn"),
     ("calls a day", "số lượt mỗi ngày"),
     ("wrong claims", "số lần khai sai"),
@@ -66,7 +66,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("name people by tokens of its own", "gọi tên người bằng mã thay thế của riêng cơ quan"),
     ("suspended: {}", "bị đình chỉ: {}"),
 
-    // The page of agencies.
+    // The agencies page.
     ("{} agencies, {} suspended", "{} cơ quan, {} bị đình chỉ"),
     ("Search", "Tìm"),
     ("name, id or licence", "tên, mã hoặc giấy phép"),
@@ -100,7 +100,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("This agency has no copy of the data.", "Cơ quan này không nhận bản sao dữ liệu."),
     ("receives", "được nhận"),
 
-    // The page of accesses.
+    // The accesses page.
     ("Who has seen a person's data?", "Ai đã tra cứu thông tin của một người?"),
     ("Person", "Công dân"),
     ("personal id, CMND number or uid=NUMBER", "số định danh cá nhân, số CMND hoặc uid=SỐ"),
@@ -139,7 +139,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Agencies", "Các cơ quan"),
     ("Accesses", "Lịch sử tra cứu"),
 
-    // Register: searches and records.
+    // Registry: searches and records.
     ("Find a person", "Tìm người"),
     ("By a number", "Theo số giấy tờ"),
     ("Or by name", "Hoặc theo họ tên"),
@@ -176,14 +176,14 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("name or number, at most 20 characters", "họ tên hoặc mã, nhiều nhất 20 ký tự"),
     ("Purpose and legal basis", "Mục đích và căn cứ pháp lý"),
 
-    // Register: purpose of a call, and its failures.
+    // Registry: the purpose of a request, and request errors.
     ("as in the licence of your agency", "như trong giấy phép của cơ quan bạn"),
     ("its code, for example 1.000656", "mã thủ tục, ví dụ 1.000656"),
     ("its number, if the legal basis is a consent", "mã của sự đồng ý, nếu đó là căn cứ pháp lý"),
     ("Try again", "Thử lại"),
     ("no node of the register answers", "không có nút nào của hệ thống trả lời"),
 
-    // Register: forms of events.
+    // Registry: event forms.
     ("Record an event", "Đăng ký hộ tịch và cư trú"),
     ("needed", "bắt buộc nhập"),
     ("this is needed", "chưa nhập mục này"),
@@ -216,7 +216,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("Personal id that was issued:", "Số định danh cá nhân được cấp:"),
     ("the same without diacritics", "trùng khi bỏ dấu"),
 
-    // Register: how it went.
+    // Registry: the outcome of a write.
     ("This is recorded.", "Đã ghi vào sổ."),
     ("This was in the register already.", "Nội dung này đã có trong sổ từ trước."),
     ("Records with this event", "Các hồ sơ được cập nhật"),

@@ -1,9 +1,9 @@
-//! Names of the fields and words of a record, and what the register says about an event that it refuses.
+//! Vietnamese translations of a record's field names and enum values, and of the reasons why the registry rejects an event.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
-    // Fields of a record and of its parts.
+    // Fields of a record and of its nested messages.
     ("uid", "mã hồ sơ"),
     ("person uid", "mã hồ sơ"),
     ("record revision", "phiên bản hồ sơ"),
@@ -40,7 +40,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("data of civil status", "dữ liệu hộ tịch"),
     ("data of driving licences", "dữ liệu giấy phép lái xe"),
 
-    // Papers and accounts.
+    // Credentials and accounts.
     ("identity card", "thẻ căn cước"),
     ("citizen id card", "thẻ căn cước công dân"),
     ("cmnd12", "CMND 12 số"),
@@ -99,7 +99,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("from (UTC+7)", "từ (UTC+7)"),
     ("withdrawn", "đã rút"),
 
-    // Doubts that were confirmed.
+    // Plausibility warnings that were confirmed.
     ("parent age", "tuổi của cha mẹ"),
     ("recorded already", "có thể đã đăng ký"),
     ("later marriage", "hôn nhân sau đó"),
@@ -114,7 +114,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("temporary term", "thời hạn tạm trú"),
     ("former unit", "đơn vị hành chính không còn"),
 
-    // Rejections, as in the table of the command line.
+    // Error reasons, as in the table in `mod.rs`.
     ("TOO_LARGE", "thông tin quá dài"),
     ("REQUEST_ID_REUSED", "biểu mẫu này đã được gửi với nội dung khác: hãy xem lại hồ sơ trước khi nhập lại"),
     ("REVISION_FUTURE", "cơ sở dữ liệu chưa có trạng thái này"),

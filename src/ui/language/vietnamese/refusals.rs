@@ -1,7 +1,7 @@
-//! What the registry, its client and the command line say when they refuse something: the texts of `domain`, `service` and `client`,
-//! which stay English there because old logs have them.
+//! Vietnamese translations of rejection messages from the registry, the client and the command line. The messages stay in English
+//! in `domain`, `service` and `client`, because old logs contain them.
 
-/// English and Vietnamese.
+/// Pairs of an English string and its translation.
 #[rustfmt::skip]
 pub const TEXTS: &[(&str, &str)] = &[
     // General.
@@ -67,7 +67,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("on needs its month and day", "hãy nhập đủ ngày, tháng, năm"),
     ("the record's birth date is too imprecise to decide", "ngày sinh trong hồ sơ không đủ chính xác để kết luận"),
 
-    // Names and other texts.
+    // Names and other strings.
     ("required: the whole birth name", "hãy nhập đầy đủ họ, chữ đệm và tên"),
     ("must have a letter", "phải có chữ cái"),
     ("must have no digits", "không được có chữ số"),
@@ -219,7 +219,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("the record has no detail of this address: claim the unit alone", "hồ sơ không có số nhà, đường: chỉ nhập đơn vị hành chính"),
     ("undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list", "chưa kết luận được: đơn vị trong hồ sơ lớn hơn, đã được chia tách, hoặc không có trong danh mục"),
 
-    // Papers and accounts.
+    // Credentials and accounts.
     ("name the kind of credential", "hãy chọn loại giấy tờ"),
     ("1 to 40 characters A to Z, 0 to 9, \"-\", \"/\" and \".\"", "số giấy tờ có 1 đến 40 chữ in hoa không dấu, chữ số, dấu gạch ngang, gạch chéo hoặc dấu chấm"),
     ("type and number stand in the list twice", "giấy tờ này bị nhập hai lần"),
@@ -249,7 +249,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("level 2 is for those who have, or had, an identity card", "mức độ 2 dành cho người đã được cấp thẻ căn cước"),
     ("an account needs an identity card in force, that of a foreigner a residence card", "phải có thẻ căn cước còn hiệu lực, người nước ngoài phải có thẻ cư trú"),
 
-    // Doubts that a write raises.
+    // Plausibility warnings.
     ("the birth dates differ", "ngày sinh khác nhau"),
     ("the genders differ", "giới tính khác nhau"),
     ("the names differ", "họ tên khác nhau"),
@@ -258,7 +258,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("the spouse has married again, and that marriage would stand (law 52/2014/QH13 article 67): annul it first if it does not", "vợ hoặc chồng đã kết hôn với người khác và hôn nhân đó vẫn có hiệu lực (Điều 67 Luật Hôn nhân và gia đình)"),
     ("the record that stayed has changed since the merge, and all of that would stay with it: look at its history", "hồ sơ được giữ đã thay đổi sau khi hợp nhất, và các thay đổi đó sẽ ở lại hồ sơ này: hãy xem lịch sử"),
 
-    // Merges, and mistakes that are taken back.
+    // Merges and annulments.
     ("both keys lead to one record", "hai số này là của cùng một hồ sơ"),
     ("both have a spouse, and not the same one: they are two people", "hai người có vợ hoặc chồng khác nhau nên không phải là một"),
     ("both have a registered father or mother, and not the same one: they are two people", "hai người có cha hoặc mẹ khác nhau nên không phải là một"),
@@ -282,7 +282,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("the person has another personal id by now: say replace to cancel that one, or leave it", "người này nay có số định danh khác: hãy đánh dấu mục hủy số đang dùng, hoặc giữ nguyên"),
     ("the number says another gender or year of birth than the record: correct the record, or give a new number", "số này không phù hợp với giới tính hoặc năm sinh trong hồ sơ"),
 
-    // Licences, consents and procedures.
+    // Permissions, consents and procedures.
     ("no attribute set is known for this procedure: ListAttributeSets names those that are", "chưa có danh sách thông tin cho thủ tục này; lệnh `dancu procedures` liệt kê các thủ tục"),
     ("required: it names the attribute set", "hãy nhập mã thủ tục hành chính"),
     ("only with LEGAL_BASIS_CONSENT", "chỉ nhập khi căn cứ pháp lý là sự đồng ý"),
@@ -335,7 +335,7 @@ pub const TEXTS: &[(&str, &str)] = &[
     ("no host is called {}: correct the name, or make it known to this machine (DNS, /etc/hosts)", "không có máy nào tên là {}: hãy sửa tên, hoặc khai báo tên này cho máy (DNS, /etc/hosts)"),
     ("it requires a certificate, and none was given: set DANCU_TLS or --tls to the folder of one (ClientOptions::certificates in Rust)", "nút này yêu cầu chứng thư: hãy đặt DANCU_TLS hoặc --tls là thư mục chứng thư"),
 
-    // Fields and operations that a refusal names.
+    // Fields and operations that appear in a rejection.
     ("read", "xem"),
     ("write", "sửa"),
     ("find", "tìm người theo họ tên"),
