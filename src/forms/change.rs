@@ -1,4 +1,5 @@
-//! What the options record: a life event, or another change of records that an office makes at the same desk.
+//! The write that a form or a `dancu event` subcommand produces: a life event, or another change of records that the same clerks
+//! make.
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::event::Event as Life;
@@ -12,42 +13,42 @@ use dancu_ui::language::{fill, tr};
 use dancu_ui::{Failure, words};
 use serde::{Deserialize, Serialize};
 
-/// A change. Its JSON form goes from page to page of the console.
+/// A change of records. The console carries its JSON form from one page to the next.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
     /// A life event.
     Event(Box<Event>),
-    /// Two records of one person become one.
+    /// Merges two records of the same person.
     Merge {
-        /// The record that stays.
+        /// The record that is kept.
         survivor: PersonKey,
-        /// The other one.
+        /// The record that is merged into `survivor`.
         duplicate: PersonKey,
     },
-    /// A person without a personal id gets one.
+    /// Issues a personal id to a person who has none.
     Number {
         person: PersonKey,
         /// The place of birth registration.
         place_code: String,
     },
-    /// New lists of contacts; an absent one stays as it is.
+    /// Replaces a person's contact lists. A list that is `None` is left unchanged.
     Contacts {
         person: PersonKey,
         /// Telephone numbers.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         phone_numbers: Option<Vec<String>>,
-        /// Mail addresses.
+        /// Email addresses.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         email_addresses: Option<Vec<String>>,
     },
 }
 
 impl Change {
-    /// Normalises the texts of an event, and checks that it is one.
+    /// Normalizes the strings of an event to NFC, and checks that its kind is set.
     ///
     /// # Errors
-    /// If it does not name exactly one event.
+    /// If the change is an event without a kind.
     pub fn checked(mut self) -> Result<Self, Failure> {
         if let Self::Event(event) = &mut self {
             normalise(event);
@@ -60,7 +61,7 @@ impl Change {
         Ok(self)
     }
 
-    /// The change in the form of the API.
+    /// Converts the change to an API write.
     pub fn write(&self) -> Write {
         let key = |person: &PersonKey| Some(person.clone());
         let kind = match self {
@@ -80,7 +81,7 @@ impl Change {
         Write { write: Some(kind) }
     }
 
-    /// Sends it by the method for its kind.
+    /// Sends the change, using the API method for its kind.
     ///
     /// # Errors
     /// As the methods of [`Client`].
@@ -100,7 +101,7 @@ impl Change {
         }
     }
 
-    /// The event; an empty one, which the registry refuses, for other changes.
+    /// Returns the event. For other kinds of change, returns an empty event, which the registry rejects.
     fn event(&self) -> Event {
         match self {
             Self::Event(event) => (**event).clone(),
@@ -108,7 +109,7 @@ impl Change {
         }
     }
 
-    /// What the registry accepts although an office rarely means it.
+    /// Returns a warning if the change is valid but probably not what the clerk intended.
     pub fn warning(&self) -> Option<&'static str> {
         match self.event().event {
             Some(Life::Birth(birth)) => {
@@ -121,7 +122,8 @@ impl Change {
         }
     }
 
-    /// What to look over on the command line: the warning, and where a move leads. A name may have been taken for another unit.
+    /// Returns the notes that the command line prints for review: the destination of a move, because a name may have resolved to
+    /// the wrong administrative unit, and the warning, if any.
     pub fn remarks(&self) -> Vec<String> {
         let to = match self.event().event {
             Some(Life::Move(to)) => {
@@ -133,7 +135,7 @@ impl Change {
     }
 }
 
-/// Replaces the lists that are given.
+/// Builds a patch that replaces the given contact lists.
 fn contacts(person: &PersonKey, phones: Option<&[String]>, emails: Option<&[String]>) -> PatchPerson {
     let lists = [("phone_numbers", phones), ("email_addresses", emails)];
     let given = lists.into_iter().filter(|(_, list)| list.is_some());

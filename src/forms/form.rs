@@ -1,4 +1,4 @@
-//! The kinds of events as forms of the console, in the language of the reader.
+//! Builds the console's form for each kind of event, in the user's language, and validates submitted forms.
 
 use dancu_ui::language::{fill, told, tr};
 
@@ -10,28 +10,28 @@ use super::values::Input;
 /// A field of a form.
 #[derive(Debug, Clone)]
 pub struct Field {
-    /// The name of the option.
+    /// The name of the field, which is also the name of the command-line option.
     pub name: String,
-    /// What it asks for.
+    /// The translated label.
     pub label: String,
-    /// How to answer; may be empty.
+    /// A hint on how to fill in the field; may be empty.
     pub help: String,
-    /// Whether it must be filled in whatever the others say.
+    /// Whether the field is required regardless of the other fields.
     pub required: bool,
-    /// Whether there is one for each of several people.
+    /// Whether the field is repeated, once for each person.
     pub repeated: bool,
-    /// The kind of answer.
+    /// The input type.
     pub input: Input,
 }
 
-/// What is wrong with an entry, in the language of the reader.
+/// A validation error in a submitted form, in the user's language.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistake {
-    /// The field; empty if no single one is at fault.
+    /// The name of the invalid field; empty if the error concerns no single field.
     pub field: String,
-    /// Its place among those of the same name, from 0.
+    /// The zero-based index among fields with the same name.
     pub row: usize,
-    /// What is expected.
+    /// The error message.
     pub text: String,
 }
 
@@ -39,14 +39,14 @@ pub struct Mistake {
 pub struct Form {
     /// The name of the kind on the command line.
     pub kind: String,
-    /// What it records.
+    /// The translated title.
     pub title: String,
     /// Its fields, in the order of the options.
     pub fields: Vec<Field>,
     of: &'static Kind,
 }
 
-/// A filled field: its place among those of the same name, and the text.
+/// A non-empty field: its definition, its index among fields with the same name, and its value.
 type Entry<'a> = (&'static Part, usize, &'a str);
 
 impl Form {
@@ -69,12 +69,12 @@ impl Form {
         self.fields.iter().find(|field| field.name == name)
     }
 
-    /// The field that makes the part of an event at a path such as `move.movers[1].person`, and its place among those of the same
-    /// name.
+    /// Maps an API field path such as `move.movers[1].person` to the form field that supplies it, and to the index among fields
+    /// with the same name.
     pub fn field_at(&self, path: &str) -> Option<(&Field, usize)> {
         let last = |path: &str| path.rsplit('.').next().map(str::to_owned);
         let field = |step: &str| {
-            // Writes that are no events call the person so.
+            // In writes other than events, the field for the person is called `key`.
             let step = step.split('[').next().map(|step| if step == "key" { "person" } else { step })?;
             self.of.parts.iter().position(|part| last(part.path).as_deref() == Some(step))
         };
@@ -83,17 +83,18 @@ impl Form {
         Some((field, if field.repeated { row.unwrap_or(0) } else { 0 }))
     }
 
-    /// The change that these entries describe: names of fields with their values. Others are ignored.
+    /// Builds the change from the submitted pairs of field name and value. Unknown names are ignored.
     ///
     /// # Errors
-    /// All mistakes that can be told without the register.
+    /// All errors that can be detected without contacting the registry.
     pub fn read(&self, entries: &[(String, String)]) -> Result<Change, Vec<Mistake>> {
         let given = self.filled(entries);
         let (mut values, mut mistakes) = (Values::new(), self.rows_without_person(&given));
         for (part, row, text) in &given {
             match (part.value.read)(text) {
                 Ok(value) => values.push((*part, value)),
-                Err(why) => mistakes.push(Mistake { row: *row, ..Mistake::of(part.name, wrong(part, &why)) }),
+                Err(why) => mistakes
+                    .push(Mistake { row: *row, ..Mistake::of(part.name, invalid_value_message(part, &why)) }),
             }
         }
         let missing = self.missing(&|name| values.iter().any(|(part, _)| part.name == name));
@@ -106,7 +107,7 @@ impl Form {
         self.of.change(&values).map_err(|(name, why)| vec![Mistake::of(name, for_forms(&why))])
     }
 
-    /// The entries that are not empty.
+    /// Returns the non-empty entries.
     fn filled<'a>(&self, entries: &'a [(String, String)]) -> Vec<Entry<'a>> {
         let entry = |(place, (name, value)): (usize, &'a (String, String))| {
             let row = entries[..place].iter().filter(|(other, _)| other == name).count();
@@ -116,7 +117,8 @@ impl Form {
         entries.iter().enumerate().filter_map(entry).collect()
     }
 
-    /// Several people are told apart by their order alone, so what is said about a person needs that person in its row.
+    /// Reports rows that have values but no person. Repeated fields are matched up by position, so every row must identify its
+    /// person.
     fn rows_without_person(&self, given: &[Entry<'_>]) -> Vec<Mistake> {
         let Some(person) = self.fields.iter().find(|field| field.repeated && field.required) else {
             return Vec::new();
@@ -127,12 +129,15 @@ impl Form {
             .collect()
     }
 
-    /// The fields that the others make necessary or exclude. `has` tells which ones are there.
+    /// Checks the rules between fields, and reports those that are missing or mutually exclusive. `has` tells whether a field is
+    /// set.
     fn missing(&self, has: &dyn Fn(&str) -> bool) -> Vec<Mistake> {
         let label =
             |name: &str| self.field(name).map(|field| format!("“{}”", field.label)).unwrap_or_default();
         let mistake = |part: &'static Part| match &part.rule {
-            _ if !has(part.name) && part.is_asked() => Some(Mistake::of(part.name, tr("this is needed"))),
+            _ if !has(part.name) && part.is_required_in_form() => {
+                Some(Mistake::of(part.name, tr("this is needed")))
+            }
             Rule::Unless(others) if !has(part.name) && !others.iter().any(|other| has(other)) => {
                 Some(Mistake::of(part.name, tr("both of the couple are needed")))
             }
@@ -159,8 +164,9 @@ impl Mistake {
 }
 
 impl Part {
-    /// Whether a form always asks for it. A date that a clerk forgets must not become today's.
-    fn is_asked(&self) -> bool {
+    /// Whether the form always requires this part. That includes the date: unlike on the command line, it must not default to
+    /// today when a clerk forgets it.
+    fn is_required_in_form(&self) -> bool {
         matches!(self.rule, Rule::Needed) || self.name == "on"
     }
 }
@@ -171,7 +177,7 @@ impl Field {
         let words: Vec<String> = (part.value.words)().iter().map(|word| word.get_name().to_owned()).collect();
         let usual = if let Rule::Usual(word) = part.rule { word } else { "" };
         let (help, input) = match &part.value.input {
-            // They are there to see.
+            // The choices are visible in the form, so no help text is needed.
             _ if !words.is_empty() => {
                 let others = words.into_iter().filter(|word| word != usual);
                 let all = std::iter::once(usual.to_owned()).chain(others);
@@ -181,12 +187,12 @@ impl Field {
             input => (help, input.clone()),
         };
         let (name, repeated) = (part.name.to_owned(), part.is_repeated());
-        Self { name, label, help, required: part.is_asked(), repeated, input }
+        Self { name, label, help, required: part.is_required_in_form(), repeated, input }
     }
 }
 
-/// What is wrong with a value. `why` is what its reader says.
-fn wrong(part: &Part, why: &str) -> String {
+/// Returns the error message for an invalid value. `why` is the parser's message.
+fn invalid_value_message(part: &Part, why: &str) -> String {
     let text = match part.value.input {
         Input::Date => "expected a date that exists, as in 31/01/2026, 01/2026 or 2026",
         Input::Person => "expected a personal id of 12 digits or a CMND number of 9 digits",
@@ -196,17 +202,17 @@ fn wrong(part: &Part, why: &str) -> String {
     tr(text).to_owned()
 }
 
-/// The label in the text of a part, and the rest of it that is of use in a form.
+/// Splits the description of a part into a label and a help text, dropping what applies only to the command line.
 fn label_and_help(text: &str) -> (String, String) {
     let text = for_forms(text);
     let ends = [": ", ", for example ", ", ví dụ ", " ["].iter().filter_map(|end| text.find(end));
     let (label, help) = text.split_at(ends.min().unwrap_or(text.len()));
-    // What stands in brackets is the value that the command line takes by itself.
+    // Text in square brackets gives the default on the command line.
     let help = help.split(" [").next().unwrap_or_default();
     (label.to_owned(), help.trim_start_matches([':', ',', ' ']).to_owned())
 }
 
-/// A text without its remarks for the command line, which name an option or a command.
+/// Translates a message and removes the clauses that mention a command-line option or a command.
 pub fn for_forms(text: &str) -> String {
     let told = told(text);
     let parts = told.split("; ").filter(|part| !part.contains("--") && !part.contains('`'));

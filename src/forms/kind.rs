@@ -1,4 +1,5 @@
-//! A kind of event with its parts, and the change that their values make.
+//! The types that define a kind of event ([`Kind`]) and its input fields ([`Part`]), and the conversion of entered values to a
+//! [`Change`].
 
 use dancu_lists::import::FieldPath;
 use dancu_ui::failure::malformed;
@@ -9,63 +10,63 @@ use serde_json::{Value, json};
 use super::change::Change;
 use super::values::As;
 
-/// A life event, or another change of records.
+/// The definition of one kind of life event or other change of records.
 pub struct Kind {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What it records.
+    /// Its description, which is used as the command's help and the form's title.
     pub about: &'static str,
-    /// Its place in the JSON form of a [`Change`].
+    /// Its path in the JSON form of a [`Change`].
     pub place: &'static str,
-    /// The parts of which at least one is needed; none for most kinds.
+    /// The names of parts of which at least one is required; empty for most kinds.
     pub any_of: &'static [&'static str],
     /// Its parts, in the order of the help and the form.
     pub parts: &'static [Part],
 }
 
-/// A part of an event.
+/// One input of an event: an option on the command line, and a field in the console's form.
 pub struct Part {
     /// The name of the option and of the field.
     pub name: &'static str,
-    /// Its path in the event, which a document is beside.
+    /// Its JSON path within the event. The path `source` is special: the source document is a sibling of the event.
     pub path: &'static str,
-    /// How people write it.
+    /// The type and parser of its value.
     pub value: As,
-    /// Whether it is needed.
+    /// When it is required or allowed.
     pub rule: Rule,
-    /// What it asks for. The label of a field ends before a colon, an example or a bracket; what stands in brackets, and what names
-    /// an option behind a semicolon, is for the command line alone.
+    /// Its description. The form's label is the text before the first colon, example or square bracket. Text in square brackets,
+    /// and any clause after a semicolon that mentions an option, appears only on the command line.
     pub text: &'static str,
 }
 
-/// Whether a part is needed.
+/// When a part is required or allowed.
 pub enum Rule {
-    /// It may be absent.
+    /// Optional.
     Free,
     Needed,
-    /// This word stands for an absent one.
+    /// Optional, with this default value.
     Usual(&'static str),
-    /// It is needed unless one of these is there.
+    /// Required unless one of these parts is given.
     Unless(&'static [&'static str]),
-    /// It needs another part, and why.
+    /// Requires another part. Holds that part's name and the error message.
     With(&'static str, &'static str),
-    /// It excludes another part.
+    /// Conflicts with another part.
     Without(&'static str),
 }
 
-/// A line of the table.
+/// Shorthand for a [`Part`] in the table of kinds.
 pub const fn part(name: &'static str, path: &'static str, value: As, rule: Rule, text: &'static str) -> Part {
     Part { name, path, value, rule, text }
 }
 
-/// Parts with their values. Several values of one part are in the order of the people whom they concern.
+/// Parts with their parsed values. The values of a repeated part are in the order of the people they belong to.
 pub type Values = Vec<(&'static Part, Value)>;
 
 impl Kind {
-    /// The change that these values make.
+    /// Builds the change from the parsed values.
     ///
     /// # Errors
-    /// What contradicts itself in a way that no [`Rule`] tells: the name of the part, and why.
+    /// If the values conflict in a way that no [`Rule`] covers. The error holds the name of the part and a message.
     pub fn change(&self, values: &Values) -> Result<Change, (&'static str, String)> {
         let count = |name: &str| values.iter().filter(|(part, _)| part.name == name).count();
         if self.name == "move" && ![0, count("id")].contains(&count("role")) {
@@ -81,7 +82,7 @@ impl Kind {
             let row = values[..place].iter().filter(|(other, _)| other.name == part.name).count();
             let path = match part.path {
                 "source" => "event.source".to_owned(),
-                // One of a couple alone is the first.
+                // If only one partner is given, the API expects that partner in `one`.
                 "other" if count("one") == 0 => format!("{}.one", self.place),
                 path => format!("{}.{}", self.place, path.replace("[]", &format!("[{row}]"))),
             };
@@ -92,7 +93,7 @@ impl Kind {
 }
 
 impl Part {
-    /// Whether there is one for each of several people.
+    /// Whether the part is repeated, once for each person.
     pub fn is_repeated(&self) -> bool {
         self.path.contains("[]")
     }

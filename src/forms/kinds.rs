@@ -1,4 +1,4 @@
-//! The kinds of events with their parts: one line for each option of `dancu event` and field of the console's forms.
+//! The table of all kinds of events. Each `part` defines both an option of `dancu event` and a field of the console's form.
 
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
 use super::kind::{Kind, Part, part};

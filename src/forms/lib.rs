@@ -1,6 +1,6 @@
 //! Life events as a clerk enters them. One table, [`kinds`], defines both the options of `dancu event` and the forms of the console.
 //!
-//! This crate must not know how a form is displayed, or a node's internals.
+//! This crate must not depend on how a form is rendered, or on the internals of a node.
 
 pub mod change;
 pub mod form;

@@ -1,30 +1,31 @@
-//! Names with capitals where names have them. What a person typed on purpose, such as H'Hen or de la Cruz, stays.
+//! Corrects the capitalization of personal names. Deliberate spellings, such as H'Hen or de la Cruz, are preserved.
 
 use dancu_domain::text::folded;
 
-/// Pairs of words that are small in every name.
-const PAIRS: [[&str; 2]; 6] =
+/// Pairs of particles that are lower case in the middle of a foreign name, however they were typed.
+const PARTICLE_PAIRS: [[&str; 2]; 6] =
     [["de", "la"], ["de", "las"], ["de", "los"], ["van", "der"], ["van", "den"], ["von", "der"]];
 
-/// Words that are small in names of other countries if they are typed so.
-const SMALL: [&str; 22] = [
+/// Particles that stay lower case in the middle of a foreign name if they were typed in lower case.
+const PARTICLES: [&str; 22] = [
     "af", "al", "bin", "binti", "da", "das", "de", "del", "della", "den", "der", "di", "do", "dos", "du",
     "el", "la", "le", "van", "von", "y", "zu",
 ];
 
-/// The usual family names, as [`folded`] writes them. Nothing is small in a Vietnamese name.
-const FAMILIES: [&str; 16] = [
+/// Common Vietnamese family names, as [`folded`] returns them. Vietnamese names have no lower-case particles.
+const FAMILY_NAMES: [&str; 16] = [
     "nguien", "tran", "le", "pham", "hoang", "huinh", "phan", "vu", "vo", "dang", "bui", "do", "ho", "ngo",
     "duong", "li",
 ];
 
-/// The name as it is written: `nguyễn văn a` and `NGUYỄN VĂN A` are Nguyễn Văn A. The typographic apostrophe is the plain one.
-pub fn capitals(name: &str) -> String {
+/// Capitalizes a name: `nguyễn văn a` and `NGUYỄN VĂN A` both become Nguyễn Văn A. Also replaces typographic apostrophes with
+/// plain ones.
+pub fn capitalize(name: &str) -> String {
     let name = name.replace('\u{2019}', "'");
     let words: Vec<&str> = name.split_whitespace().collect();
-    let is_mixed = has_capitals(&name) && has_small(&name);
+    let is_mixed = has_uppercase(&name) && has_lowercase(&name);
     let first = words.first().map(|word| folded(word)).unwrap_or_default();
-    let is_vietnamese = FAMILIES.contains(&first.as_str()) || name.chars().any(is_only_vietnamese);
+    let is_vietnamese = FAMILY_NAMES.contains(&first.as_str()) || name.chars().any(is_only_vietnamese);
     let written = |(place, word): (usize, &&str)| {
         let lower = word.to_lowercase();
         let is_paired = |pair: &[&str; 2]| {
@@ -38,44 +39,47 @@ pub fn capitals(name: &str) -> String {
                 .any(|(one, other)| one.as_deref() == Some(pair[0]) && other.as_deref() == Some(pair[1]))
         };
         let is_inside = place > 0 && place + 1 < words.len();
-        if is_inside && !is_vietnamese && (PAIRS.iter().any(is_paired) || is_mixed && SMALL.contains(word)) {
+        if is_inside
+            && !is_vietnamese
+            && (PARTICLE_PAIRS.iter().any(is_paired) || is_mixed && PARTICLES.contains(word))
+        {
             lower
-        } else if is_mixed && has_capitals(word) && has_small(word) {
+        } else if is_mixed && has_uppercase(word) && has_lowercase(word) {
             (*word).to_owned()
         } else {
-            titled(&lower)
+            title_case(&lower)
         }
     };
     words.iter().enumerate().map(written).collect::<Vec<_>>().join(" ")
 }
 
-fn has_capitals(text: &str) -> bool {
+fn has_uppercase(text: &str) -> bool {
     text.chars().any(char::is_uppercase)
 }
 
-fn has_small(text: &str) -> bool {
+fn has_lowercase(text: &str) -> bool {
     text.chars().any(char::is_lowercase)
 }
 
-/// Letters that no other language has in its names.
+/// Whether a letter occurs only in Vietnamese names.
 fn is_only_vietnamese(c: char) -> bool {
     matches!(c, '\u{1EA0}'..='\u{1EF9}' | 'ă' | 'Ă' | 'đ' | 'Đ' | 'ơ' | 'Ơ' | 'ư' | 'Ư')
 }
 
-/// A word in small letters with a capital at the beginning and after a hyphen, an apostrophe or a full stop.
-fn titled(word: &str) -> String {
+/// Capitalizes the first letter of a lower-case word, and each letter after a hyphen, an apostrophe or a period.
+fn title_case(word: &str) -> String {
     let mut begins = true;
-    let mut titled = String::with_capacity(word.len());
+    let mut result = String::with_capacity(word.len());
     for c in word.chars() {
         if begins && c.is_alphabetic() {
-            titled.extend(c.to_uppercase());
+            result.extend(c.to_uppercase());
             begins = false;
         } else {
-            titled.push(c);
+            result.push(c);
             begins = begins || matches!(c, '-' | '\'' | '.');
         }
     }
-    titled
+    result
 }
 
 #[cfg(test)]
@@ -83,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_have_capitals_where_names_have_them() {
+    fn names_are_capitalized() {
         for (typed, written) in [
             ("nguyen van a", "Nguyen Van A"),
             ("nguyễn thị ánh", "Nguyễn Thị Ánh"),
@@ -106,8 +110,8 @@ mod tests {
             ("La Văn Cầu", "La Văn Cầu"),
             ("", ""),
         ] {
-            assert_eq!(capitals(typed), written);
-            assert_eq!(capitals(written), written);
+            assert_eq!(capitalize(typed), written);
+            assert_eq!(capitalize(written), written);
         }
     }
 }

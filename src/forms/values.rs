@@ -1,4 +1,5 @@
-//! The values of the options, read as clerks write them: see `dancu_lists::import::typed`.
+//! The value types of options and form fields. Their parsers accept values as clerks write them: see
+//! `dancu_lists::import::typed`.
 
 use std::ffi::OsStr;
 
@@ -11,34 +12,34 @@ use dancu_proto::registry::{Gender, HouseholdRole, PersonKey, ResidenceKind, Uni
 use dancu_ui::json;
 use serde_json::{Value, json};
 
-use super::names::capitals;
+use super::names::capitalize;
 
-/// Reads a text as a value of the JSON form, or says what is expected.
+/// Parses a string into its JSON value. The error says what was expected.
 type Read = fn(&str) -> Result<Value, String>;
 
-/// How a value is written.
+/// A value type: how a value is parsed and presented.
 #[derive(Clone)]
 pub struct As {
-    /// What stands for it in the help.
+    /// The placeholder in the help.
     pub name: &'static str,
     pub read: Read,
-    /// Its field in a form, unless it has words to choose from.
+    /// The input type in a form. It is ignored if `words` returns any choices.
     pub input: Input,
-    /// The words of the API for it, if there are some.
+    /// Returns the API's enum values for this type, or nothing if it is not an enum.
     pub words: fn() -> Vec<PossibleValue>,
 }
 
-/// The kinds of answers.
+/// The input type of a form field.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
     /// Any text.
     Text,
     Date,
-    /// A person, by a number.
+    /// An identifier of a person.
     Person,
     /// Yes or no.
     Flag,
-    /// One of these words of the API. The first one is chosen at the beginning; it is empty if there is no usual one.
+    /// One of these API enum values. The first is preselected, and is an empty string if there is no default.
     Choice(Vec<String>),
 }
 
@@ -51,25 +52,25 @@ pub const fn text(name: &'static str) -> As {
     of(Input::Text, name, |text| Ok(json!(text)))
 }
 
-/// One of the words of an enum.
+/// One of the values of an enum.
 const fn one_of<T: ValueEnum + 'static>(name: &'static str, read: Read) -> As {
     let words = || T::value_variants().iter().filter_map(ValueEnum::to_possible_value).collect();
     As { name, read, input: Input::Text, words }
 }
 
-/// Yes, if it is there.
+/// A flag, which is true if present.
 pub const FLAG: As = of(Input::Flag, "", |_| Ok(json!(true)));
-/// A person, by a number.
+/// An identifier of a person.
 pub const PERSON: As = of(Input::Person, "PERSON", person);
-/// Another person.
+/// An identifier of a second person.
 pub const OTHER: As = of(Input::Person, "OTHER", person);
 pub const DATE: As = of(Input::Date, "DATE", |text| typed("birth_date", text));
-/// A whole name.
-pub const NAME: As = of(Input::Text, "NAME", |text| typed("birth_name", &capitals(text)));
-/// The name of somebody without a record.
+/// A full name.
+pub const NAME: As = of(Input::Text, "NAME", |text| typed("birth_name", &capitalize(text)));
+/// The name of a person who has no record.
 pub const STATED: As =
-    of(Input::Text, "NAME", |text| Ok(json!({ "name": typed("relations[0].name", &capitals(text))? })));
-/// An address, by the names of its units.
+    of(Input::Text, "NAME", |text| Ok(json!({ "name": typed("relations[0].name", &capitalize(text))? })));
+/// An address, given by the names of its administrative units.
 pub const ADDRESS: As = of(Input::Text, "ADDRESS", |text| Ok(json!(address(text)?)));
 /// An ethnicity, by its name or code.
 pub const ETHNICITY: As = of(Input::Text, "ETHNICITY", |text| typed("ethnicity", text));
@@ -79,31 +80,32 @@ pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| typed("nationa
 pub const DOCUMENT: As = of(Input::Text, "DOCUMENT", |text| Ok(json!({ "document": text })));
 /// The code of a place of birth registration.
 pub const PLACE: As = of(Input::Text, "PLACE", |text| Ok(json!(place_code(text)?)));
-/// The same for a new personal id.
+/// Like [`PLACE`], but wrapped in a request for a new personal id.
 pub const NEW_ID: As = of(Input::Text, "PLACE", |text| Ok(json!({ "place_code": place_code(text)? })));
-/// A personal id that may be cancelled.
+/// A personal id, which may have been canceled.
 pub const NUMBER: As = of(Input::Text, "NUMBER", |text| match text.parse() {
     Ok(PersonKey { key: Some(Key::PersonalId(number)) }) => Ok(json!(number)),
     _ => Err("expected a personal id of 12 digits".to_owned()),
 });
-/// Telephone numbers between commas. None at all clears the list.
+/// Comma-separated telephone numbers. An empty string clears the list.
 pub const PHONES: As = of(Input::Text, "NUMBERS", |text| {
     if text.trim().is_empty() { Ok(json!([])) } else { typed("phone_numbers", text) }
 });
-/// Mail addresses between commas. None at all clears the list.
+/// Comma-separated email addresses. An empty string clears the list.
 pub const EMAILS: As = of(Input::Text, "ADDRESSES", |text| {
     Ok(text.split([',', ';']).map(str::trim).filter(|address| !address.is_empty()).collect())
 });
 pub const GENDER: As = one_of::<Gender>("GENDER", |text| {
-    known::<Gender>(typed("gender", text)?, "expected nam, nữ, male, female")
+    check_enum::<Gender>(typed("gender", text)?, "expected nam, nữ, male, female")
 });
-/// A role towards the head of the household.
+/// The relationship to the head of the household.
 pub const ROLE: As = one_of::<HouseholdRole>("ROLE", |text| {
     const EXPECTED: &str = "expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..";
-    known::<HouseholdRole>(typed("household_role", text)?, EXPECTED)
+    check_enum::<HouseholdRole>(typed("household_role", text)?, EXPECTED)
 });
-/// A kind of residence, by its word in the API.
-pub const RESIDENCE: As = one_of::<ResidenceKind>("KIND", |text| known::<ResidenceKind>(json!(text), ""));
+/// A kind of residence, by its name in the API.
+pub const RESIDENCE: As =
+    one_of::<ResidenceKind>("KIND", |text| check_enum::<ResidenceKind>(json!(text), ""));
 
 fn person(text: &str) -> Result<Value, String> {
     text.parse::<PersonKey>().map(|person| json!(person))
@@ -122,12 +124,12 @@ impl TypedValueParser for As {
     }
 }
 
-/// Checks that a word is one of the JSON form.
-fn known<T: serde::de::DeserializeOwned>(word: Value, expected: &str) -> Result<Value, String> {
+/// Checks that a JSON value is a valid value of the enum `T`.
+fn check_enum<T: serde::de::DeserializeOwned>(word: Value, expected: &str) -> Result<Value, String> {
     json::read_value::<T>(&word).map(|_| word).map_err(|_| expected.to_owned())
 }
 
-/// The code of the place of birth registration.
+/// Parses a place of birth registration: either a 3-digit code or the name of a province before July 2025.
 fn place_code(text: &str) -> Result<String, String> {
     if text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(text.to_owned());
