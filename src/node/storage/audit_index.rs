@@ -1,17 +1,20 @@
-//! The index of the audit logs: each person's accesses by time, and all accesses by time. It is derived from the logs and has
-//! no log of its own: rows are collected in memory and written to RocksDB as one sorted file, together with the indexed
-//! position of each log. Rows lost in a crash are indexed again.
+//! The index of the audit logs. It finds the accesses to one person's record, or all accesses, ordered by time.
+//!
+//! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and ingested into
+//! RocksDB as one sorted file, together with the position up to which each log is indexed. Rows that a crash loses are indexed
+//! again.
 //!
 //! ```text
-//! "f"                          -> the files written                     numbers are u64, big endian
-//! "g" file                     -> the latest instant in that file
-//! "n" node                     -> position of the next record to index
-//! "p" bucket of a uid, file     -> rows of people: uid, instant, node, position
-//! "t" second, later ones first, file -> rows of records: number, their instant, node, position of the last one
+//! key (numbers are big-endian u64)      value
+//! "f"                                   number of files written
+//! "g" file                              latest timestamp in that file
+//! "n" node                              position of the next record to index
+//! "p" bucket of a uid, file             person rows: uid, timestamp, node, position
+//! "t" second (newest first), file       time rows: record count, timestamp, node, position of the last record
 //! ```
 //!
-//! The index is written constantly and read rarely. So rows are only sorted into buckets: the rows of a file on the same bucket
-//! form one value, and a search for a person reads the whole bucket. With a billion accesses that is 2 MB per search.
+//! The index is written constantly and read rarely, so rows are sorted only by bucket. All rows of one file that share a bucket
+//! form one value, and a search for a person reads the whole bucket. With a billion accesses, that is 2 MB per search.
 
 #[cfg(test)]
 mod tests;
@@ -43,18 +46,18 @@ pub struct RecordPosition {
 /// The open index. Dropping it closes RocksDB.
 pub struct AuditIndex {
     db: DB,
-    /// Options for new files. They are soon merged with others and compressed only then.
+    /// Options for new files, which are uncompressed. Compaction soon merges and compresses them.
     new_files: Options,
     path: PathBuf,
-    fresh: Mutex<Fresh>,
+    buffer: Mutex<Buffer>,
     /// The oldest file that is still in use.
     oldest: Arc<AtomicU64>,
 }
 
-/// Rows not written to a file yet.
+/// Rows that have not been written to a file yet.
 #[derive(Default)]
-struct Fresh {
-    /// The first record not indexed yet, by node, for the nodes asked for so far.
+struct Buffer {
+    /// The position of the first unindexed record in each node's log, for the nodes queried so far.
     next: BTreeMap<u64, u64>,
     rows: Rows,
 }
@@ -64,14 +67,14 @@ struct Fresh {
 pub struct Rows {
     /// One row for each person of a record.
     persons: Vec<Row>,
-    /// One row for all records that a node made consecutively in the same millisecond: ten at 10,000 a second.
+    /// One row for each run of records that a node created in the same millisecond. At 10,000 records a second, a row covers ten.
     all: Vec<Row>,
 }
 
 /// A person's uid, or the number of records in the row, and the [`Order`] of the (last) record.
 type Row = [u64; 4];
 
-/// A position that sorts the newest record first: instant and position are inverted.
+/// A sort key that puts the newest record first: the timestamp and the position are inverted.
 type Order = [u64; 3];
 
 impl Rows {
@@ -96,12 +99,12 @@ impl Rows {
     }
 }
 
-/// Number of rows collected for a file: 8 MB.
-const GATHERED: usize = 1 << 18;
+/// The number of buffered rows (8 MB) at which a file is written.
+const ROWS_PER_FILE: usize = 1 << 18;
 
 /// Number of buckets for people. With fewer, each search reads more; with more, writing takes longer.
 const BUCKETS: u64 = 1 << 14;
-/// Milliseconds covered by a bucket of records.
+/// The time span of one time bucket, in milliseconds.
 const SECOND: u64 = 1_000;
 
 const FILES: u8 = b'f';
@@ -110,13 +113,13 @@ const NODE: u8 = b'n';
 const PERSON: u8 = b'p';
 const TIME: u8 = b't';
 
-/// The bucket for a row. Buckets of records are in display order.
+/// The bucket of a row. Time buckets sort in display order, newest first.
 fn bucket(kind: u8, [uid, time, ..]: &Row) -> u64 {
     if kind == PERSON { uid % BUCKETS } else { !(!time / SECOND) }
 }
 
 impl AuditIndex {
-    /// Opens or creates the index in a folder.
+    /// Opens or creates the index in a directory.
     ///
     /// # Errors
     /// Disk failures.
@@ -124,7 +127,7 @@ impl AuditIndex {
         files::create_dir(path)?;
         let mut options = Options::default();
         options.create_if_missing(true);
-        // Each merge of new files rewrites a large part of the index, while a search can easily read a few more files.
+        // Each compaction of new files rewrites a large part of the index, whereas a search can easily read a few more files.
         options.set_level_zero_file_num_compaction_trigger(16);
         options.set_level_zero_slowdown_writes_trigger(48);
         options.set_level_zero_stop_writes_trigger(64);
@@ -143,20 +146,20 @@ impl AuditIndex {
         let db = DB::open(&options, path).map_err(StorageError::rocks("open", path))?;
         let mut new_files = options;
         new_files.set_compression_type(DBCompressionType::None);
-        Ok(Self { db, new_files, path: path.to_owned(), fresh: Mutex::default(), oldest })
+        Ok(Self { db, new_files, path: path.to_owned(), buffer: Mutex::default(), oldest })
     }
 
     /// The first record of a node's log that is not indexed.
     ///
     /// # Errors
-    /// Disk failures, also below.
+    /// Disk failures.
     pub fn next(&self, node_id: u64) -> Result<u64, StorageError> {
-        let mut fresh = self.fresh.lock();
-        if let Some(next) = fresh.next.get(&node_id) {
+        let mut buffer = self.buffer.lock();
+        if let Some(next) = buffer.next.get(&node_id) {
             return Ok(*next);
         }
         let next = self.number(&key(NODE, &[node_id]))?;
-        fresh.next.insert(node_id, next);
+        buffer.next.insert(node_id, next);
         Ok(next)
     }
 
@@ -166,24 +169,24 @@ impl AuditIndex {
         Ok(value.and_then(|value| numbers(&value)).map_or(0, |[number]| number))
     }
 
-    /// Adds records of one node, and the position to continue from.
+    /// Adds the rows for some records of one node. `next` is the position at which indexing of that node's log continues.
     ///
     /// # Errors
     /// See [`AuditIndex::next`].
     pub fn add(&self, node_id: u64, rows: &Rows, next: u64) -> Result<(), StorageError> {
-        let mut fresh = self.fresh.lock();
-        fresh.rows.persons.extend_from_slice(&rows.persons);
-        fresh.rows.all.extend_from_slice(&rows.all);
-        fresh.next.insert(node_id, next);
-        let gathered = fresh.rows.persons.len() + fresh.rows.all.len();
-        if gathered < GATHERED { Ok(()) } else { self.write(&mut fresh) }
+        let mut buffer = self.buffer.lock();
+        buffer.rows.persons.extend_from_slice(&rows.persons);
+        buffer.rows.all.extend_from_slice(&rows.all);
+        buffer.next.insert(node_id, next);
+        let buffered = buffer.rows.persons.len() + buffer.rows.all.len();
+        if buffered < ROWS_PER_FILE { Ok(()) } else { self.write(&mut buffer) }
     }
 
-    /// Writes the collected rows to a file. The same file has the indexed positions of the logs, so rows lost in a crash are
-    /// indexed again.
-    fn write(&self, fresh: &mut Fresh) -> Result<(), StorageError> {
+    /// Writes the buffered rows to a file and ingests it. The same file holds the indexed position of each log, so rows that a
+    /// crash loses are indexed again.
+    fn write(&self, buffer: &mut Buffer) -> Result<(), StorageError> {
         let number = self.number(&key(FILES, &[]))? + 1;
-        let Fresh { next, rows: Rows { persons, all } } = fresh;
+        let Buffer { next, rows: Rows { persons, all } } = buffer;
         persons.sort_unstable_by_key(|row| bucket(PERSON, row));
         // The rows arrive in order, node by node, which makes this sort fast.
         all.sort_by_key(|row| bucket(TIME, row));
@@ -217,8 +220,8 @@ impl AuditIndex {
         Ok(())
     }
 
-    /// Drops the files that contain only records older than this. They are no longer searched, and leave the disk after at most
-    /// 30 days.
+    /// Drops the files that contain only records older than `before_ms`. Searches skip them from now on, and compaction removes
+    /// their rows from disk within 30 days.
     ///
     /// # Errors
     /// See [`AuditIndex::next`].
@@ -283,9 +286,9 @@ impl AuditIndex {
         };
         let is_asked_for = |place: &Order| after.is_none() || *place > [time, node, position];
         let kind = if uid.is_some() { PERSON } else { TIME };
-        // Memory first, then the files: rows written to a file in between are found twice and returned once.
+        // Read the buffer before the files: rows that are flushed in between are then found twice, and deduplicated below.
         let mut found: Vec<Order> = {
-            let Rows { persons, all } = &self.fresh.lock().rows;
+            let Rows { persons, all } = &self.buffer.lock().rows;
             let rows = if kind == PERSON { persons } else { all };
             rows.iter().copied().flat_map(of).filter(is_asked_for).collect()
         };
@@ -296,7 +299,7 @@ impl AuditIndex {
             if next != on {
                 found.sort();
                 found.dedup();
-                // Everything on the next buckets comes after everything on this one.
+                // All rows in later buckets sort after all rows in this bucket.
                 let last = found.get(limit.saturating_sub(1));
                 let is_enough = last.is_some_and(|[time, ..]| bucket(TIME, &[0, *time, 0, 0]) <= on);
                 if kind == PERSON || is_enough {
@@ -316,7 +319,7 @@ impl AuditIndex {
     }
 }
 
-/// The file of the rows at a key.
+/// The number of the file that wrote this key, if the key holds rows.
 fn file_of(key: &[u8]) -> Option<u64> {
     match *key.first()? {
         PERSON | TIME => key.last_chunk().map(|file| u64::from_be_bytes(*file)),
@@ -334,7 +337,7 @@ fn put_numbers(bytes: &mut Vec<u8>, numbers: &[u64]) {
     numbers.iter().for_each(|number| bytes.extend_from_slice(&number.to_be_bytes()));
 }
 
-/// The numbers in some bytes, if their length fits.
+/// Decodes exactly `N` big-endian numbers; `None` if `bytes` has another length.
 fn numbers<const N: usize>(bytes: &[u8]) -> Option<[u64; N]> {
     let (numbers, []) = bytes.as_chunks() else { return None };
     let numbers: &[_; N] = numbers.try_into().ok()?;

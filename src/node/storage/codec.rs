@@ -1,15 +1,19 @@
-//! Encoding of values on disk, and decoding. No other module does this.
+//! Encodes and decodes the values that are stored on disk. No other module does this.
 //!
 //! ```text
-//! encode   [format u8 = 1][protobuf]                       rows of tables: RocksDB checks its blocks itself
-//! seal     [format u8 = 1][crc32 u32 BE][bytes]            log entries and small files: checked end to end
-//! sealed   [format u8 = 2]..                               an encrypted value: see `sealing`
-//! pack     bincode, always inside a seal                   the high-water mark only
+//! function   layout                                  used for
+//! encode     [format u8 = 1][protobuf]               table rows, because RocksDB checksums its own blocks
+//! seal       [format u8 = 1][crc32 u32 BE][bytes]    log entries and small files, which are checksummed end to end
+//! (SEALED)   [format u8 = 2]..                       encrypted values: see `sealing`
+//! pack       bincode, always inside a seal           the durability watermark only
 //! ```
 //!
-//! The format byte comes first, so that a newer dancu may change everything after it, and an older one reports that instead of
-//! misreading it. The checksum is CRC-32 (IEEE) over the format byte and the bytes. Protobuf is for everything long-lived or
-//! sent to others. Bincode cannot evolve and is only for values read by the node that wrote them.
+//! In this module, a *seal* is a frame with a checksum. It has nothing to do with encryption, which [`SEALED`] denotes.
+//!
+//! The format byte comes first so that a newer dancu may change everything after it: an older version then reports an unknown
+//! format instead of misreading the value. The checksum is CRC-32 (IEEE) over the format byte and the payload. Everything that is
+//! long-lived or sent to other nodes uses protobuf. Bincode has no schema evolution, so it is only for values that are read by
+//! the node that wrote them.
 
 use prost::Message;
 use serde::Serialize;
@@ -24,10 +28,10 @@ pub const FORMAT: u8 = 1;
 /// unknown format.
 pub const SEALED: u8 = 2;
 
-/// Number of bytes that a seal adds.
+/// The number of bytes that [`seal`] adds.
 pub const SEAL_LEN: usize = 5;
 
-/// A table's value: format byte and protobuf.
+/// Encodes a table value as the format byte followed by protobuf.
 pub fn encode(message: &impl Message) -> Vec<u8> {
     // Enough for nearly every row. Computing the exact length would traverse the whole message once more.
     let mut bytes = Vec::with_capacity(1024);
@@ -35,7 +39,7 @@ pub fn encode(message: &impl Message) -> Vec<u8> {
     bytes
 }
 
-/// Appends the same to a buffer.
+/// Like [`encode`], but appends to a buffer.
 pub fn encode_onto(bytes: &mut Vec<u8>, message: &impl Message) {
     bytes.push(FORMAT);
     message.encode_raw(bytes);
@@ -64,19 +68,19 @@ fn merge<M: Message>(what: &str, body: &[u8], mut message: M) -> Result<M, Stora
     }
 }
 
-/// Format byte, checksum, bytes.
+/// Frames `bytes` with the format byte and a checksum.
 pub fn seal(bytes: &[u8]) -> Vec<u8> {
     let mut sealed = Vec::with_capacity(SEAL_LEN + bytes.len());
     seal_into(&mut sealed, bytes);
     sealed
 }
 
-/// [`seal`] into a reusable buffer, replacing its content.
+/// Like [`seal`], but replaces the content of a reusable buffer.
 pub fn seal_into(buffer: &mut Vec<u8>, bytes: &[u8]) {
     frame_into(buffer, FORMAT, |buffer| buffer.extend_from_slice(bytes));
 }
 
-/// The same around the bytes that `fill` appends, in this format.
+/// Like [`seal_into`], but with the given format byte, and with the payload that `fill` appends.
 pub fn frame_into(buffer: &mut Vec<u8>, format: u8, fill: impl FnOnce(&mut Vec<u8>)) {
     buffer.clear();
     buffer.extend_from_slice(&[format, 0, 0, 0, 0]);
@@ -85,7 +89,7 @@ pub fn frame_into(buffer: &mut Vec<u8>, format: u8, fill: impl FnOnce(&mut Vec<u
     buffer[1..SEAL_LEN].copy_from_slice(&crc.to_be_bytes());
 }
 
-/// Removes a seal after verifying the checksum. `what` identifies the value in errors.
+/// Verifies the checksum of a frame and returns its payload. `what` identifies the value in errors.
 ///
 /// # Errors
 /// `Format` for a value from a newer version, `Corrupt` for a wrong checksum or truncated bytes.
@@ -93,7 +97,7 @@ pub fn unseal<'a>(what: &str, sealed: &'a [u8]) -> Result<&'a [u8], StorageError
     unframe(what, sealed, FORMAT, check_format(what, sealed)?)
 }
 
-/// The message in a seal, for the small files.
+/// Verifies a frame and decodes the protobuf message in it. Used for small files.
 ///
 /// # Errors
 /// As [`unseal`].
@@ -101,7 +105,7 @@ pub fn unseal_message<M: Message + Default>(what: &str, sealed: &[u8]) -> Result
     merge(what, unseal(what, sealed)?, M::default())
 }
 
-/// The same for a value that may be encrypted. An encrypted one begins with [`SEALED`].
+/// Like [`unseal`], but also accepts a frame around an encrypted value. Such a frame begins with [`SEALED`].
 ///
 /// # Errors
 /// As [`unseal`].
@@ -122,7 +126,7 @@ fn unframe<'a>(what: &str, sealed: &[u8], format: u8, body: &'a [u8]) -> Result<
     Ok(bytes)
 }
 
-/// A small value that only this node reads, as bincode. Wrap it in a [`seal`].
+/// Encodes a small value that only this node reads as bincode. The caller must frame the result with [`seal`].
 ///
 /// # Errors
 /// `Corrupt` if the type cannot be encoded as bincode, which is a bug.
@@ -142,7 +146,7 @@ pub fn unpack<T: DeserializeOwned>(what: &str, bytes: &[u8]) -> Result<T, Storag
     }
 }
 
-/// The bytes after the format byte.
+/// Checks the format byte and returns the bytes after it.
 fn check_format<'a>(what: &str, bytes: &'a [u8]) -> Result<&'a [u8], StorageError> {
     match bytes.split_first() {
         Some((&FORMAT, body)) => Ok(body),

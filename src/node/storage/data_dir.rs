@@ -1,17 +1,17 @@
-//! The node's data folder: creation, locking for one process, and the identity of its node.
+//! The node's data directory: creates it, locks it for one process, and records which node it belongs to.
 //!
 //! ```text
-//! LOCK       flock, held while the process lives; the system releases it however the process ends
-//! IDENTITY   format = 2                see `identity`
+//! LOCK       flock, held for the life of the process; the kernel releases it however the process ends
+//! IDENTITY   format = 2              see `identity`
 //!            cluster_id = "5f0c..."
 //!            node_id = 3
 //!            name = "hanoi-1"
 //!            crc32 = "1a2b3c4d"      over all bytes before this line
 //! ```
 //!
-//! A node without IDENTITY is *waiting*: it belongs to no cluster and may not vote. It gets its identity once, when a cluster
-//! is formed or when it is added to one. A node with an emptied folder therefore waits again and can never vote under its
-//! former id, because it no longer knows its earlier votes.
+//! A node without an IDENTITY file is *waiting*: it belongs to no cluster and may not vote. It receives its identity once, when a
+//! cluster is formed or when the node is added to one. A node whose directory was emptied therefore waits again. It can never
+//! vote under its former id, which would be unsafe because it has lost its earlier votes.
 
 mod identity;
 mod owner;
@@ -35,15 +35,15 @@ pub(super) use self::identity::reach_level;
 pub(super) use self::identity::{parse, render};
 pub use self::owner::give_to_owner;
 
-/// The subfolder for a first state that is made without a cluster. It exists until the node is complete.
+/// The working subdirectory in which a node's initial state is built offline. It exists until the node is complete.
 pub const UNFINISHED: &str = "unfinished";
-/// Files that an unfinished attempt leaves besides the keys. The next attempt recreates them.
-const MADE: [&str; 8] =
+/// The files that an interrupted offline build leaves behind, apart from the keyring. The next attempt recreates them.
+const LEFTOVER_FILES: [&str; 8] =
     [IDENTITY, "incarnations", "lineage", "raft", "raft.mark", "state", "snapshots", "incoming"];
-/// Files allowed in an otherwise empty folder: a lock, the keys of an attempt, and the folder that a new file system has.
-const HARMLESS: [&str; 3] = ["LOCK", "keyring", "lost+found"];
+/// The entries that an "empty" directory may contain: the lock, the keyring of an earlier attempt, and `lost+found`.
+const IGNORED_FILES: [&str; 3] = ["LOCK", "keyring", "lost+found"];
 
-/// A data folder locked by this process. No other process can open it until this value is dropped.
+/// A data directory locked by this process. No other process can open it until this value is dropped.
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
@@ -53,14 +53,14 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Opens the folder for the node `node_name`, and creates it if necessary. Only its owner has access.
+    /// Opens the directory of the node `node_name`, creating it if necessary, and restricts access to its owner.
     ///
     /// # Errors
     /// `Locked` if another process has it open; `Folder` if its node is not complete; `Identity` if it belongs to a node of
-    /// another name; `Corrupt` or `Format` if IDENTITY is damaged or from a newer version; `Io` if the folder cannot be created
-    /// or written.
+    /// another name; `Corrupt` or `Format` if IDENTITY is damaged or from a newer version; `Io` if the directory cannot be
+    /// created or written.
     pub fn open(path: &Path, node_name: &str) -> Result<Self, StorageError> {
-        let lock = take(path)?;
+        let lock = create_and_lock(path)?;
         if path.join(UNFINISHED).exists() {
             let detail = "a load into it was interrupted, so the node is not complete. Run the same `dancu load` again, or empty the \
                           folder";
@@ -85,25 +85,25 @@ impl DataDir {
         })
     }
 
-    /// Opens a folder to make the first state of a node in it without a cluster, and creates the subfolder [`UNFINISHED`] for
-    /// the work. No node starts on the folder until [`DataDir::complete`]. The subfolder of an interrupted attempt is kept; its
-    /// other files are deleted.
+    /// Opens a directory in which a node's initial state is to be built offline, and creates the working subdirectory
+    /// [`UNFINISHED`]. No node can start on the directory until [`DataDir::complete`] is called. After an interrupted attempt,
+    /// the working subdirectory is kept and the attempt's other files are deleted.
     ///
     /// # Errors
-    /// `Folder` if the folder contains anything else, and as [`DataDir::open`].
+    /// `Folder` if the directory contains anything else, and as [`DataDir::open`].
     pub fn make(path: &Path, node_name: &str) -> Result<Self, StorageError> {
         let unfinished = path.join(UNFINISHED);
         let is_begun = unfinished.exists();
-        // Checked first, because locking a folder also restricts access to it.
-        if !is_begun && let Some(found) = content(path)? {
+        // Checked first, because locking a directory also restricts access to it.
+        if !is_begun && let Some(found) = unexpected_entry(path)? {
             let detail = format!(
                 "the folder is not empty: it contains {found:?}. Nothing was changed. Use an empty folder"
             );
             return Err(StorageError::Folder { path: path.to_owned(), detail });
         }
-        let lock = take(path)?;
+        let lock = create_and_lock(path)?;
         if is_begun {
-            MADE.iter().try_for_each(|name| remove(&path.join(name)))?;
+            LEFTOVER_FILES.iter().try_for_each(|name| remove(&path.join(name)))?;
         } else {
             create_dir(&unfinished)?;
         }
@@ -111,20 +111,20 @@ impl DataDir {
         Ok(Self { path, node_name, identity: Mutex::default(), _lock: lock })
     }
 
-    /// Marks the node as complete, so that nodes may start on the folder, and deletes the work.
+    /// Marks the offline build as complete, so that a node may start on the directory, and deletes the working subdirectory.
     ///
     /// # Errors
     /// `Io`: the node may or may not be complete.
     pub fn complete(&self) -> Result<(), StorageError> {
         // A temporary name, which the next start deletes if this is interrupted.
-        let rubbish = self.path.join("incoming/.tmp-unfinished");
-        fs::rename(self.path.join(UNFINISHED), &rubbish).map_err(StorageError::io("rename to", &rubbish))?;
+        let doomed = self.path.join("incoming/.tmp-unfinished");
+        fs::rename(self.path.join(UNFINISHED), &doomed).map_err(StorageError::io("rename to", &doomed))?;
         fsync_dir(&self.path)?;
         reached(Failpoint::FolderDoomed);
-        remove(&rubbish)
+        remove(&doomed)
     }
 
-    /// The folder.
+    /// The path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -134,8 +134,8 @@ impl DataDir {
         self.identity.lock().clone()
     }
 
-    /// Stores the node's identity durably. Repeating it with the same identity changes nothing. The log's mark is created
-    /// first, so that a folder with an identity but no mark has certainly lost data.
+    /// Stores the node's identity durably. Idempotent for the same identity. The log's durability watermark is created first, so
+    /// a directory that has an identity but no watermark has certainly lost data.
     ///
     /// # Errors
     /// `Identity` if the node has another identity, or if the name differs from the configured one; `Io` or `Full` if it cannot
@@ -164,11 +164,11 @@ impl DataDir {
         Ok(())
     }
 
-    /// Makes the node a member of a new cluster that continues with the folder's data; durable on return. Only for recovery.
-    /// The name stays the same.
+    /// Replaces the identity, so that the node continues with its data as a member of a new cluster. Durable on return. Only
+    /// recovery uses this. The node keeps its name.
     ///
     /// # Errors
-    /// `Io` or `Full`: the identity is unchanged then.
+    /// `Io` or `Full`, in which case the identity is unchanged.
     pub fn go_on_as(&self, identity: Identity) -> Result<(), StorageError> {
         let mut current = self.identity.lock();
         identity::write(&self.path, &identity)?;
@@ -177,18 +177,18 @@ impl DataDir {
     }
 }
 
-/// The name of a file in a folder that is not [`HARMLESS`].
-fn content(path: &Path) -> Result<Option<String>, StorageError> {
+/// The name of some entry of the directory that is not in [`IGNORED_FILES`], if there is one.
+fn unexpected_entry(path: &Path) -> Result<Option<String>, StorageError> {
     let listed = match fs::read_dir(path) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         listed => listed.map_err(StorageError::io("list", path))?,
     };
     let mut names = listed.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned());
-    Ok(names.find(|name| !HARMLESS.contains(&name.as_str())))
+    Ok(names.find(|name| !IGNORED_FILES.contains(&name.as_str())))
 }
 
-/// Creates a data folder if necessary, and locks it for this process.
-fn take(path: &Path) -> Result<File, StorageError> {
+/// Creates a data directory if necessary, and locks it for this process.
+fn create_and_lock(path: &Path) -> Result<File, StorageError> {
     create_dir(path)?;
     restrict_to_owner(path)?;
     rustix::fs::access(path, Access::WRITE_OK | Access::EXEC_OK)
@@ -196,7 +196,7 @@ fn take(path: &Path) -> Result<File, StorageError> {
     lock(path)
 }
 
-/// True if the folder has an identity.
+/// True if the directory has an identity.
 pub(super) fn has_identity(data: &Path) -> bool {
     data.join(IDENTITY).exists()
 }
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn new_folder_waits_and_keeps_its_identity() {
+    fn new_directory_has_no_identity_and_keeps_its_first_one() {
         let tmp = tempfile::tempdir().unwrap();
         let path = tmp.path().join("deep/data");
         let dir = DataDir::open(&path, "hanoi-1").unwrap();

@@ -1,6 +1,6 @@
-//! Failures of this node's disk. Each concerns this machine alone: the node stops serving, and the other nodes have every
-//! acknowledged write. The message says what happened, what is safe and what to do next. It names files, sizes and log
-//! positions, never the content of a record.
+//! Storage errors. Each one affects only this machine: the node stops serving, and the other nodes still have every acknowledged
+//! write. Each message says what happened, what is safe and what to do next. Messages may contain file names, sizes and log
+//! positions, but never the content of a record.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ pub enum StorageError {
     Io {
         /// The failed action as a verb: "open", "sync".
         action: String,
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The system's error.
         #[source]
@@ -34,7 +34,7 @@ pub enum StorageError {
     Full {
         /// The failed action.
         action: String,
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
 
@@ -46,14 +46,14 @@ pub enum StorageError {
     Rocks {
         /// The failed action.
         action: String,
-        /// The database's folder.
+        /// The database's directory.
         path: PathBuf,
         /// RocksDB's error.
         #[source]
         source: rocksdb::Error,
     },
 
-    /// Damaged data: a checksum differs, or something is missing that must exist.
+    /// Data is corrupt: a checksum does not match, or something that must exist is missing.
     #[error(
         "{what} is damaged: {detail}. The node does not use it, and the other nodes are not affected. Check the disk; \
          then remove this node from the cluster, empty its data folder and add it again: it copies everything from \
@@ -62,7 +62,7 @@ pub enum StorageError {
     Corrupt {
         /// The damaged object: a file, or a row of a table by its position.
         what: String,
-        /// The sign of the damage.
+        /// How the damage was detected.
         detail: String,
     },
 
@@ -80,14 +80,14 @@ pub enum StorageError {
         supported: u32,
     },
 
-    /// At a level that this version of dancu does not support.
+    /// The data is at a cluster version (level) that this release of dancu does not support.
     #[error("{}", not_supported(what, *level, raised_by))]
     Level {
         /// The data that was read.
         what: String,
-        /// The level found.
+        /// The cluster version found.
         level: u32,
-        /// The version that raised the cluster to it; empty when not known.
+        /// The release that raised the cluster version; empty if unknown.
         raised_by: String,
     },
 
@@ -105,31 +105,31 @@ pub enum StorageError {
         supported: u32,
     },
 
-    /// Another process uses the folder.
+    /// Another process uses the directory.
     #[error(
         "{} is in use by another process. Nothing was changed. Stop the other node first, or give this one a data \
          folder of its own", path.display()
     )]
     Locked {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
 
-    /// The folder belongs to another node, or cannot get the new identity.
+    /// The directory belongs to another node, or cannot get the new identity.
     #[error("{} keeps its identity: {detail}", path.display())]
     Identity {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
-        /// The difference and what to do.
+        /// What does not match, and what to do.
         detail: String,
     },
 
-    /// The folder is not suitable for the command.
+    /// The directory is not suitable for the command.
     #[error("{}: {detail}", path.display())]
     Folder {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
-        /// The folder's content and what to do.
+        /// The directory's content and what to do.
         detail: String,
     },
 
@@ -142,25 +142,25 @@ pub enum StorageError {
         detail: String,
     },
 
-    /// The log has less than this node has acknowledged: writes or votes are missing on its disk.
+    /// The log is behind its durability watermark: entries or votes that this node has acknowledged are missing from its disk.
     #[error(
         "the log in {} has less than this node acknowledged: it has {recovered}, but {mark} was synced before. The \
          node must not vote or acknowledge with it. Nothing is lost on the other nodes. Remove this node from the \
          cluster, empty its data folder and add it again", path.display()
     )]
     BehindMark {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The last position found in the log.
         recovered: String,
-        /// The last position in the mark.
+        /// The last position recorded in the watermark.
         mark: String,
     },
 
-    /// The folder is an old copy of itself, or a copy of one in use.
+    /// The directory was rolled back to an older copy, or is a copy of a directory that is in use.
     #[error("no node may start on the data folder {}: {reason}", path.display())]
     Disowned {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The explanation and what to do.
         reason: String,
@@ -196,8 +196,8 @@ impl StorageError {
         }
     }
 
-    /// For `map_err`: RocksDB failed to `action` (a verb) the database in `path`. Distinguishes failures that need different
-    /// actions of the operator. RocksDB distinguishes them only in its text.
+    /// For `map_err`: RocksDB failed to `action` (a verb) the database in `path`. Failures that call for different operator
+    /// actions map to different variants. RocksDB tells some of them apart only in its message text.
     pub fn rocks<'a>(action: &'a str, path: &'a Path) -> impl FnOnce(rocksdb::Error) -> Self + 'a {
         move |source| {
             let (action, path) = (action.to_owned(), path.to_owned());
@@ -219,7 +219,7 @@ impl StorageError {
         Self::Corrupt { what: what.into(), detail: detail.into() }
     }
 
-    /// Whether this version supports the level that `what` is at.
+    /// Checks that this release supports `level`, the cluster version of `what`.
     ///
     /// # Errors
     /// `Level` if not.
@@ -236,7 +236,7 @@ impl StorageError {
     }
 }
 
-/// A thread for the disk panicked, or the node stopped before the work began.
+/// A blocking task panicked, or the node stopped before the task began.
 impl From<JoinError> for StorageError {
     fn from(error: JoinError) -> Self {
         Self::stopped(error.to_string())

@@ -1,8 +1,9 @@
-//! Files and folders that after a power cut either exist completely or not at all.
+//! Crash-safe file operations: after a power failure, a file or directory is either complete or absent.
 //!
-//! A new file is durable once the file and its folder are synced. A small file is written under a name that ends with `.tmp`, and
-//! a folder is built under one that begins with `.tmp-`; then it is renamed, so that it appears complete. Before deletion a folder
-//! is renamed to such a name again. Anything with such a name in the folders of the state is deleted at the start of a node.
+//! A new file is durable once both the file and its directory are synced. A small file is written under a name that ends with
+//! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes it appear atomically. A directory
+//! is also renamed to such a temporary name before it is deleted. At startup, the node deletes everything with a temporary name
+//! from the state's directories.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -16,13 +17,13 @@ use super::codec;
 use super::error::StorageError;
 use crate::testing::failpoint::{Failpoint, reached};
 
-/// The prefix of unfinished files and folders.
+/// The name prefix of temporary files and directories.
 pub(super) const TMP: &str = ".tmp-";
 
-/// Maximum number of bytes of a file in memory.
+/// The size in bytes of the buffer for reading a file.
 const CHUNK: usize = 1 << 20;
 
-/// `path` with the prefix in its last part.
+/// The temporary name for `path`: its last component prefixed with [`TMP`].
 pub(super) fn tmp_of(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     path.with_file_name(format!("{TMP}{name}"))
@@ -33,14 +34,14 @@ pub(super) fn sync_file(path: &Path) -> Result<(), StorageError> {
     File::open(path).and_then(|file| file.sync_all()).map_err(StorageError::io("sync", path))
 }
 
-/// Renames within one folder, durably. Replaces an existing target.
+/// Renames within one directory, durably. Replaces an existing target.
 pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StorageError> {
     fs::rename(from, to).map_err(StorageError::io("rename to", to))?;
     reached(Failpoint::StateNamed);
     fsync_dir(parent_of(to))
 }
 
-/// Creates the folder and its missing parents, accessible only to the owner. All are durable on return: each is synced before
+/// Creates the directory and its missing parents, accessible only to the owner. All are durable on return: each is synced before
 /// the next one is created in it.
 ///
 /// # Errors
@@ -51,19 +52,19 @@ pub fn create_dir(path: &Path) -> Result<(), StorageError> {
     }
     let parent = parent_of(path);
     create_dir(parent)?;
-    // Recursive, so that it succeeds if another process has just created the folder.
+    // Recursive, so that it succeeds if another process has just created the directory.
     let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
     made.map_err(StorageError::io("make the folder", path))?;
     fsync_dir(parent)
 }
 
-/// Makes creations, renames and removals in the folder durable.
+/// Makes creations, renames and removals in the directory durable.
 ///
 /// # Errors
 /// `Io`; never retried.
 pub fn fsync_dir(path: &Path) -> Result<(), StorageError> {
     #[cfg(test)]
-    tests::note_sync(path);
+    tests::record_sync(path);
     File::open(path).and_then(|dir| dir.sync_all()).map_err(StorageError::io("sync the folder", path))
 }
 
@@ -91,7 +92,7 @@ pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
     fsync_dir(parent_of(path))
 }
 
-/// The folder that contains a path: for a name alone, the current one.
+/// The directory that contains `path`. For a bare file name, this is the current directory.
 fn parent_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
@@ -122,7 +123,7 @@ pub fn write_message(path: &Path, message: &impl Message) -> Result<(), StorageE
     write_atomically(path, &codec::seal(&message.encode_to_vec()))
 }
 
-/// Removes a file or folder, if it exists.
+/// Removes a file or directory, if it exists.
 pub fn remove(path: &Path) -> Result<(), StorageError> {
     let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
     match removed {
@@ -131,7 +132,7 @@ pub fn remove(path: &Path) -> Result<(), StorageError> {
     }
 }
 
-/// Removes a folder and its content. After a crash it is complete, or has an unfinished name.
+/// Removes a directory and its content. After a crash, the directory is either intact or has a temporary name.
 pub(super) fn remove_folder(path: &Path) -> Result<(), StorageError> {
     let tmp = tmp_of(path);
     match fs::rename(path, &tmp) {
@@ -142,7 +143,7 @@ pub(super) fn remove_folder(path: &Path) -> Result<(), StorageError> {
     fs::remove_dir_all(&tmp).map_err(StorageError::io("remove", &tmp))
 }
 
-/// Removes unfinished files and folders.
+/// Removes the temporary files and directories in a directory.
 pub(super) fn clean(folder: &Path) -> Result<(), StorageError> {
     for name in names(folder)? {
         if name.starts_with(TMP) || name.ends_with(".tmp") {
@@ -152,7 +153,7 @@ pub(super) fn clean(folder: &Path) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// The sorted names in a folder. Skips names that are not UTF-8, which are never dancu's.
+/// The sorted names in a directory. Skips names that are not UTF-8, which are never dancu's.
 pub(super) fn names(folder: &Path) -> Result<Vec<String>, StorageError> {
     let list = || -> io::Result<Vec<String>> {
         let mut names = Vec::new();
@@ -173,7 +174,7 @@ pub(super) fn tables_of(db: &rocksdb::DB) -> Result<Vec<PathBuf>, StorageError> 
     Ok(live.iter().map(|file| db.path().join(file.name.trim_start_matches('/'))).collect())
 }
 
-/// Length and CRC-32 (IEEE) of a file, read in chunks, in the background.
+/// Computes the length and CRC-32 (IEEE) of a file. Reads it in chunks, throttled by `pace`.
 pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), StorageError> {
     let mut read = || -> io::Result<(u64, u32)> {
         let mut file = File::open(path)?;
@@ -198,16 +199,16 @@ mod tests {
     use super::*;
 
     thread_local! {
-        /// The folders synced by this thread, with their number of entries at that time.
+        /// The directories synced by this thread, with their number of entries at that time.
         static SYNCED: RefCell<Vec<(PathBuf, usize)>> = RefCell::default();
     }
 
-    pub(super) fn note_sync(path: &Path) {
+    pub(super) fn record_sync(path: &Path) {
         let entries = fs::read_dir(path).map_or(0, Iterator::count);
         SYNCED.with_borrow_mut(|synced| synced.push((path.to_owned(), entries)));
     }
 
-    /// A power cut may remove a folder if the entry in its parent was not synced, with everything synced inside it.
+    /// If a directory's entry in its parent was not synced, a power failure may remove the directory and all synced files in it.
     #[test]
     fn each_new_parent_folder_is_durable() {
         let tmp = tempfile::tempdir().unwrap();

@@ -1,7 +1,9 @@
-//! `DATA/LEVEL_HELD`: while this file exists, the node offers its cluster only the present level.
+//! The upgrade hold, `DATA/LEVEL_HELD`. While this file exists, the node advertises support only for the current cluster version
+//! (`level`), which keeps the cluster from raising it.
 //!
-//! `dancu cluster upgrade --hold` creates it and `--now` deletes it. A hold is not a log entry, because it must work while the
-//! cluster has nodes that do not support it. The file survives restarts and a return to an earlier version, which ignores it.
+//! `dancu cluster upgrade --hold` creates the file, and `--now` deletes it. A hold is not a log entry, because it must work while
+//! the cluster has nodes that do not support holds. The file survives restarts, and also a downgrade to an earlier release, which
+//! ignores it.
 
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
@@ -11,10 +13,10 @@ use super::files::{fsync_dir, remove, write_atomically};
 
 const NAME: &str = "LEVEL_HELD";
 
-/// The content of the file, as an explanation.
+/// The content of the file, which explains it to an operator.
 const TEXT: &[u8] = b"Made by `dancu cluster upgrade --hold`; `dancu cluster upgrade --now` removes it.\n";
 
-/// Whether this node holds the cluster's level.
+/// Whether this node blocks an increase of the cluster version.
 #[derive(Debug)]
 pub struct Hold {
     data: PathBuf,
@@ -22,17 +24,17 @@ pub struct Hold {
 }
 
 impl Hold {
-    /// The hold in a data folder.
+    /// Reads the hold of a data directory.
     pub fn of(data: &Path) -> Self {
         Self { data: data.to_owned(), held: Mutex::new(data.join(NAME).exists()) }
     }
 
-    /// True if the level is held.
+    /// True if the hold is in place.
     pub fn is_held(&self) -> bool {
         *self.held.lock()
     }
 
-    /// Sets or ends the hold; durable on return. Blocks.
+    /// Places or releases the hold. Blocks until the change is durable.
     ///
     /// # Errors
     /// `Io` or `Full`: the hold is unchanged.

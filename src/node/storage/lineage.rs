@@ -1,14 +1,14 @@
-//! `DATA/lineage`: the earlier clusters whose register this node's cluster continues.
+//! `DATA/lineage`: the predecessors of this node's cluster, that is, the earlier clusters whose registry it continues.
 //!
 //! ```text
-//! 5f0c.. ---- revision 8,812 x       lost its majority; a new cluster was made from one node
+//! 5f0c.. ---- revision 8,812 x       lost its quorum; a new cluster was recovered from one node
 //!                            \
-//!                             a17e.. ---- 8,813 ...       another cluster with the same register
+//!                             a17e.. ---- 8,813 ...       a different cluster with the same registry
 //! ```
 //!
-//! The cluster id controls communication: nodes of the earlier cluster are refused. Signed data (receipts, checkpoints of audit
-//! logs) names the first cluster of the lineage instead, so that it stays valid. All nodes of a cluster have the same lineage,
-//! received when they joined. A cluster without predecessors has no lineage and no file.
+//! The cluster id decides which nodes may communicate, so nodes of a predecessor are rejected. Signed data (receipts and audit
+//! log checkpoints) carries the id of the first cluster in the lineage instead, so that it stays valid. All nodes of a cluster
+//! have the same lineage, which they receive when they join. A cluster without predecessors has no lineage file.
 
 use std::path::Path;
 
@@ -20,7 +20,7 @@ use super::files;
 
 const NAME: &str = "lineage";
 
-/// The lineage in a data folder.
+/// Reads the lineage of a data directory. It is empty if the file does not exist.
 ///
 /// # Errors
 /// `Corrupt`, `Format` and `Io` for the file.
@@ -28,10 +28,10 @@ pub fn read(data: &Path) -> Result<Lineage, StorageError> {
     Ok(files::read_message(&data.join(NAME))?.unwrap_or_default())
 }
 
-/// Writes the lineage to a data folder, durable on return.
+/// Writes the lineage to a data directory, durable on return.
 ///
 /// # Errors
-/// `Io` and `Full`: the folder then has its former lineage.
+/// `Io` and `Full`: the directory then has its former lineage.
 pub fn write(data: &Path, lineage: &Lineage) -> Result<(), StorageError> {
     files::write_message(&data.join(NAME), lineage)
 }

@@ -1,11 +1,13 @@
-//! Marks: small files with what this node has acknowledged, outside of the data that they protect.
+//! Durability watermarks (*marks*): small files that record what this node has acknowledged. A watermark is stored apart from the
+//! data that it protects, so that a loss of that data can be detected. The recorded value is called the *promise*.
 //!
 //! ```text
-//! 0      slot A: the number of the write, and the promise, sealed
-//! 4096   slot B, the same; the intact slot with the higher number is current, and the other one is written next
+//! 0      slot A: the sequence number of the write and the promise, with a checksum
+//! 4096   slot B: the same layout
 //! ```
 //!
-//! Each slot is in a page of its own, so a torn write destroys at most that slot, and the other one has the previous promise.
+//! The intact slot with the higher number is current, and the next write goes to the other slot. Each slot has its own page, so a
+//! torn write destroys at most that slot, and the other slot still holds the previous promise.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -18,27 +20,27 @@ use crate::testing::failpoint::{Failpoint, reached};
 /// The offsets of the slots.
 pub const SLOTS: [u64; 2] = [0, 4096];
 
-/// The content of a mark.
+/// The value that a watermark records.
 pub trait Promised: Copy + Default {
     /// The name of the file.
     const FILE: &str;
-    /// Bytes of a slot.
+    /// The size of a slot in bytes.
     const SLOT_LEN: usize;
 
-    /// The sealed content of a slot.
+    /// Encodes the promise as a checksummed slot with the sequence number `number`.
     ///
     /// # Errors
     /// `Corrupt` if it cannot be encoded, which is a bug.
     fn slot(&self, number: u64) -> Result<Vec<u8>, StorageError>;
 
-    /// The number and the promise in a slot.
+    /// Decodes a slot into its sequence number and promise.
     ///
     /// # Errors
     /// `Corrupt` if it is not intact, `Format` if a newer version wrote it.
     fn parse(what: &str, sealed: &[u8]) -> Result<(u64, Self), StorageError>;
 }
 
-/// The open file.
+/// An open watermark file.
 pub struct Mark<P> {
     file: File,
     path: PathBuf,
@@ -47,7 +49,7 @@ pub struct Mark<P> {
 }
 
 impl<P: Promised> Mark<P> {
-    /// Opens the file of a folder. Creates it with an empty promise, durable on return, if it does not exist.
+    /// Opens the watermark in a directory. If there is none, durably creates one with an empty promise.
     ///
     /// # Errors
     /// As [`Mark::open`]; `Full`.
@@ -66,7 +68,7 @@ impl<P: Promised> Mark<P> {
         Self::open(folder)?.ok_or_else(gone)
     }
 
-    /// Opens the file of a folder; `None` if it does not exist.
+    /// Opens the watermark in a directory; `None` if there is none.
     ///
     /// # Errors
     /// `Corrupt` if neither slot is intact, `Format` if a newer version wrote one.

@@ -1,8 +1,8 @@
 //! Verifies every block of a RocksDB table file against the checksum that was computed when it was written.
 //!
-//! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. Its C API can verify only a whole
-//! database, in one call: far too much for each snapshot. So this module reads the block-based format, versions 6 and 7 with XXH3
-//! checksums, as `table/format.cc` and `table/block_based/block_builder.cc` of RocksDB define it.
+//! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. Its C API can verify only a
+//! whole database, in one call: far too much for each snapshot. So this module reads the block-based format, versions 6 and 7
+//! with XXH3 checksums, as `table/format.cc` and `table/block_based/block_builder.cc` of RocksDB define it.
 //!
 //! ```text
 //! data blocks | filter and index partitions | top-level indexes, dictionary, properties | metaindex | footer
@@ -25,14 +25,14 @@ use twox_hash::XxHash3_64;
 use super::error::StorageError;
 use super::files;
 
-/// The file of a data folder with the name of a table file that was found damaged.
+/// The file in the data directory that records the name of a corrupt table file.
 const DAMAGED: &str = "damaged";
 
 const FOOTER: usize = 53;
 const TRAILER: usize = 5;
 
-/// Bytes that are read at once, unless a single block is larger.
-const PIECE: u64 = 256 << 10;
+/// The number of bytes read at once, unless a single block is larger.
+const READ_BYTES: u64 = 256 << 10;
 
 /// The value of the property [`INDEX_TYPE`] for a partitioned index.
 const PARTITIONED: [u8; 4] = 2_u32.to_le_bytes();
@@ -43,7 +43,7 @@ pub(super) fn is_table(name: &str) -> bool {
     name.ends_with(".sst")
 }
 
-/// Length and CRC-32 of a file of a database. The blocks of a table file are verified in the same pass.
+/// Computes the length and CRC-32 of a database file. For a table file, also verifies its blocks in the same pass.
 ///
 /// # Errors
 /// `Corrupt` for a damaged table file; disk failures.
@@ -62,7 +62,7 @@ pub(super) fn checksum(path: &Path, pace: &mut Pace) -> Result<(u64, u32), Stora
     }
 }
 
-/// Notes in a data folder that the table file at `path` is damaged, if `error` says so, for [`check_remembered`].
+/// If `error` reports corruption, records the name of the table file at `path` in the data directory, for [`check_remembered`].
 pub fn remember(data: &Path, path: &Path, error: &StorageError) {
     let name = path.file_name().unwrap_or_default().as_encoded_bytes();
     if matches!(error, StorageError::Corrupt { .. })
@@ -72,8 +72,8 @@ pub fn remember(data: &Path, path: &Path, error: &StorageError) {
     }
 }
 
-/// Verifies those of `tables` that have the remembered name, so that a restart does not put a damaged node back into service. Forgets
-/// the name if they are sound or gone.
+/// Verifies those of `tables` whose name [`remember`] recorded, so that a restart does not put a node with a corrupt file back
+/// into service. Deletes the record if these files are intact or no longer exist.
 ///
 /// # Errors
 /// `Corrupt`, and disk failures.
@@ -105,7 +105,7 @@ impl Handle {
     }
 }
 
-/// The verification of one table file, piece by piece.
+/// An incremental verification of one table file.
 pub struct TableCheck {
     path: PathBuf,
     table: TableFile,
@@ -133,7 +133,7 @@ impl TableCheck {
     pub fn advance(&mut self) -> Result<Option<u64>, StorageError> {
         let rest = &self.blocks[self.verified..];
         let Some(first) = rest.first() else { return Ok(None) };
-        let some = &rest[..rest.partition_point(|block| block.end() <= first.offset + PIECE).max(1)];
+        let some = &rest[..rest.partition_point(|block| block.end() <= first.offset + READ_BYTES).max(1)];
         let bytes = self.table.read(some).map_err(failed(&self.path))?;
         self.crc32.update(&bytes);
         self.verified += some.len();
@@ -242,7 +242,7 @@ impl TableFile {
         Ok(pairs)
     }
 
-    /// Adds a block, and those that it leads to through `depth` levels of indexes.
+    /// Adds a block to `all`, along with the blocks that it references through `depth` levels of indexes.
     fn collect(&self, block: Handle, depth: u8, all: &mut Vec<Handle>) -> io::Result<()> {
         all.push(block);
         let Some(below) = depth.checked_sub(1) else { return Ok(()) };

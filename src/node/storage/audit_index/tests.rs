@@ -1,4 +1,4 @@
-//! Added records are found in order, even after a crash, until they are dropped.
+//! Tests that the audit index returns records in order, also after a crash, until they expire.
 
 use super::*;
 
@@ -18,22 +18,22 @@ fn records_are_found_newest_first_in_pages() {
     assert_eq!((of_1.all.len(), of_1.persons.len()), (2, 3));
     // The first record of a log never shares a row with an earlier one.
     assert_eq!(rows(&[(place(5, 1, 0), &[]), (place(5, 1, 0), &[])]).all.len(), 2);
-    // First all rows in memory, then a part of them in a file, then all in files with one record in both.
+    // Round 0 keeps all rows in memory. Round 1 writes some to a file. Round 2 writes all, and buffers one record again.
     for written in 0..3 {
         let index = open();
         index.add(1, &of_1, 3).unwrap();
         if written > 0 {
-            index.write(&mut index.fresh.lock()).unwrap();
+            index.write(&mut index.buffer.lock()).unwrap();
         }
         // Adding a record twice has no further effect.
         index.add(2, &of_2, 1).unwrap();
         index.add(2, &of_2, 1).unwrap();
         if written > 1 {
-            index.write(&mut index.fresh.lock()).unwrap();
+            index.write(&mut index.buffer.lock()).unwrap();
             index.add(2, &of_2, 1).unwrap();
         }
         assert_eq!((index.next(1).unwrap(), index.next(2).unwrap(), index.next(3).unwrap()), (3, 1, 0));
-        // Within one instant the later record comes first too.
+        // Among records with the same timestamp, the later one also comes first.
         let all = [place(7, 2, 0), place(5, 1, 1), place(5, 1, 0)];
         assert_eq!(index.of_persons(&[7], None, 9).unwrap(), all);
         assert_eq!(index.of_persons(&[7], Some(all[0]), 1).unwrap(), all[1..2]);
@@ -43,10 +43,10 @@ fn records_are_found_newest_first_in_pages() {
         assert_eq!(index.all(None, 9).unwrap().len(), 4);
         assert_eq!(index.all(None, 2).unwrap(), [place(9, 1, 2), all[0]]);
         assert_eq!(index.all(Some(place(9, 1, 2)), 9).unwrap(), all);
-        // Continue in the middle of an instant that has a single row for its records.
+        // A page may start in the middle of a row that covers several records with one timestamp.
         assert_eq!(index.all(Some(all[1]), 9).unwrap(), all[2..]);
         drop(index);
-        // As after a crash: the files count, with the indexed positions of the logs in them.
+        // As after a crash, only the written files remain, along with the indexed positions stored in them.
         let index = open();
         let left = (index.next(1).unwrap(), index.next(2).unwrap(), index.all(None, 9).unwrap().len());
         assert_eq!(left, [(0, 0, 0), (3, 0, 3), (3, 1, 4)][written]);
@@ -60,14 +60,14 @@ fn crash_while_a_file_is_ingested_destroys_nothing() {
     let index = AuditIndex::open(folder.path()).unwrap();
     let place = |position| RecordPosition { time_ms: 1, node_id: 1, position };
     index.add(1, &rows(&[(place(0), &[7])]), 1).unwrap();
-    index.write(&mut index.fresh.lock()).unwrap();
+    index.write(&mut index.buffer.lock()).unwrap();
     let files = std::fs::read_dir(folder.path()).unwrap().map(|file| file.unwrap().path());
     let taken = files.into_iter().find(|path| path.extension().is_some_and(|it| it == "sst")).unwrap();
     std::fs::hard_link(taken, folder.path().join("gathered.sst")).unwrap();
     drop(index);
     let index = AuditIndex::open(folder.path()).unwrap();
     index.add(1, &rows(&[(place(1), &[7])]), 2).unwrap();
-    index.write(&mut index.fresh.lock()).unwrap();
+    index.write(&mut index.buffer.lock()).unwrap();
     drop(index);
     let index = AuditIndex::open(folder.path()).unwrap();
     assert_eq!(index.of_persons(&[7], None, 9).unwrap(), [place(1), place(0)]);
@@ -80,7 +80,7 @@ fn old_records_are_dropped_and_leave_the_disk() {
     let index = AuditIndex::open(folder.path()).unwrap();
     for time_ms in [10, 20, 30] {
         index.add(1, &rows(&[(place(time_ms), &[7])]), time_ms).unwrap();
-        index.write(&mut index.fresh.lock()).unwrap();
+        index.write(&mut index.buffer.lock()).unwrap();
     }
     drop(index);
     let index = AuditIndex::open(folder.path()).unwrap();
@@ -95,7 +95,7 @@ fn old_records_are_dropped_and_leave_the_disk() {
     assert_eq!(kinds, [FILES, NEWEST, NEWEST, NEWEST, NODE]);
     // The next file gets a higher number.
     index.add(1, &rows(&[(place(40), &[7])]), 40).unwrap();
-    index.write(&mut index.fresh.lock()).unwrap();
+    index.write(&mut index.buffer.lock()).unwrap();
     index.forget(31).unwrap();
     assert_eq!(index.of_persons(&[7], None, 9).unwrap(), [place(40)]);
 }
@@ -117,7 +117,7 @@ fn records_of_many_seconds_are_returned_in_order() {
             part.iter().map(|place| (*place, &[5, 5 + BUCKETS][..])).collect();
         index.add(1, &rows(&records), 1).unwrap();
         if number < 4 {
-            index.write(&mut index.fresh.lock()).unwrap();
+            index.write(&mut index.buffer.lock()).unwrap();
         }
     }
     let mut shown = places;
@@ -139,10 +139,10 @@ fn records_of_many_seconds_are_returned_in_order() {
 fn collected_rows_are_written_automatically() {
     let folder = tempfile::tempdir().unwrap();
     let index = AuditIndex::open(folder.path()).unwrap();
-    let persons: Vec<u64> = (1..GATHERED as u64).collect();
+    let persons: Vec<u64> = (1..ROWS_PER_FILE as u64).collect();
     // One row for the record in addition to those for people.
     index.add(1, &rows(&[(RecordPosition::default(), &persons)]), 1).unwrap();
-    assert!(index.fresh.lock().rows.is_empty(), "rows stay in memory forever");
+    assert!(index.buffer.lock().rows.is_empty(), "rows stay in memory forever");
     drop(index);
     let index = AuditIndex::open(folder.path()).unwrap();
     assert_eq!((index.next(1).unwrap(), index.of_persons(&[7], None, 9).unwrap().len()), (1, 1));

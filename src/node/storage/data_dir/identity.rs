@@ -1,4 +1,4 @@
-//! The file IDENTITY: the format of the data folder, and the node that it belongs to.
+//! The IDENTITY file, which records the format of the data directory and the node that the directory belongs to.
 
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use crate::storage::error::StorageError;
 use crate::storage::files::{self, write_atomically};
 
-/// Its name.
+/// The name of the file.
 pub(super) const IDENTITY: &str = "IDENTITY";
 
-/// The formats of the whole folder that this version reads.
+/// The data directory formats that this release reads.
 ///
 /// | format | written by |
 /// |---|---|
 /// | 1 | a version that was never released |
-/// | 2 | all versions, while the cluster is at level 0 or 1 |
-/// | 3 | versions that support level 2, from there on: earlier ones refuse the folder by this number |
+/// | 2 | all releases, while the cluster version is 0 or 1 |
+/// | 3 | releases that support cluster version 2, once the cluster has reached it; earlier releases reject this format |
 const FORMATS: RangeInclusive<u32> = 2..=3;
 const CRC_LINE: &str = "crc32 = \"";
 
@@ -34,7 +34,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The identity in a folder; `None` when it has no node of a cluster. Does not lock the folder.
+    /// Reads the identity in a data directory; `None` if the node belongs to no cluster. Does not lock the directory.
     ///
     /// # Errors
     /// `Corrupt`, `Format` and `Io` for IDENTITY.
@@ -43,15 +43,17 @@ impl Identity {
     }
 }
 
-/// Writes the identity durably. The folder keeps its format; a new one gets the oldest, until its cluster needs another.
+/// Writes the identity durably. An existing directory keeps its format. A new one gets the oldest supported format, until the
+/// cluster version requires a newer one.
 pub(super) fn write(data: &Path, identity: &Identity) -> Result<(), StorageError> {
     let path = data.join(IDENTITY);
     let format = read(&path)?.map_or(*FORMATS.start(), |(format, _)| format);
     write_atomically(&path, render(format, identity).as_bytes())
 }
 
-/// Gives the folder the format of a level, before anything of that level is written to it; durable on return. The format never
-/// falls. A folder without an identity gets it when its state is opened with one.
+/// Durably raises the directory's format to the one that cluster version `level` requires. Must be called before any data of that
+/// version is written. The format is never lowered. A directory without an identity is left alone: its format is raised later,
+/// when its state is opened with an identity.
 ///
 /// # Errors
 /// As [`Identity::read`]; `Io` or `Full`.
@@ -75,7 +77,7 @@ pub(in crate::storage) fn render(format: u32, identity: &Identity) -> String {
     format!("{text}{CRC_LINE}{:08x}\"\n", crc32fast::hash(text.as_bytes()))
 }
 
-/// The format and identity of the folder.
+/// The format and identity of the directory.
 fn read(path: &Path) -> Result<Option<(u32, Identity)>, StorageError> {
     let Some(bytes) = files::read_if_there(path)? else { return Ok(None) };
     parse(&path.display().to_string(), &String::from_utf8_lossy(&bytes)).map(Some)

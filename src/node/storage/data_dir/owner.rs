@@ -1,5 +1,5 @@
-//! The owner of a data folder. Root may make the state of a node, for example from a backup that only root can read, but the node
-//! runs as another user, who must be able to read it.
+//! File ownership in a data directory. Root may build a node's state, for example from a backup that only root can read. The node
+//! runs as another user, who must be able to read that state.
 
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::Path;
@@ -9,11 +9,11 @@ use rustix::process::geteuid;
 
 use crate::storage::error::StorageError;
 
-/// Gives a folder and everything in it to the user to whom it belongs, or the folder around it, if that is not root. Does nothing unless
-/// root runs this process.
+/// Recursively changes the owner of a directory to the first non-root owner of the directory itself or of one of its ancestors.
+/// Does nothing unless the process runs as root.
 ///
 /// # Errors
-/// `Io`; may be repeated.
+/// `Io`. The call may be retried.
 pub fn give_to_owner(path: &Path) -> Result<(), StorageError> {
     if !geteuid().is_root() {
         return Ok(());
@@ -21,15 +21,15 @@ pub fn give_to_owner(path: &Path) -> Result<(), StorageError> {
     let path = fs::canonicalize(path).map_err(StorageError::io("look at", path))?;
     let owners = path.ancestors().filter_map(|folder| fs::metadata(folder).ok());
     match owners.map(|folder| (folder.uid(), folder.gid())).find(|(user, _)| *user != 0) {
-        Some(owner) => give(&path, owner).map_err(StorageError::io("give to its owner", &path)),
+        Some(owner) => chown_recursively(&path, owner).map_err(StorageError::io("give to its owner", &path)),
         None => Ok(()),
     }
 }
 
-fn give(path: &Path, owner: (u32, u32)) -> io::Result<()> {
+fn chown_recursively(path: &Path, owner: (u32, u32)) -> io::Result<()> {
     if fs::symlink_metadata(path)?.is_dir() {
         for entry in fs::read_dir(path)? {
-            give(&entry?.path(), owner)?;
+            chown_recursively(&entry?.path(), owner)?;
         }
     }
     lchown(path, Some(owner.0), Some(owner.1))
@@ -54,7 +54,7 @@ mod tests {
         lchown(folder.path(), Some(4711), Some(4711)).unwrap();
         give_to_owner(&data).unwrap();
         assert_eq!([&data, &file].map(|path| owner(path)), [4711, 4711]);
-        // The folder's own user comes first.
+        // The directory's own owner takes precedence over its parent's.
         lchown(&data, Some(4712), Some(4712)).unwrap();
         give_to_owner(&data).unwrap();
         assert_eq!(owner(&file), 4712);

@@ -1,7 +1,8 @@
-//! The newest entries in memory. Replication reads entries that were just appended, possibly before they are in RocksDB. So the
-//! cache always has all entries that are not durable, and as many others as its limit allows. It evicts the oldest first, and
-//! never an entry that is not durable. With a slow disk it can exceed its limit, by at most the size of the queue. Lagging
-//! readers use RocksDB.
+//! An in-memory cache of the newest log entries.
+//!
+//! Replication reads entries that were just appended, possibly before they are in RocksDB. The cache therefore always holds every
+//! entry that is not yet durable, plus as many durable ones as its limit allows. It evicts the oldest entries first. With a slow
+//! disk it can exceed its limit, by at most the size of the write queue. Readers that lag behind the cache read from RocksDB.
 
 use std::collections::VecDeque;
 

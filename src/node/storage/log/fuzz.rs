@@ -1,4 +1,4 @@
-//! For the fuzzer: decoding of arbitrary bytes in the log. See `crate::testing::fuzz`.
+//! Fuzz targets that decode arbitrary bytes as the log's stored values. See `crate::testing::fuzz`.
 
 use dancu_proto::store::{LogId, Vote};
 
@@ -8,7 +8,7 @@ use crate::storage::codec;
 use crate::storage::mark::Promised;
 use crate::storage::sealing::Keyring;
 
-/// A row of the log, either sealed or sealed here, so that the fuzzer need not guess checksums.
+/// Decodes a log row, both as given and with a valid checksum added, so that the fuzzer need not guess checksums.
 pub(crate) fn entry(bytes: &[u8]) {
     const INDEX: u64 = 7;
     for sealed in [bytes.to_vec(), codec::seal(bytes)] {
@@ -19,7 +19,7 @@ pub(crate) fn entry(bytes: &[u8]) {
     }
 }
 
-/// Metadata rows.
+/// Decodes metadata rows.
 pub(crate) fn meta(bytes: &[u8]) {
     if let Ok(vote) = codec::decode::<Vote>("vote", bytes) {
         assert_eq!(
@@ -32,7 +32,7 @@ pub(crate) fn meta(bytes: &[u8]) {
     }
 }
 
-/// A slot of the mark, either sealed or sealed here.
+/// Decodes a watermark slot, both as given and with a valid checksum added.
 pub(crate) fn slot(bytes: &[u8]) {
     for sealed in [bytes.to_vec(), codec::seal(bytes)] {
         if let Ok((number, promise)) = Promise::parse("slot", &sealed) {
@@ -43,7 +43,7 @@ pub(crate) fn slot(bytes: &[u8]) {
     }
 }
 
-/// Valid examples of each.
+/// A valid input for each target.
 #[cfg(test)]
 pub(crate) fn seeds() -> [Vec<u8>; 3] {
     use prost::Message;

@@ -1,19 +1,20 @@
-//! The only thread that writes the log. It takes all queued operations, writes them as one RocksDB batch, syncs once, and calls
-//! the callbacks. Meanwhile the next batch accumulates, so more callers share each sync, and no timer delays a single caller.
+//! The I/O thread, which is the only writer of the log and implements group commit. It takes all queued operations, writes them
+//! as one RocksDB batch, syncs once, and runs the callbacks. The next batch accumulates in the meantime, so more callers share
+//! each sync as the load grows, and no timer delays a lone caller.
 //!
 //! ```text
-//! drain -> lower the mark if the log is truncated or purged -> one WriteBatch, one fsync -> raise the mark
-//!       -> publish the durable id -> call the callbacks, in order
+//! drain the queue -> lower the durability watermark if the log is truncated -> one WriteBatch, one fsync
+//!                 -> raise the watermark -> publish the durable id -> run the callbacks in order
 //! ```
 //!
-//! A vote without entries is written only to the mark, which takes one fsync, because a candidate waits for it. The database
-//! gets it with the next batch.
+//! A vote that arrives without entries is written only to the watermark file. That takes one fsync instead of two, which matters
+//! because a candidate is waiting. The database receives the vote with the next batch.
 //!
-//! **Every batch is synced before the next one is written**, even if it only truncates or purges. So a power cut can tear only
-//! the last batch, which lets `wal` distinguish a torn batch from damage.
+//! **Every batch is synced before the next one is written**, even if it only truncates or purges. A power failure can therefore
+//! tear only the last batch, which lets `wal` distinguish a torn batch from corruption.
 //!
-//! The commit index is only a hint that saves work after a restart. So it is written with the next batch, or after a short time
-//! without one.
+//! The commit index is only a hint that saves work after a restart. It is written with the next batch, or on its own if no batch
+//! arrives within a short time.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -29,10 +30,10 @@ use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 use crate::testing::failpoint::{Failpoint, reached};
 
-/// How long the commit index waits for a batch.
-const DOZE: Duration = Duration::from_millis(20);
+/// How long a new commit index waits for a batch before it is written on its own.
+const COMMIT_INDEX_DELAY: Duration = Duration::from_millis(20);
 
-/// The thread's state: the content of the disk.
+/// The state of the I/O thread, which tracks what is on disk.
 pub(super) struct IoThread {
     shared: Arc<Shared>,
     options: LogOptions,
@@ -43,7 +44,7 @@ pub(super) struct IoThread {
 
 /// The log in RocksDB after the current batch.
 struct OnDisk {
-    /// Durable at least in the mark.
+    /// The vote. It is durable at least in the watermark.
     vote: Option<Vote>,
     /// True while the database may lack the vote.
     vote_in_mark: bool,
@@ -53,14 +54,14 @@ struct OnDisk {
 
 /// Statistics of a batch, collected while it is built.
 #[derive(Default)]
-struct Tally {
+struct BatchStats {
     entries: usize,
     bytes: usize,
     vote: bool,
 }
 
 impl IoThread {
-    /// The thread's initial state, for the log as found.
+    /// Creates the thread's state from the recovered log.
     pub(super) fn new(
         shared: Arc<Shared>,
         options: LogOptions,
@@ -68,7 +69,7 @@ impl IoThread {
         mark: Mark,
         found: &Recovered,
     ) -> Self {
-        // The vote may have been found only in the mark.
+        // The vote may have been found only in the watermark.
         let vote_in_mark = found.vote.is_some();
         let on_disk = OnDisk { vote: found.vote, vote_in_mark, first: found.first, last: found.last };
         Self { shared, options, observer, mark, on_disk }
@@ -89,7 +90,7 @@ impl IoThread {
         }
     }
 
-    /// Writes the same content to the database and the mark.
+    /// At shutdown, writes any pending vote to the database and syncs the watermark, so that the two agree.
     fn end(&mut self) -> Result<(), StorageError> {
         if self.on_disk.vote_in_mark {
             self.write(&Drained::default())?;
@@ -97,8 +98,8 @@ impl IoThread {
         self.mark.sync()
     }
 
-    /// As [`Self::run`], as a task of a simulation. A crash ends it at any await point: queued operations are lost then, but
-    /// everything written before its callbacks were called is not.
+    /// Like [`Self::run`], but as a task in a simulation. A simulated crash ends the task at any await point. Queued operations
+    /// are then lost, whereas a batch that was written survives even if its callbacks have not run.
     #[cfg(test)]
     pub(super) async fn run_simulated(mut self) {
         use crate::testing::simulated;
@@ -131,7 +132,7 @@ impl IoThread {
                 work.await;
                 quiet = false;
             } else {
-                quiet = tokio::time::timeout(DOZE, work).await.is_err();
+                quiet = tokio::time::timeout(COMMIT_INDEX_DELAY, work).await.is_err();
             }
             self.shared.queue.lock().sleep = Sleep::Awake;
         }
@@ -145,13 +146,14 @@ impl IoThread {
             if let Some(taken) = self.take(&mut queue, quiet) {
                 return taken;
             }
-            quiet = self.shared.wait_for_work(&mut queue, if quiet { None } else { Some(DOZE) });
+            quiet =
+                self.shared.wait_for_work(&mut queue, if quiet { None } else { Some(COMMIT_INDEX_DELAY) });
             queue.sleep = Sleep::Awake;
         }
     }
 
-    /// The next operations: `None` while there are none, `Some(None)` once the store is closed. `quiet` after a short time
-    /// without any.
+    /// Takes the next operations: `None` while there are none, `Some(None)` once the store is closed. `quiet` means that the
+    /// thread has been idle for [`COMMIT_INDEX_DELAY`].
     fn take(&self, queue: &mut WriteQueue, quiet: bool) -> Option<Option<Drained>> {
         let unwritten = queue.committed_changed && (quiet || queue.closed);
         if queue.has_work() || unwritten {
@@ -167,44 +169,44 @@ impl IoThread {
         None
     }
 
-    /// Makes the batch durable, and updates the mark.
+    /// Makes the batch durable, and updates the watermark.
     fn write(&mut self, drained: &Drained) -> Result<(), StorageError> {
         if let (Some(Op::Vote { vote, .. }), None) = (drained.ops.last(), drained.committed)
             && drained.ops.iter().all(|op| matches!(op, Op::Vote { .. }))
         {
-            return self.keep_vote(*vote);
+            return self.save_vote_in_mark(*vote);
         }
         self.lower_mark(drained)?;
         let shared = Arc::clone(&self.shared);
         let mut rows = shared.table.batch(drained.bytes);
-        let mut tally = Tally::default();
+        let mut stats = BatchStats::default();
         if let (true, Some(vote)) = (std::mem::take(&mut self.on_disk.vote_in_mark), &self.on_disk.vote) {
             rows.put_vote(vote);
         }
         for op in &drained.ops {
-            self.on_disk.add(op, &mut rows, &mut tally);
+            self.on_disk.add(op, &mut rows, &mut stats);
         }
         if let Some(committed) = drained.committed {
             rows.put_committed(committed);
         }
         let started = Instant::now();
-        let left_out = if tally.vote { Defect::NoVoteFsync } else { Defect::NoLogFsync };
+        let skip_fsync = if stats.vote { Defect::NoVoteFsync } else { Defect::NoLogFsync };
         reached(Failpoint::LogWriting);
-        shared.table.write(rows, !defect::has(left_out))?;
+        shared.table.write(rows, !defect::has(skip_fsync))?;
         reached(Failpoint::LogWritten);
-        self.observer.flushed(tally.entries, tally.bytes, started.elapsed());
+        self.observer.flushed(stats.entries, stats.bytes, started.elapsed());
         let promise =
             Promise { writes: shared.table.writes(), vote: self.on_disk.vote, last: self.on_disk.last };
         self.mark.raise(promise)?;
-        if tally.vote {
+        if stats.vote {
             self.mark.sync()?;
         }
         reached(Failpoint::LogDurable);
         Ok(())
     }
 
-    /// Makes a vote durable in the mark only.
-    fn keep_vote(&mut self, vote: Vote) -> Result<(), StorageError> {
+    /// Makes a vote durable in the watermark only.
+    fn save_vote_in_mark(&mut self, vote: Vote) -> Result<(), StorageError> {
         let started = Instant::now();
         reached(Failpoint::LogWriting);
         self.mark.raise(Promise { vote: Some(vote), ..self.mark.promise() })?;
@@ -217,8 +219,8 @@ impl IoThread {
         Ok(())
     }
 
-    /// Lowers the mark before entries that it covers are deleted. In the opposite order, a crash in between would make an
-    /// intact log look damaged.
+    /// Lowers the watermark before entries that it covers are deleted. In the opposite order, a crash between the two steps would
+    /// make an intact log look corrupt.
     fn lower_mark(&mut self, drained: &Drained) -> Result<(), StorageError> {
         let promise = self.mark.promise();
         let mut last = promise.last;
@@ -257,7 +259,7 @@ impl IoThread {
 
 impl OnDisk {
     /// Adds the operation's rows to the batch.
-    fn add(&mut self, op: &Op, rows: &mut Batch<'_>, tally: &mut Tally) {
+    fn add(&mut self, op: &Op, rows: &mut Batch<'_>, stats: &mut BatchStats) {
         match op {
             Op::Append { entries, .. } => {
                 if let (None, Some(begin)) = (self.last, entries.first()) {
@@ -265,15 +267,15 @@ impl OnDisk {
                 }
                 for entry in entries {
                     rows.put_entry(entry);
-                    tally.bytes += entry.bytes.len();
+                    stats.bytes += entry.bytes.len();
                     self.last = Some(entry.id);
                 }
-                tally.entries += entries.len();
+                stats.entries += entries.len();
             }
             Op::Vote { vote, .. } => {
                 rows.put_vote(vote);
                 self.vote = Some(*vote);
-                tally.vote = true;
+                stats.vote = true;
             }
             Op::Truncate { last } => {
                 rows.delete_entries(self.first.max(after(*last))..after(self.last));
@@ -296,7 +298,7 @@ pub(super) fn refuse(done: Done, error: StorageError) {
     done(Err(error.into()));
 }
 
-/// The next index.
+/// The index that follows `id`.
 fn after(id: Option<LogId>) -> u64 {
     id.map_or(0, |id| id.index + 1)
 }

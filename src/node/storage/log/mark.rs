@@ -1,19 +1,20 @@
-//! The high-water mark `raft.mark`: what this node has acknowledged, stored outside the database that it protects.
+//! The log's durability watermark, `raft.mark`. It records what this node has acknowledged, outside the database that it
+//! protects.
 //!
-//! RocksDB cannot distinguish a log truncated by damage from one that was always short. With a deleted or truncated write-ahead
-//! log it opens without an error, although acknowledged entries are missing or the vote is old. A node that votes or
-//! acknowledges from that state can undo committed writes. So after each fsync of the log, the mark records the vote, the last
-//! synced entry and RocksDB's sequence number, and a log with less than that is refused.
+//! RocksDB cannot distinguish a log that has lost its tail from one that was always short. If its write-ahead log is deleted or
+//! truncated, it opens without an error, although acknowledged entries are missing or the vote is stale. A node that votes or
+//! acknowledges in that state can undo committed writes. So after each fsync of the log, the watermark records the vote, the last
+//! synced entry and RocksDB's sequence number, and the node refuses to open a log that is behind the watermark.
 //!
-//! A slot (see [`storage::mark`](crate::storage::mark)) is one disk sector of 512 bytes: `seal(bincode{number, writes, vote, last} +
-//! zeros)`. After an append the mark is written but not synced. That costs microseconds, while another fsync would halve the
-//! throughput. It is synced when the vote changes, before the log is truncated or purged, and on a clean stop. The vote is
-//! stored here first; the database may get it later.
+//! A slot (see [`storage::mark`](crate::storage::mark)) is one 512-byte disk sector:
+//! `seal(bincode{number, writes, vote, last} + zeros)`. After an append, the watermark is written but not synced. The write costs
+//! microseconds, whereas a second fsync would halve the throughput. The watermark is synced when the vote changes, when a
+//! truncation lowers it, and at a clean shutdown. A vote may be durable here before the database receives it.
 //!
-//! It detects every loss after a restart of the process, however the process ended, because the page cache keeps the mark.
-//! After a power cut the mark may be as old as the last write-back, some tens of seconds, and covers only entries up to then;
-//! the vote is always exact. It never reports an intact log as damaged: the mark is written after the entries that it covers,
-//! and lowered durably, in both slots, before entries are deleted.
+//! After a process restart, the watermark detects every loss, however the process ended, because the page cache preserves it.
+//! After a power failure, it may be as old as the last write-back (some tens of seconds) and covers only the entries up to then,
+//! but its vote is always exact. There are no false alarms: the watermark is written after the entries that it covers, and it is
+//! lowered durably, in both slots, before entries are deleted.
 
 use dancu_proto::store::{LogId, Vote};
 use serde::{Deserialize, Serialize};
@@ -22,10 +23,10 @@ use crate::storage::codec;
 use crate::storage::error::StorageError;
 use crate::storage::mark::{self, Promised};
 
-/// The open file.
+/// The open watermark file.
 pub(super) type Mark = mark::Mark<Promise>;
 
-/// The content that the log must have.
+/// The minimum that the log must contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::storage) struct Promise {
     /// RocksDB's sequence number after the last synced batch.

@@ -1,7 +1,7 @@
 //! The Raft log on disk: the entries, the vote, and the commit and purge positions.
 //!
-//! A node may acknowledge an entry only after an fsync, which takes as long as encoding a thousand entries. So this module lets
-//! as many entries as possible share an fsync, and stops at the first sign of an unreliable disk.
+//! A node may acknowledge an entry only after an fsync, which takes as long as encoding a thousand entries. This module therefore
+//! lets as many entries as possible share an fsync (group commit). It stops at the first sign of an unreliable disk.
 //!
 //! ```text
 //! append ─┐                        ┌─> cache ──────────────┐
@@ -14,34 +14,36 @@
 //!                                        └──> durable id, then the callbacks, in order
 //! ```
 //!
-//! - `write_queue`: the log as callers see it, and the queue of operations. An appended entry is readable at once.
-//! - `cache`: the newest entries, so that replication and apply rarely read from RocksDB.
-//! - `io_thread`: takes the queued operations, writes one batch, syncs once. New operations accumulate during the sync.
-//! - `open`: compares the log with the mark. `wal`: removes a batch torn by a power cut.
-//! - `table`: the rows and their checks. `read`: reads from cache and table.
-//! - `look`: read-only access for tools next to a stopped node.
-//! - `mark`: what this node has acknowledged, outside of RocksDB, to detect a log that lost its end.
+//! - `write_queue` holds the log as callers see it, and the queue of operations. An appended entry is readable at once.
+//! - `cache` holds the newest entries, so that replication and the state machine rarely read from RocksDB.
+//! - `io_thread` takes the queued operations, writes one batch and syncs once. New operations accumulate during the sync.
+//! - `mark` is the durability watermark. It records outside RocksDB what this node has acknowledged, to detect a lost tail.
+//! - `open` checks the log against the watermark, and `wal` removes a batch that a power failure has torn.
+//! - `table` defines and verifies the rows, and `read` reads entries from the cache and the table.
+//! - `offline` gives tools read-only access to the log of a stopped node.
 //!
 //! # Guarantees
 //! 1. Order: votes, appends, truncations and purges reach the disk in the order of the calls.
 //! 2. Each callback is called exactly once, in the order of the calls: with `Ok` after the fsync, or with `Err` after a
 //!    failure.
 //! 3. After a failure nothing more is written, and every later call returns that failure. No fsync is retried.
-//! 4. The durable id never names a truncated entry. It decreases with the log.
-//! 5. An entry is read exactly as written, or the read fails. Missing entries are always an error.
-//! 6. A log with less than this node has acknowledged is not opened (`mark` states the limits of this check).
+//! 4. The durable id never refers to a truncated entry: a truncation lowers it.
+//! 5. An entry is read exactly as it was written, or the read fails. A missing entry is always an error.
+//! 6. A log that has less than this node has acknowledged cannot be opened (`mark` states the limits of this check).
 //!
-//! # What is deliberately absent
-//! No index besides RocksDB's: entries are small, and few are read. No compression: entries live for minutes. A purge deletes
-//! no files: it writes a range tombstone, and RocksDB drops the rows at compaction. A deleted file could not be restored if a
-//! crash undid the purge itself. No repair of damage: the other nodes have all entries.
+//! # Deliberately absent
+//! - An index other than RocksDB's, because entries are small and few are read.
+//! - Compression, because entries live only for minutes.
+//! - Deleting files in a purge, because a deleted file could not be restored if a crash undid the purge. A purge writes a range
+//!   tombstone, and RocksDB drops the rows during compaction.
+//! - Repair of corruption, because the other nodes have all entries.
 
 mod cache;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 mod io_thread;
-mod look;
 pub(super) mod mark;
+mod offline;
 mod open;
 mod read;
 mod table;
@@ -62,7 +64,7 @@ use dancu_runtime::activity::Activity;
 use tokio::sync::watch;
 
 use self::io_thread::refuse;
-pub use self::look::LogView;
+pub use self::offline::LogView;
 use dancu_proto::store::{LogId, Vote};
 
 use self::mark::Mark;
@@ -79,8 +81,8 @@ pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 #[derive(Clone, PartialEq)]
 pub struct LogEntry {
     pub id: LogId,
-    /// The encoded `store::Entry`, its id included. Cache and network share these bytes, and so does the disk unless it
-    /// encrypts them.
+    /// The encoded `store::Entry`, including its id. The cache and the network share these bytes. The disk stores the same bytes
+    /// unless encryption at rest is enabled.
     pub bytes: Bytes,
 }
 
@@ -118,13 +120,13 @@ impl Default for LogOptions {
     }
 }
 
-/// Observes the disk. Called on the I/O thread.
+/// Receives statistics about disk writes. Its methods are called on the I/O thread.
 pub trait LogObserver: Send + Sync {
     /// One fsync made `entries` entries with `bytes` bytes in total durable; zero for a vote or a purge alone.
     fn flushed(&self, entries: usize, bytes: usize, took: Duration);
     /// The number of operations taken off the queue at once.
     fn queue_depth(&self, ops: usize);
-    /// Where writes are marked while they are in progress.
+    /// The tracker, if any, in which the I/O thread registers each write while it is in progress.
     fn activity(&self) -> Option<&Activity> {
         None
     }
@@ -162,8 +164,8 @@ struct Shared {
     durable: watch::Receiver<Option<LogId>>,
 }
 
-/// Creates the log's mark in a data folder that is about to get an identity. After that, a folder without a mark has lost its
-/// log.
+/// Creates the durability watermark in a data directory that is about to get an identity. From then on, a missing watermark means
+/// that the directory has lost its log.
 pub(super) fn prepare(data: &Path) -> Result<(), StorageError> {
     Mark::create(data).map(drop)
 }
@@ -220,8 +222,8 @@ impl LogStore {
         }
     }
 
-    /// Stores the commit position. Written within some 20 ms: after a crash it may be older, but never newer than the entries
-    /// found.
+    /// Stores the commit position. It is written within about 20 ms. After a crash it may be stale, but it is never ahead of the
+    /// recovered entries.
     pub fn save_committed(&self, id: Option<LogId>) {
         let mut queue = self.shared().queue.lock();
         if queue.committed == id {
@@ -262,15 +264,15 @@ impl LogStore {
         self.shared().table.files()
     }
 
-    /// An estimate of the size in bytes of the entries up to and including `index`. It covers the entries found when the log was opened,
-    /// and may omit later ones.
+    /// An estimate of the size in bytes of the entries up to and including `index`. It covers the entries found when the log was
+    /// opened, and may omit later ones.
     pub fn bytes_upto(&self, index: u64) -> u64 {
         let first = self.shared().queue.lock().first;
         self.shared().table.size_of(first..index.saturating_add(1))
     }
 
-    /// Follows the last durable entry: everything up to it survives a power cut. An id purged beyond the last entry counts as
-    /// durable, because the snapshot is. After a failure the channel is closed: see [`LogStore::failed`].
+    /// Watches the id of the last durable entry. Everything up to it survives a power failure. An id purged beyond the last entry
+    /// counts as durable, because the snapshot is durable. The channel closes after a failure (see [`LogStore::failed`]).
     pub fn durable(&self) -> watch::Receiver<Option<LogId>> {
         self.shared().durable.clone()
     }
@@ -281,7 +283,7 @@ impl LogStore {
     }
 
     /// Writes all queued operations, calls their callbacks and ends the I/O thread. Blocks until then. Later changes of the log
-    /// are refused. The folder can be opened again once the last clone is dropped.
+    /// are refused. The directory can be opened again once the last clone is dropped.
     pub fn close(&self) {
         self.inner.close();
     }
@@ -297,8 +299,8 @@ impl Inner {
         self.shared.signal();
         self.shared.space.notify_all();
         let thread = self.thread.lock().take();
-        // A callback that drops the last clone runs on the I/O thread, which then ends without being joined. A panic of the
-        // thread has ended the process.
+        // If a callback drops the last clone, this runs on the I/O thread, which cannot join itself. The result of the join is
+        // ignored, because a panic in the thread would have ended the process.
         if let Some(thread) = thread.filter(|thread| thread.thread().id() != thread::current().id()) {
             let _ended = thread.join();
         }
@@ -338,7 +340,7 @@ impl Shared {
         self.simulated_work.notify_one();
     }
 
-    /// Waits on the I/O thread; true if the time ran out.
+    /// Blocks the I/O thread until it is woken. Returns true on a timeout.
     fn wait_for_work(&self, queue: &mut MutexGuard<'_, WriteQueue>, limit: Option<Duration>) -> bool {
         match limit {
             Some(limit) => self.work.wait_for(queue, limit).timed_out(),

@@ -1,4 +1,4 @@
-//! Opening the log: compares RocksDB's content with the mark.
+//! Opens the log: recovers RocksDB's content and checks it against the durability watermark.
 
 use std::io;
 use std::path::Path;
@@ -22,8 +22,8 @@ use crate::testing::defect::{self, Defect};
 use crate::testing::failpoint::{Failpoint, reached};
 
 impl LogStore {
-    /// Opens the log in the data folder `data`, and creates it in a new folder. Blocks while RocksDB replays and syncs its
-    /// write-ahead log.
+    /// Opens the log in the data directory `data`, or creates it if the directory is new. Blocks while RocksDB replays and syncs
+    /// its write-ahead log.
     ///
     /// # Errors
     /// `BehindMark` if the log has less than this node has acknowledged; `Corrupt`, `Format`, `Locked`, `Full`, `Io` and
@@ -35,19 +35,19 @@ impl LogStore {
     ) -> Result<Self, StorageError> {
         let found_mark = Mark::open(data)?;
         let (table, torn) = open_table(data, || Table::open(data, options.keyring.clone()))?;
-        // RocksDB syncs its own folder, but not the parent folder.
+        // RocksDB syncs its own directory, but not the parent directory.
         fsync_dir(data)?;
-        let mut found = table.recover()?;
+        let mut recovered = table.recover()?;
         reached(Failpoint::LogOpened);
         let mut mark = match found_mark {
             Some(mark) => mark,
-            None => new_mark(data, &found)?,
+            None => new_mark(data, &recovered)?,
         };
-        check_promise(data, &table, &found, &mark.promise())?;
-        // The mark has the newest vote; the database may get it later.
-        let newest = found.vote.into_iter().chain(mark.promise().vote);
-        found.vote = newest.max_by_key(|vote| (vote.term, vote.node_id, vote.committed));
-        mark.raise(Promise { writes: found.writes, vote: found.vote, last: found.last })?;
+        check_watermark(data, &table, &recovered, &mark.promise())?;
+        // The watermark has the newest vote; the database may get it later.
+        let newest = recovered.vote.into_iter().chain(mark.promise().vote);
+        recovered.vote = newest.max_by_key(|vote| (vote.term, vote.node_id, vote.committed));
+        mark.raise(Promise { writes: recovered.writes, vote: recovered.vote, last: recovered.last })?;
         // Data written by a killed process may not be on disk yet, and this process will serve it.
         mark.sync()?;
         if let Some(TornBatch { file, offset, bytes }) = torn {
@@ -61,9 +61,9 @@ impl LogStore {
         }
 
         let (sender, durable) = watch::channel(None);
-        let queue = Mutex::new(WriteQueue::new(&found, options, sender));
+        let queue = Mutex::new(WriteQueue::new(&recovered, options, sender));
         let shared = Arc::new(Shared::new(queue, table, durable));
-        let io_thread = IoThread::new(Arc::clone(&shared), options.clone(), observer, mark, &found);
+        let io_thread = IoThread::new(Arc::clone(&shared), options.clone(), observer, mark, &recovered);
         let thread = start(io_thread).map_err(StorageError::io("start the I/O thread of", data))?;
         let inner = Inner { shared, options: options.clone(), thread: Mutex::new(thread) };
         Ok(Self { inner: Arc::new(inner) })
@@ -71,7 +71,7 @@ impl LogStore {
 }
 
 /// Opens the database after removing a torn last batch. RocksDB must not read that batch, because it may refuse the log or loop
-/// forever. The caller holds the data folder's lock, so no other process writes to the log.
+/// forever. The caller holds the data directory's lock, so no other process writes to the log.
 pub(super) fn open_table(
     data: &Path,
     open: impl FnOnce() -> Result<Table, StorageError>,
@@ -86,7 +86,7 @@ pub(super) fn open_table(
     Ok((open()?, torn))
 }
 
-/// Starts the thread; in a simulation a task, which uses simulated time.
+/// Starts the I/O thread. In a simulation, starts a task instead, so that it runs on simulated time.
 fn start(io_thread: IoThread) -> io::Result<Option<JoinHandle<()>>> {
     #[cfg(test)]
     if crate::testing::simulated::active() {
@@ -96,9 +96,9 @@ fn start(io_thread: IoThread) -> io::Result<Option<JoinHandle<()>>> {
     thread::Builder::new().name("dancu-log".to_owned()).spawn(move || io_thread.run()).map(Some)
 }
 
-/// Creates the mark of a new folder. A folder with data but no mark has lost it.
-fn new_mark(data: &Path, found: &Recovered) -> Result<Mark, StorageError> {
-    if has_identity(data) || found.vote.is_some() || found.last.is_some() {
+/// Creates the watermark of a new directory. Fails if the directory has data, because its watermark must then have been lost.
+fn new_mark(data: &Path, recovered: &Recovered) -> Result<Mark, StorageError> {
+    if has_identity(data) || recovered.vote.is_some() || recovered.last.is_some() {
         return Err(StorageError::corrupt(
             format!("the log in {}", data.display()),
             "its mark raft.mark is missing",
@@ -107,25 +107,25 @@ fn new_mark(data: &Path, found: &Recovered) -> Result<Mark, StorageError> {
     Mark::create(data)
 }
 
-/// Refuses a log that has less than the mark covers.
-fn check_promise(
+/// Fails if the log is behind the watermark.
+fn check_watermark(
     data: &Path,
     table: &Table,
-    found: &Recovered,
+    recovered: &Recovered,
     promise: &Promise,
 ) -> Result<(), StorageError> {
     let holds_last = match promise.last {
-        Some(last) if found.purged.is_none_or(|purged| purged.index < last.index) => {
+        Some(last) if recovered.purged.is_none_or(|purged| purged.index < last.index) => {
             table.id_at(last.index)? == Some(last)
         }
         _ => true,
     };
-    if (found.writes >= promise.writes && holds_last) || defect::has(Defect::IgnoredChecksum) {
+    if (recovered.writes >= promise.writes && holds_last) || defect::has(Defect::IgnoredChecksum) {
         return Ok(());
     }
     Err(StorageError::BehindMark {
         path: data.to_owned(),
-        recovered: describe(found.writes, found.vote, found.last),
+        recovered: describe(recovered.writes, recovered.vote, recovered.last),
         mark: describe(promise.writes, promise.vote, promise.last),
     })
 }

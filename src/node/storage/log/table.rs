@@ -1,4 +1,4 @@
-//! The log in RocksDB: the layout of rows, batched writes, and checked reads.
+//! The log's RocksDB database: the row layout, batched writes and verified reads.
 //!
 //! ```text
 //! column family   key                    value
@@ -8,8 +8,8 @@
 //! meta            "purged"               encode(store::LogId)
 //! ```
 //!
-//! Entries have an end-to-end checksum, from the writing thread to the reader. RocksDB checks its blocks and its write-ahead
-//! log; the seal also covers the time in memory in between.
+//! Entries have an end-to-end checksum (`seal`), from the writing thread to the reader. RocksDB checksums its blocks and its
+//! write-ahead log, but the end-to-end checksum also covers the time that an entry spends in memory.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -25,13 +25,13 @@ use rocksdb::{
 };
 
 use super::LogEntry;
-use super::read::Gathered;
+use super::read::ReadBuffer;
 use crate::storage::codec::{self, SEALED};
 use crate::storage::error::StorageError;
 use crate::storage::sealing::{AssociatedData, Keyring};
 use crate::testing::defect::{self, Defect};
 
-/// The database's folder in the data folder.
+/// The database's directory in the data directory.
 pub(super) const FOLDER: &str = "raft";
 const LOG: &str = "log";
 const META: &str = "meta";
@@ -140,7 +140,7 @@ impl Table {
         row.map(|value| self.open_row(&key, &value).map(|entry| entry.id)).transpose()
     }
 
-    /// Its folder.
+    /// Its directory.
     #[cfg(test)]
     pub(super) fn path(&self) -> &Path {
         &self.path
@@ -158,7 +158,7 @@ impl Table {
     }
 
     /// Reads entries into `into` until the end of the range or the limit. Fails if an entry of the range is missing.
-    pub(super) fn read(&self, range: Range<u64>, into: &mut Gathered) -> Result<(), StorageError> {
+    pub(super) fn read(&self, range: Range<u64>, into: &mut ReadBuffer) -> Result<(), StorageError> {
         let mut options = ReadOptions::default();
         options.set_iterate_upper_bound(range.end.to_be_bytes().to_vec());
         // Only lagging nodes read from here, each entry once. Caching would evict blocks that other reads need.
@@ -190,7 +190,7 @@ impl Table {
     /// Writes the batch atomically; durable on return if `sync`.
     ///
     /// # Errors
-    /// Permanent: the content of the disk is unknown until the database is reopened.
+    /// Any error is permanent: the content of the disk is unknown until the database is reopened.
     pub(super) fn write(&self, batch: Batch<'_>, sync: bool) -> Result<(), StorageError> {
         #[cfg(test)]
         if self.broken.load(std::sync::atomic::Ordering::SeqCst) {
@@ -240,7 +240,7 @@ impl Table {
     }
 }
 
-/// Removes a row's seal and checks that it is the expected entry. `name` identifies it in errors.
+/// Verifies and decrypts a row, and checks that it holds the entry at `index`. `name` identifies the row in errors.
 pub(super) fn entry(
     name: &str,
     index: u64,
@@ -253,11 +253,11 @@ pub(super) fn entry(
         #[prost(message, optional, tag = "1")]
         log_id: Option<LogId>,
     }
-    let held = codec::unseal_either(name, sealed)?;
-    if (sealed.first() == Some(&SEALED)) != (held.first() == Some(&SEALED)) {
+    let payload = codec::unseal_either(name, sealed)?;
+    if (sealed.first() == Some(&SEALED)) != (payload.first() == Some(&SEALED)) {
         return Err(StorageError::corrupt(name, "not an entry"));
     }
-    let opened = keyring.open_value(name, &AssociatedData::entry(index), held)?;
+    let opened = keyring.open_value(name, &AssociatedData::entry(index), payload)?;
     let head =
         Head::decode(&opened[..]).map_err(|e| StorageError::corrupt(name, format!("not an entry ({e})")))?;
     match head.log_id {
@@ -336,10 +336,10 @@ fn db_options() -> Options {
     options.create_if_missing(true);
     options.create_missing_column_families(true);
     // Drops a batch truncated by the end of the file, and refuses any other damage: see `wal`.
-    let careless = defect::has(Defect::IgnoredChecksum);
+    let ignore_damage = defect::has(Defect::IgnoredChecksum);
     let strict = DBRecoveryMode::TolerateCorruptedTailRecords;
-    options.set_wal_recovery_mode(if careless { DBRecoveryMode::PointInTime } else { strict });
-    options.set_track_and_verify_wals_in_manifest(!careless);
+    options.set_wal_recovery_mode(if ignore_damage { DBRecoveryMode::PointInTime } else { strict });
+    options.set_track_and_verify_wals_in_manifest(!ignore_damage);
     options.set_paranoid_checks(true);
     options.set_max_total_wal_size(max_wal_bytes());
     options.set_max_background_jobs(2);

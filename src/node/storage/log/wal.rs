@@ -1,22 +1,23 @@
-//! The end of RocksDB's write-ahead log (WAL): distinguishes a batch torn by a power cut from damage, and removes it.
+//! Checks the tail of RocksDB's write-ahead log (WAL). Distinguishes a batch torn by a power failure from corruption, and removes
+//! the torn batch.
 //!
-//! The I/O thread writes a batch only after the previous one is synced. So a power cut tears at most one batch, the last, which
-//! was not acknowledged yet. The file may still have its full size, with zeros or old blocks in place of any of the pages that
-//! did not reach the disk. RocksDB tolerates only a batch truncated by the end of the file, and reports any other one as a
-//! checksum mismatch, like damage. For some torn batches it loops forever, because its reader cannot skip a record with the
-//! type of a recycled file.
+//! The I/O thread writes a batch only after the previous one is synced. A power failure therefore tears at most the last batch,
+//! which has not been acknowledged. The file may still have its full size, with zeros or old blocks in place of the pages that
+//! did not reach the disk. RocksDB tolerates a torn batch only if the end of the file cuts it short. It reports any other torn
+//! batch as a checksum mismatch, just like corruption. On some torn batches it loops forever, because its reader cannot skip a
+//! record whose type belongs to a recycled log file.
 //!
-//! | after the last intact batch | verdict |
+//! | bytes after the last intact batch | conclusion |
 //! |---|---|
-//! | nothing, or zeros | intact |
-//! | bytes without the start of a later batch | torn: removed; `raft.mark` then checks the log as at every start |
-//! | bytes with the start of a later batch | damaged: the batch before that was synced and is unreadable |
+//! | none, or zeros | The WAL is intact. |
+//! | no later batch starts in them | The batch is torn and is removed. The log is then checked against `raft.mark` as usual. |
+//! | a later batch starts in them | The WAL is corrupt: the unreadable batch had been synced. |
 //!
-//! The batch is removed by truncating and syncing the file. A crash meanwhile leaves the file either unchanged or truncated. No
-//! copy is kept: the batch was never acknowledged, and a copy would keep personal data beyond the retention of the log.
+//! A torn batch is removed by truncating and syncing the file. A crash during that leaves the file either unchanged or truncated.
+//! No copy is kept: the batch was never acknowledged, and a copy would retain personal data for longer than the log does.
 //!
-//! Limit: a torn batch looks the same as damage to the last synced batch. Then only the mark can tell, and after a power cut it
-//! may be some tens of seconds old.
+//! Limitation: corruption of the last synced batch looks the same as a torn batch. Only the durability watermark can tell them
+//! apart, and after a power failure it may be some tens of seconds old.
 //!
 //! # Format
 //! ```text
@@ -32,10 +33,10 @@ use std::path::{Path, PathBuf};
 
 use crate::storage::error::StorageError;
 
-/// Bytes of a block.
+/// The size of a block in bytes.
 pub(super) const BLOCK: usize = 32 << 10;
-/// Bytes in front of a record's data.
-const HEAD: usize = 7;
+/// The size of a record header in bytes.
+const HEADER_LEN: usize = 7;
 
 const WHOLE: u8 = 1;
 const FIRST: u8 = 2;
@@ -75,8 +76,8 @@ impl TornBatch {
     }
 }
 
-/// Checks the end of the write-ahead log in a database's folder, without changes. Reads a file into memory, which is as long as
-/// a memtable and a batch.
+/// Looks for a torn batch at the end of the write-ahead log in a database directory, without changing anything. Reads one WAL
+/// file into memory, which may be as large as a memtable plus a batch.
 ///
 /// # Errors
 /// `Corrupt` if a synced batch is unreadable; disk failures.
@@ -122,7 +123,7 @@ pub(super) fn tail(bytes: &[u8]) -> Tail {
     }
     if bytes[end..].iter().all(|byte| *byte == 0) {
         Tail::Sound
-    } else if later_batch_begins(bytes, head_place(end), sequence) {
+    } else if later_batch_begins(bytes, next_header_offset(end), sequence) {
         Tail::Damaged(end)
     } else {
         Tail::Torn(end)
@@ -130,47 +131,48 @@ pub(super) fn tail(bytes: &[u8]) -> Tail {
 }
 
 /// The start of the record that follows one ending at `end`.
-fn head_place(end: usize) -> usize {
+fn next_header_offset(end: usize) -> usize {
     let left = BLOCK - end % BLOCK;
-    if left < HEAD { end + left } else { end }
+    if left < HEADER_LEN { end + left } else { end }
 }
 
 /// The batch that follows one ending at `end`, if it is intact: its end and its sequence number.
 fn batch(bytes: &[u8], end: usize) -> Option<(usize, u64)> {
-    let (mut place, mut expected) = (head_place(end), [WHOLE, FIRST]);
+    let (mut offset, mut expected) = (next_header_offset(end), [WHOLE, FIRST]);
     let mut sequence = Vec::with_capacity(8);
     loop {
-        let (kind, data) = record(bytes, place)?;
+        let (kind, data) = record(bytes, offset)?;
         if !expected.contains(&kind) {
             return None;
         }
         // The first record may have less data, at the end of a block.
         sequence.extend(data.iter().take(8 - sequence.len()));
-        place += HEAD + data.len();
+        offset += HEADER_LEN + data.len();
         if [WHOLE, LAST].contains(&kind) {
-            return Some((place, u64::from_le_bytes(sequence.try_into().ok()?)));
+            return Some((offset, u64::from_le_bytes(sequence.try_into().ok()?)));
         }
         expected = [MIDDLE, LAST];
     }
 }
 
-/// True if a batch starts after `place` that was written after the one at `place`. Checks every byte, because the end of an
+/// True if a batch starts after `offset` that was written after the one at `offset`. Checks every byte, because the end of an
 /// unreadable record is unknown. An old disk block may contain batches too, with sequence numbers before `sequence`.
-fn later_batch_begins(bytes: &[u8], place: usize, sequence: u64) -> bool {
-    let begins_at = |place: usize| {
-        let may_begin = bytes.get(place + HEAD - 1).is_some_and(|kind| [WHOLE, FIRST].contains(kind));
-        let found = may_begin.then(|| record(bytes, place)).flatten();
+fn later_batch_begins(bytes: &[u8], offset: usize, sequence: u64) -> bool {
+    let begins_at = |offset: usize| {
+        let may_begin = bytes.get(offset + HEADER_LEN - 1).is_some_and(|kind| [WHOLE, FIRST].contains(kind));
+        let found = may_begin.then(|| record(bytes, offset)).flatten();
         found.is_some_and(|(_, data)| {
             data.first_chunk().is_none_or(|first| u64::from_le_bytes(*first) > sequence)
         })
     };
-    (place + 1..bytes.len()).any(begins_at)
+    (offset + 1..bytes.len()).any(begins_at)
 }
 
-/// The type and data of the record at `place`, if it is intact.
-fn record(bytes: &[u8], place: usize) -> Option<(u8, &[u8])> {
-    let block_end = bytes.len().min((place / BLOCK + 1) * BLOCK);
-    let (&[c0, c1, c2, c3, l0, l1, kind], rest) = bytes.get(place..block_end)?.split_first_chunk::<HEAD>()?;
+/// The type and data of the record at `offset`, if it is intact.
+fn record(bytes: &[u8], offset: usize) -> Option<(u8, &[u8])> {
+    let block_end = bytes.len().min((offset / BLOCK + 1) * BLOCK);
+    let (&[c0, c1, c2, c3, l0, l1, kind], rest) =
+        bytes.get(offset..block_end)?.split_first_chunk::<HEADER_LEN>()?;
     let data = rest.get(..usize::from(u16::from_le_bytes([l0, l1])))?;
     let crc = crc32c::crc32c_append(crc32c::crc32c(&[kind]), data);
     (u32::from_le_bytes([c0, c1, c2, c3]) == mask(crc)).then_some((kind, data))

@@ -1,5 +1,5 @@
-//! The log as its callers see it: appended entries exist and truncated ones do not, whether or not that is on disk yet. Also
-//! the queue of operations for the I/O thread. One lock protects all of it and is never held during I/O.
+//! The log as its callers see it, and the queue of operations for the I/O thread. In this view, appends and truncations take
+//! effect at once, whether or not they have reached the disk. One lock protects both and is never held during I/O.
 
 use std::collections::VecDeque;
 
@@ -79,7 +79,7 @@ pub(super) enum Sleep {
     Asleep,
 }
 
-/// See the module documentation.
+/// The in-memory state of the log, and the operations that wait to be written.
 pub(super) struct WriteQueue {
     /// The newest entries.
     pub(super) cache: Cache,
@@ -110,20 +110,20 @@ pub(super) struct WriteQueue {
 }
 
 impl WriteQueue {
-    /// The log as found. Everything in it is durable, because RocksDB synced it while opening.
+    /// Starts from the recovered log. Everything in it is durable, because RocksDB synced it while opening.
     pub(super) fn new(
-        found: &Recovered,
+        recovered: &Recovered,
         options: &LogOptions,
         durable: watch::Sender<Option<LogId>>,
     ) -> Self {
-        durable.send_replace(found.last);
+        durable.send_replace(recovered.last);
         Self {
             cache: Cache::new(options.cache_bytes),
-            first: found.first,
-            last: found.last,
-            purged: found.purged,
-            vote: found.vote,
-            committed: found.committed,
+            first: recovered.first,
+            last: recovered.last,
+            purged: recovered.purged,
+            vote: recovered.vote,
+            committed: recovered.committed,
             committed_changed: false,
             epoch: 0,
             sleep: Sleep::Awake,
@@ -240,8 +240,8 @@ impl WriteQueue {
         !self.queue.is_empty()
     }
 
-    /// Notes that the disk has the log up to and including `written`. Entries that a queued truncation will delete do not
-    /// count, because they no longer belong to the log.
+    /// Records that the log is durable up to and including `written`. Entries that a queued truncation will delete do not count,
+    /// because they no longer belong to the log.
     pub(super) fn publish(&mut self, written: Option<LogId>) {
         let mut durable = written;
         if self.truncates_queued > 0 {
@@ -281,7 +281,7 @@ impl WriteQueue {
     }
 }
 
-/// The index alone: positions in one log are compared by it, and nothing at all comes before every position.
+/// The index of a log id. Positions within one log are compared by index, and `None` sorts before every position.
 pub(super) fn index(id: Option<LogId>) -> Option<u64> {
     id.map(|id| id.index)
 }

@@ -1,14 +1,14 @@
-//! `DATA/keyring`: the data keys, encrypted with the master key, and the id of the active one.
+//! `DATA/keyring`: the data keys, wrapped (encrypted) with the master key, and the id of the active data key.
 //!
 //! ```text
-//! start                                     file
-//! no master key, no wrapped key             unchanged: keys of other nodes are in it unencrypted, like the values
-//! no master key, wrapped keys               refused
-//! master key                                bare keys and those of the previous master key are wrapped; one is active;
-//!                                           the number of starts is incremented before any value is encrypted
+//! at startup                         effect on the file
+//! no master key, no wrapped keys     none; keys received from other nodes are stored in plaintext, like the values
+//! no master key, wrapped keys        the node refuses to start
+//! master key                         plaintext keys and keys wrapped with the previous master key are wrapped again;
+//!                                    one key becomes active; the start counter is incremented before any value is encrypted
 //! ```
 //!
-//! Replaced atomically and synced: after a crash it has either its former keys, or those and the new ones.
+//! The file is replaced atomically and synced. After a crash, it has either its former keys, or those and the new ones.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,7 +18,7 @@ use std::sync::atomic::AtomicU64;
 use dancu_proto::store::{DataKey, KeptKey, KeyringFile};
 use parking_lot::{Mutex, RwLock};
 
-use super::{Active, KEY_LEN, Kept, Key, Keyring, MasterKey, Masters, random};
+use super::{Active, KEY_LEN, Key, Keyring, MasterKey, Masters, Stored, random};
 use crate::storage::error::StorageError;
 use crate::storage::files;
 
@@ -26,7 +26,7 @@ const NAME: &str = "keyring";
 const DAY_MS: u64 = 86_400_000;
 
 impl Keyring {
-    /// Opens the keyring of a data folder. With a master key, a data key is active on return: a new one if there was none, or
+    /// Opens the keyring of a data directory. With a master key, a data key is active on return: a new one if there was none, or
     /// if it is older than `data_key_days` at `now_ms`. Keys wrapped with the previous master key are wrapped again.
     ///
     /// # Errors
@@ -40,7 +40,7 @@ impl Keyring {
     ) -> Result<Arc<Self>, StorageError> {
         let path = data.join(NAME);
         let mut file: KeyringFile = files::read_message(&path)?.unwrap_or_default();
-        let mut keys = unwrapped(&path, &file, &masters)?;
+        let mut keys = unwrap_all(&path, &file, &masters)?;
         let active = match &masters.current {
             None => None,
             Some(master) => {
@@ -50,41 +50,42 @@ impl Keyring {
                 Some(active)
             }
         };
-        let kept = Mutex::new(Kept { file, master: masters.current });
-        Ok(Arc::new(Self { path: Some(path), active, keys: RwLock::new(keys), kept }))
+        let stored = Mutex::new(Stored { file, master: masters.current });
+        Ok(Arc::new(Self { path: Some(path), active, keys: RwLock::new(keys), stored }))
     }
 
-    /// The same keys for decryption only; the file is not changed.
+    /// Opens the keyring for decryption only, without changing the file.
     ///
     /// # Errors
     /// As [`Keyring::open`].
     pub fn open_to_read(data: &Path, masters: Masters) -> Result<Arc<Self>, StorageError> {
         let path = data.join(NAME);
         let file = files::read_message(&path)?.unwrap_or_default();
-        let keys = RwLock::new(unwrapped(&path, &file, &masters)?);
-        let kept = Mutex::new(Kept { file, master: masters.current });
-        Ok(Arc::new(Self { path: None, active: None, keys, kept }))
+        let keys = RwLock::new(unwrap_all(&path, &file, &masters)?);
+        let stored = Mutex::new(Stored { file, master: masters.current });
+        Ok(Arc::new(Self { path: None, active: None, keys, stored }))
     }
 
     /// Adds keys of another node, to decrypt its values; durable on return.
     ///
     /// # Errors
-    /// `Keys` if one cannot be used, `Io` and `Full`: no key was added then.
+    /// `Keys` if a key is unusable; `Io` and `Full`. No key is added in these cases.
     pub(in crate::storage) fn import(&self, keys: &[DataKey]) -> Result<(), StorageError> {
-        let mut kept = self.kept.lock();
-        let mut file = kept.file.clone();
+        let mut stored = self.stored.lock();
+        let mut file = stored.file.clone();
         let mut new = Vec::new();
         {
             let known = self.keys.read();
             for DataKey { id, key } in keys {
-                let bytes: [u8; KEY_LEN] = key[..].try_into().map_err(|_| foreign("is not 32 bytes long"))?;
+                let bytes: [u8; KEY_LEN] =
+                    key[..].try_into().map_err(|_| import_error("is not 32 bytes long"))?;
                 match known.get(id) {
                     Some(known) if known.bytes == bytes => continue,
-                    Some(_) => return Err(foreign("has the id of another key of this node")),
+                    Some(_) => return Err(import_error("has the id of another key of this node")),
                     None => {}
                 }
                 // This node never encrypts with it, so its age does not matter.
-                file.keys.push(keep(*id, 0, &bytes, kept.master.as_ref())?);
+                file.keys.push(to_stored(*id, 0, &bytes, stored.master.as_ref())?);
                 new.push((*id, Arc::new(Key::new(bytes))));
             }
         }
@@ -94,36 +95,36 @@ impl Keyring {
         let path = self
             .path
             .as_deref()
-            .ok_or_else(|| foreign("cannot be stored, because the keyring has no file"))?;
+            .ok_or_else(|| import_error("cannot be stored, because the keyring has no file"))?;
         files::write_message(path, &file)?;
-        kept.file = file;
+        stored.file = file;
         self.keys.write().extend(new);
         Ok(())
     }
 }
 
-fn unwrapped(
+fn unwrap_all(
     path: &Path,
     file: &KeyringFile,
     masters: &Masters,
 ) -> Result<BTreeMap<u64, Arc<Key>>, StorageError> {
-    let key = |kept: &KeptKey| Ok((kept.id, Arc::new(Key::new(unwrap(path, kept, masters)?))));
+    let key = |stored: &KeptKey| Ok((stored.id, Arc::new(Key::new(unwrap(path, stored, masters)?))));
     file.keys.iter().map(key).collect()
 }
 
-/// Selects the active key and counts this start. Nothing is written yet.
+/// Selects or generates the active key and increments the start counter. Does not write the file.
 fn activate(
     file: &mut KeyringFile,
     keys: &mut BTreeMap<u64, Arc<Key>>,
     data_key_days: u64,
     now_ms: u64,
 ) -> Result<Active, StorageError> {
-    let found = file.keys.iter().find(|kept| kept.id == file.active);
+    let found = file.keys.iter().find(|stored| stored.id == file.active);
     let young =
-        |kept: &KeptKey| now_ms.saturating_sub(kept.made_at_ms) < data_key_days.saturating_mul(DAY_MS);
+        |stored: &KeptKey| now_ms.saturating_sub(stored.made_at_ms) < data_key_days.saturating_mul(DAY_MS);
     let next = file.starts.checked_add(1);
     match (found, next) {
-        (Some(kept), Some(next)) if young(kept) => file.starts = next,
+        (Some(stored), Some(next)) if young(stored) => file.starts = next,
         _ => {
             let id = u64::from_be_bytes(random()?);
             // 0 means that no key is active.
@@ -145,33 +146,33 @@ fn rewrap(
     keys: &BTreeMap<u64, Arc<Key>>,
     master: &MasterKey,
 ) -> Result<(), StorageError> {
-    for kept in &mut file.keys {
-        if kept.wrapped.is_empty() || master.unwrap(kept.id, &kept.wrapped).is_none() {
-            let key = keys.get(&kept.id).expect("every key of the file was read");
-            *kept = keep(kept.id, kept.made_at_ms, &key.bytes, Some(master))?;
+    for stored in &mut file.keys {
+        if stored.wrapped.is_empty() || master.unwrap(stored.id, &stored.wrapped).is_none() {
+            let key = keys.get(&stored.id).expect("every key of the file was read");
+            *stored = to_stored(stored.id, stored.made_at_ms, &key.bytes, Some(master))?;
         }
     }
     Ok(())
 }
 
-/// A key in the form stored in the file.
-fn keep(
+/// Converts a key to its stored form: wrapped if there is a master key, otherwise plaintext.
+fn to_stored(
     id: u64,
     made_at_ms: u64,
     key: &[u8; KEY_LEN],
     master: Option<&MasterKey>,
 ) -> Result<KeptKey, StorageError> {
-    let kept = KeptKey { id, made_at_ms, ..KeptKey::default() };
+    let stored = KeptKey { id, made_at_ms, ..KeptKey::default() };
     Ok(match master {
-        Some(master) => KeptKey { wrapped: master.wrap(id, key)?.into(), ..kept },
-        None => KeptKey { bare: key.to_vec().into(), ..kept },
+        Some(master) => KeptKey { wrapped: master.wrap(id, key)?.into(), ..stored },
+        None => KeptKey { bare: key.to_vec().into(), ..stored },
     })
 }
 
-fn unwrap(path: &Path, kept: &KeptKey, masters: &Masters) -> Result<[u8; KEY_LEN], StorageError> {
+fn unwrap(path: &Path, stored: &KeptKey, masters: &Masters) -> Result<[u8; KEY_LEN], StorageError> {
     let shown = path.display();
-    if kept.wrapped.is_empty() {
-        let bare = kept.bare[..].try_into();
+    if stored.wrapped.is_empty() {
+        let bare = stored.bare[..].try_into();
         return bare
             .map_err(|_| StorageError::corrupt(shown.to_string(), "a key in it is not 32 bytes long"));
     }
@@ -191,13 +192,13 @@ fn unwrap(path: &Path, kept: &KeptKey, masters: &Masters) -> Result<[u8; KEY_LEN
         ));
     }
     let both = masters.current.iter().chain(&masters.previous);
-    let opened = both.filter_map(|master| master.unwrap(kept.id, &kept.wrapped)).next();
+    let opened = both.filter_map(|master| master.unwrap(stored.id, &stored.wrapped)).next();
     opened.ok_or_else(|| {
         refused("the master key", "they were wrapped under another key than the configured one")
     })
 }
 
-fn foreign(detail: &str) -> StorageError {
+fn import_error(detail: &str) -> StorageError {
     StorageError::Keys {
         what: "a data key received with a snapshot".to_owned(),
         detail: format!("it {detail}. It was refused, and nothing was changed"),

@@ -1,4 +1,4 @@
-//! The master key: 32 bytes, provided by the operator, that encrypt the data keys.
+//! The master key: a 32-byte key, provided by the operator, that wraps (encrypts) the data keys.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -17,24 +17,24 @@ const PURPOSE: &[u8] = b"dancu data key ";
 /// A key that encrypts data keys.
 pub struct MasterKey(LessSafeKey);
 
-/// The master keys at a start of the node.
+/// The master keys that a node is started with.
 #[derive(Debug, Default)]
 pub struct Masters {
     /// The current one; without it values are written unencrypted.
     pub current: Option<MasterKey>,
-    /// The previous one, for the first start after a change.
+    /// The previous one, needed for the first start after a key rotation.
     pub previous: Option<MasterKey>,
 }
 
 impl Masters {
-    /// The keys named in a configuration.
+    /// Loads the keys that the configuration specifies.
     ///
     /// # Errors
     /// `Keys` when one cannot be read, is readable by others, or is invalid.
     pub fn of(config: &EncryptionConfig) -> Result<Self, StorageError> {
         let current = match (&config.key_file, &config.key_env) {
             (Some(path), _) => Some(MasterKey::read(path)?),
-            (None, Some(name)) => Some(MasterKey::of_environment(name)?),
+            (None, Some(name)) => Some(MasterKey::from_env(name)?),
             (None, None) => None,
         };
         let previous = config.previous_key_file.as_deref().map(MasterKey::read).transpose()?;
@@ -43,7 +43,7 @@ impl Masters {
 }
 
 impl MasterKey {
-    /// The key in a file: 64 hexadecimal digits, readable only by the owner.
+    /// Reads a key file. It must contain 64 hexadecimal digits and be accessible only to its owner.
     ///
     /// # Errors
     /// `Keys`, as [`Masters::of`].
@@ -69,7 +69,7 @@ impl MasterKey {
         Ok(hex(&random::<KEY_LEN>()?) + "\n")
     }
 
-    fn of_environment(name: &str) -> Result<Self, StorageError> {
+    fn from_env(name: &str) -> Result<Self, StorageError> {
         let what = format!("the environment variable {name}");
         let text = std::env::var(name);
         Self::parse(&what, &text.map_err(|_| unusable(&what, "it is not set, or not text"))?)
@@ -87,9 +87,9 @@ impl MasterKey {
         Ok(Self(cipher(&bytes)))
     }
 
-    /// A data key as stored: nonce, ciphertext, tag.
+    /// Encrypts a data key for storage. The result is the nonce, the ciphertext and the tag.
     pub(super) fn wrap(&self, id: u64, key: &[u8; KEY_LEN]) -> Result<Vec<u8>, StorageError> {
-        // Random: a master key wraps only a few keys in its lifetime, far too few for a repeated nonce.
+        // A random nonce is safe: a master key wraps far too few keys in its lifetime for a collision.
         let nonce: [u8; NONCE_LEN] = random()?;
         let mut bytes = key.to_vec();
         let sealed = self.0.seal_in_place_append_tag(
@@ -101,7 +101,7 @@ impl MasterKey {
         Ok([&nonce[..], &bytes].concat())
     }
 
-    /// Decrypts the output of [`MasterKey::wrap`]; `None` if it was made with another master key or changed.
+    /// Decrypts the output of [`MasterKey::wrap`]; `None` if it was wrapped with another master key or was modified.
     pub(super) fn unwrap(&self, id: u64, wrapped: &[u8]) -> Option<[u8; KEY_LEN]> {
         let (nonce, sealed) = wrapped.split_first_chunk::<NONCE_LEN>()?;
         let mut bytes = sealed.to_vec();

@@ -1,35 +1,37 @@
-//! Encryption at rest: values are encrypted before they are written to disk, and decrypted when read.
+//! Encryption at rest (*sealing*): values are encrypted before they are written to disk, and decrypted when they are read.
 //!
 //! ```text
-//! master key      a file or a variable of the environment        never in the data folder
+//! master key        from a file or an environment variable         never in the data directory
 //!   | wraps
-//! data keys       DATA/keyring, random, one of them active        this node's own keys and those of other nodes
+//! data keys         DATA/keyring; random; one of them is active    this node's own keys and those of other nodes
 //!   | encrypt
-//! values          tables person, history, request, policy; the log's entries
+//! values            tables person, history, request, policy; log entries
 //!
-//! sealed value    [2 u8][key id u64 BE][nonce 12][ciphertext][tag 16]       an unencrypted one begins with 1: see `codec`
-//! nonce           [start u32 BE][counter u64 BE]
-//! bound to        table u8 | key of the row, or 0 | index of the entry: a value moved elsewhere is refused
+//! encrypted value   [2 u8][key id u64 BE][nonce 12][ciphertext][tag 16]     a plaintext value begins with 1: see `codec`
+//! nonce             [start u32 BE][counter u64 BE]
+//! associated data   [table u8][row key], or [0][entry index]                a value that was moved fails to decrypt
 //! ```
 //!
-//! AES-256-GCM throughout. Replicated and compared data (chain hash, digest, entries in transit) is not encrypted this way, so
-//! that nodes with different keys, or without any, agree. A folder may have both kinds of values: those written before
-//! encryption was turned on stay as they are until they are rewritten.
+//! The cipher is AES-256-GCM throughout. Data that nodes replicate or compare (the chain hash, the digest, entries in transit) is
+//! not encrypted in this way, so that nodes with different keys, or with none, still agree. A directory may contain both kinds of
+//! values: those written before encryption was enabled stay in plaintext until they are rewritten.
 //!
-//! # Why no nonce repeats under a key
-//! Only one node encrypts with a data key; others receive it with a snapshot, for decryption. Each start of that node has a
-//! number, which the keyring stores durably before the first value is encrypted, and each value has a counter. So a key is good
-//! for 2^32 starts of 2^64 values. The counter begins at a random value. If an old copy of the keyring is restored, a start
-//! with a repeated number therefore still does not repeat an earlier nonce, except with a probability of about one in 2^63 for
-//! each value written.
+//! # Why a nonce is never reused with a key
+//! Only one node encrypts with a given data key. Other nodes receive the key with a snapshot and use it only to decrypt. The
+//! nonce consists of the number of that node's current start, which the keyring stores durably before the first value is
+//! encrypted, and a counter that increases with each value. A key therefore lasts for 2^32 starts of 2^64 values each. The
+//! counter begins at a random value. So even if an old copy of the keyring is restored and a start number is repeated, the
+//! probability of reusing a nonce is only about one in 2^63 for each value written.
 //!
 //! # Deliberately absent
-//! The keys of RocksDB rows are not encrypted, because it searches by them: personal numbers, old numbers and folded names are
-//! in the keys of the alias table. The values of the tables alias, expiry, superseded, node and meta reveal no more than their
-//! keys. Data keys are never deleted, because a file may still have a value that needs them. An intruder with write access to
-//! the disk may put back an old value at its own position, or an unencrypted one. The row keys, the audit log and the private
-//! signing keys are readable on a stolen disk, which therefore still identifies everyone in the register. A running machine has the
-//! encryption keys in memory.
+//! - Row keys are not encrypted, because RocksDB searches by them. The keys of the alias table contain personal numbers, old
+//!   numbers and folded names. The values of the tables alias, expiry, superseded, node and meta reveal no more than their keys.
+//! - Data keys are never deleted, because a file may still contain a value that needs them.
+//! - There is no protection against an attacker who can write to the disk: such an attacker can put an old value back at its
+//!   original position, or insert a plaintext value.
+//! - The row keys, the audit log and the private signing keys are readable on a stolen disk, so the disk still identifies
+//!   everyone in the registry.
+//! - A running machine has the encryption keys in memory.
 
 mod file;
 mod master;
@@ -53,13 +55,13 @@ use dancu_proto::store::{DataKey, KeyringFile};
 use super::codec::SEALED;
 use super::error::StorageError;
 
-/// Bytes of every key.
+/// The length of every key in bytes.
 pub(super) const KEY_LEN: usize = 32;
-/// Format byte, key id and nonce.
+/// The length of the header: format byte, key id and nonce.
 const HEAD_LEN: usize = 1 + 8 + NONCE_LEN;
 /// Length of the tag after the ciphertext.
 const TAG_LEN: usize = 16;
-/// The number for the log in the associated data, in place of a table.
+/// The table number that stands for the Raft log in the associated data.
 const LOG: u8 = 0;
 
 /// The data keys of a node. Without an active one it writes values unencrypted.
@@ -71,7 +73,7 @@ pub struct Keyring {
     active: Option<Active>,
     /// All keys, including the active one.
     keys: RwLock<BTreeMap<u64, Arc<Key>>>,
-    kept: Mutex<Kept>,
+    stored: Mutex<Stored>,
 }
 
 /// A data key.
@@ -89,18 +91,18 @@ struct Active {
     counter: AtomicU64,
 }
 
-/// The content of the file, and the key that wraps it.
+/// The content of the keyring file, and the master key that wraps the keys in it.
 #[derive(Default)]
-struct Kept {
+struct Stored {
     file: KeyringFile,
     master: Option<MasterKey>,
 }
 
 /// The position of a value, to which its encryption is bound.
 pub(super) enum AssociatedData {
-    /// The bytes and their number: nearly every key fits without an allocation.
+    /// An inline buffer and the length in use. Nearly every key fits, which saves an allocation.
     Short([u8; 64], usize),
-    /// Longer ones.
+    /// For keys that do not fit inline.
     Long(Vec<u8>),
 }
 
@@ -152,7 +154,7 @@ impl Keyring {
         self.active.is_some()
     }
 
-    /// Appends the value in the form for the disk: encrypted, or unchanged without an active key.
+    /// Appends the value to `out` in its on-disk form: encrypted, or unchanged if there is no active key.
     pub(super) fn seal_onto(&self, place: &AssociatedData, plain: &[u8], out: &mut Vec<u8>) {
         let Some(active) = &self.active else { return out.extend_from_slice(plain) };
         let nonce = active.nonce();

@@ -1,4 +1,4 @@
-//! Encryption and decryption of values; the keyring over restarts, rotations and damage.
+//! Tests of value encryption, and of the keyring across restarts, key rotations and corruption.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -16,12 +16,12 @@ fn master(byte: u8) -> MasterKey {
     MasterKey::parse("a test", &format!("{byte:02x}").repeat(KEY_LEN)).unwrap()
 }
 
-/// The keyring of a folder, with the master key made of this byte.
+/// The keyring of a directory, with the master key made of this byte.
 pub(in crate::storage) fn sealed(folder: &Path, byte: u8) -> Arc<Keyring> {
-    started(folder, Some(byte), None, 0).unwrap()
+    open_keyring(folder, Some(byte), None, 0).unwrap()
 }
 
-fn started(
+fn open_keyring(
     folder: &Path,
     current: Option<u8>,
     previous: Option<u8>,
@@ -89,7 +89,7 @@ fn every_flipped_bit_and_truncation_is_refused() {
 #[test]
 fn node_without_a_key_uses_unencrypted_values() {
     let folder = tempfile::tempdir().unwrap();
-    let (clear, place) = (started(folder.path(), None, None, 0).unwrap(), AssociatedData::entry(9));
+    let (clear, place) = (open_keyring(folder.path(), None, None, 0).unwrap(), AssociatedData::entry(9));
     assert!(!clear.seals());
     assert!(!folder.path().join("keyring").exists());
     let value = seal(&clear, &place, b"\x01text");
@@ -122,11 +122,11 @@ fn nonces_never_repeat() {
 fn old_data_key_is_replaced_and_kept_for_decryption() {
     let folder = tempfile::tempdir().unwrap();
     let place = AssociatedData::entry(1);
-    let young = started(folder.path(), Some(1), None, 1000).unwrap();
+    let young = open_keyring(folder.path(), Some(1), None, 1000).unwrap();
     let value = seal(&young, &place, b"old");
-    let same = started(folder.path(), Some(1), None, 1089).unwrap();
+    let same = open_keyring(folder.path(), Some(1), None, 1089).unwrap();
     assert_eq!(same.active.as_ref().unwrap().id, young.active.as_ref().unwrap().id);
-    let rotated = started(folder.path(), Some(1), None, 1090).unwrap();
+    let rotated = open_keyring(folder.path(), Some(1), None, 1090).unwrap();
     assert_ne!(rotated.active.as_ref().unwrap().id, young.active.as_ref().unwrap().id);
     assert_eq!(rotated.open_value("it", &place, &value).unwrap(), &b"old"[..]);
     assert_ne!(seal(&rotated, &place, b"new")[1..9], value[1..9]);
@@ -140,17 +140,17 @@ fn master_key_is_required_and_can_be_replaced() {
     let value = seal(&sealed(folder.path(), 1), &place, b"kept");
     let before = fs::read(folder.path().join("keyring")).unwrap();
     for (current, says) in [(None, "the configuration names none"), (Some(2), "wrapped under another key")] {
-        let error = started(folder.path(), current, None, 0).unwrap_err();
+        let error = open_keyring(folder.path(), current, None, 0).unwrap_err();
         let text = error.to_string();
         assert!(matches!(error, StorageError::Keys { .. }), "{text}");
         assert!(text.contains(says) && text.contains("nothing is lost"), "{text}");
     }
     assert_eq!(fs::read(folder.path().join("keyring")).unwrap(), before, "a failed start changed the file");
-    let rotated = started(folder.path(), Some(2), Some(1), 0).unwrap();
+    let rotated = open_keyring(folder.path(), Some(2), Some(1), 0).unwrap();
     assert_eq!(rotated.open_value("it", &place, &value).unwrap(), &b"kept"[..]);
     // From now on the new key alone is sufficient, and the old one has no effect.
     assert_eq!(sealed(folder.path(), 2).open_value("it", &place, &value).unwrap(), &b"kept"[..]);
-    assert!(started(folder.path(), Some(1), None, 0).is_err());
+    assert!(open_keyring(folder.path(), Some(1), None, 0).is_err());
 }
 
 #[test]
@@ -164,10 +164,10 @@ fn damaged_keyring_is_refused() {
         let mut damaged = good.clone();
         damaged[place] ^= 4;
         fs::write(&path, &damaged).unwrap();
-        let error = started(folder.path(), Some(1), None, 0).unwrap_err();
+        let error = open_keyring(folder.path(), Some(1), None, 0).unwrap_err();
         assert!(matches!(error, StorageError::Corrupt { .. } | StorageError::Format { .. }), "{error}");
         fs::write(&path, &good[..place]).unwrap();
-        assert!(started(folder.path(), Some(1), None, 0).is_err(), "cut to {place} bytes");
+        assert!(open_keyring(folder.path(), Some(1), None, 0).is_err(), "cut to {place} bytes");
     }
 }
 
@@ -188,16 +188,16 @@ fn keys_of_another_node_are_kept_and_never_encrypt() {
     assert!(opens(&again));
     assert_eq!(again.active.as_ref().unwrap().id, own);
 
-    // On a node without encryption they are stored bare, until it gets a master key.
+    // A node without encryption stores them in plaintext until it gets a master key.
     let clear = tempfile::tempdir().unwrap();
-    let keyring = started(clear.path(), None, None, 0).unwrap();
+    let keyring = open_keyring(clear.path(), None, None, 0).unwrap();
     keyring.import(&other.to_send()).unwrap();
     assert!(opens(&keyring) && !keyring.seals());
     let bare = |folder: &Path| {
         let key = &other.to_send()[0].key;
         fs::read(folder.join("keyring")).unwrap().windows(KEY_LEN).any(|part| part == key)
     };
-    assert!(opens(&started(clear.path(), None, None, 0).unwrap()) && bare(clear.path()));
+    assert!(opens(&open_keyring(clear.path(), None, None, 0).unwrap()) && bare(clear.path()));
     assert!(opens(&sealed(clear.path(), 3)) && !bare(clear.path()));
     assert!(!bare(here.path()));
 
@@ -238,9 +238,9 @@ fn keys_are_not_printed() {
     let folder = tempfile::tempdir().unwrap();
     let keyring = sealed(folder.path(), 0xab);
     let masters = Masters { current: Some(master(0xab)), previous: None };
-    let printed = format!("{keyring:?} {masters:?} {:?} {:?}", keyring.to_send(), keyring.kept.lock().file);
+    let printed = format!("{keyring:?} {masters:?} {:?} {:?}", keyring.to_send(), keyring.stored.lock().file);
     assert!(printed.contains("redacted"), "{printed}");
-    // Several bytes at a time: key ids are printed and may contain the digits of any single byte.
+    // Search for several bytes at a time, because the printed key ids may contain the digits of any single byte.
     let data_keys = keyring.to_send();
     for key in data_keys.iter().map(|key| &key.key[..]).chain([&[0xab; KEY_LEN][..]]) {
         for shown in [format!("{:?}", &key[..8]), hex(&key[..8])] {

@@ -1,10 +1,12 @@
-//! Applying the log: turns entries into a write batch.
+//! Applies log entries: turns them into a RocksDB write batch.
 //!
-//! An entry has either rows decided by its leader (`changes`), or, in logs of earlier versions, commands that every node
-//! decides (`decide`). Nodes that apply the same log write the same bytes, however their calls group the entries.
+//! An entry carries either rows that its leader has decided (see `changes`) or, in logs of earlier releases, commands that every
+//! node decides for itself (see `decide`). Nodes that apply the same log write the same bytes, however they group the entries
+//! into calls.
 //!
-//! Some entries read the tables directly, so all earlier changes must be on disk, and they start a new write: a compaction and
-//! the entry after it, the first entry of the other kind, and an entry that is decided again.
+//! Some entries read the tables directly, so all earlier changes must already have been written. Such an entry starts a new write
+//! batch. This applies to a history compaction and the entry after it, to the first entry after a switch between rows and
+//! commands, and to an entry that this node decides again as a check.
 
 use dancu_domain::command::Overlay;
 use dancu_domain::level::CHANGES;
@@ -12,7 +14,7 @@ use dancu_proto::store::{self, Entry, LogId, Membership, Reply, entry};
 use prost::Message;
 
 use super::chain::StateHash;
-use super::changes::{self, can_check};
+use super::changes::{self, checkable_account};
 use super::commands::{Commands, undecodable};
 use super::compact;
 use super::decide::EntryBuilder;
@@ -30,44 +32,44 @@ pub(super) const POINT_EVERY: u64 = 64;
 /// The result of an entry.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
-    /// One for each command that this node decided; none for other entries.
+    /// One reply for each command that this node decided; empty for other entries.
     pub replies: Vec<Reply>,
-    /// False when the entry's rows were decided on another state. It then has no effect on any node.
+    /// False if the entry's rows were decided on a different state. The entry then has no effect on any node.
     pub took_effect: bool,
 }
 
-/// The write of one call, and the resulting state.
-pub(super) struct Applying {
+/// The write batch that one call has prepared, and the resulting state.
+pub(super) struct PreparedWrite {
     /// The rows to write.
     pub written: Written,
-    /// The position after it.
+    /// The position after the write.
     pub position: Position,
-    /// The results of the applied entries: the first ones of the call, at least one.
+    /// The outcomes of the applied entries, which are a non-empty prefix of the entries passed in.
     pub outcomes: Vec<Outcome>,
     /// The hashes of the state after each of these entries.
     pub points: Vec<(u64, StateHash)>,
-    /// For the next call: see [`Requests::earliest`].
+    /// The time before which no request row expires, for the next call. See [`Requests::earliest`].
     pub earliest_expiry: u64,
     /// Number of versions deleted by compaction.
     pub compacted: u32,
-    /// An entry that contradicts the state, or on which this node's decision differs from its leader's although both run the same
+    /// An entry that contradicts the state, or that this node decided differently from its leader although both run the same
     /// build.
     pub differs: Option<LogId>,
     /// The last entry that contradicts the state or has no effect.
     pub unproven: Option<u64>,
 }
 
-/// Maximum size of a call's rows in bytes; after that it takes no further entry. The grouping of entries does not change what
-/// they write, and single entries have their own limits.
+/// A call takes no further entry once its rows exceed this many bytes. The grouping of entries does not change what they write,
+/// and single entries have their own limits.
 pub(super) const CALL_BYTES: usize = 32 << 20;
 
-/// Applies entries to a generation, up to the next one that must start a new write. Writes nothing itself.
+/// Prepares the write for a prefix of `entries`, up to the first entry that must start a new write batch. Writes nothing itself.
 pub(super) fn apply(
     generation: &Generation,
     before: &Position,
     earliest_expiry: u64,
     entries: &[Entry],
-) -> Result<Applying, StorageError> {
+) -> Result<PreparedWrite, StorageError> {
     let tables = Tables::with_policies(generation, &before.policies);
     let requests = Requests::new(generation, Vec::new(), earliest_expiry);
     let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
@@ -75,7 +77,7 @@ pub(super) fn apply(
     let (mut differs, mut unproven, mut carries_rows) = (None, None, None);
     for entry in entries {
         let id = builder.next_id(entry)?;
-        let work = Work::of(id, entry)?;
+        let work = DecodedEntry::of(id, entry)?;
         let other_kind =
             work.carries_rows().is_some_and(|it| carries_rows.is_some_and(|before| before != it));
         let must_begin = work.reads_tables() || builder.compacted > 0 || other_kind;
@@ -84,9 +86,9 @@ pub(super) fn apply(
         }
         carries_rows = work.carries_rows().or(carries_rows);
         let outcome = builder.entry(id, &work)?;
-        if let Work::Changes(changed) = &work
+        if let DecodedEntry::Changes(changed) = &work
             && outcome.took_effect
-            && let Some(account) = can_check(changed)
+            && let Some(account) = checkable_account(changed)
         {
             let again = changes::decide_again(generation, before, earliest_expiry, id, account)?;
             differs = differs.or((!again.is_alike(&builder.position)).then_some(id));
@@ -106,18 +108,18 @@ pub(super) fn apply(
     let earliest_expiry = requests.earliest();
     let on_disk = if defect::has(Defect::ApplyInTwoBatches) { before } else { &position };
     let written = rows.finish(generation, before, on_disk);
-    Ok(Applying { written, position, outcomes, points, earliest_expiry, compacted, differs, unproven })
+    Ok(PreparedWrite { written, position, outcomes, points, earliest_expiry, compacted, differs, unproven })
 }
 
-/// The content of an entry.
-enum Work<'a> {
+/// The decoded payload of an entry.
+enum DecodedEntry<'a> {
     Nothing,
     Batch(Commands),
     Membership(&'a Membership),
     Changes(store::Changes),
 }
 
-impl<'a> Work<'a> {
+impl<'a> DecodedEntry<'a> {
     fn of(id: LogId, entry: &'a Entry) -> Result<Self, StorageError> {
         let undecodable = |error| undecodable(id, &error);
         let work = match &entry.payload {
@@ -136,25 +138,26 @@ impl<'a> Work<'a> {
         }?;
         let (level, raised_by) = match &work {
             Self::Batch(Commands { batch, .. }) => (batch.level, batch.raised_by.as_str()),
-            Self::Changes(changes) => {
-                changes.counters.as_ref().map_or((0, ""), |said| (said.level, said.raised_by.as_str()))
-            }
+            Self::Changes(changes) => changes
+                .counters
+                .as_ref()
+                .map_or((0, ""), |counters| (counters.level, counters.raised_by.as_str())),
             Self::Nothing | Self::Membership(_) => (0, ""),
         };
         StorageError::check_level(&format!("log entry {}", id.index), level, raised_by)?;
         Ok(work)
     }
 
-    /// True if it reads the tables directly, so that all earlier changes must be in them.
+    /// True if applying the entry reads the tables directly, so that all earlier changes must already be in them.
     fn reads_tables(&self) -> bool {
         match self {
-            Self::Batch(batch) => compact::asked(batch).is_some(),
-            Self::Changes(changes) => can_check(changes).is_some(),
+            Self::Batch(batch) => compact::requested(batch).is_some(),
+            Self::Changes(changes) => checkable_account(changes).is_some(),
             Self::Nothing | Self::Membership(_) => false,
         }
     }
 
-    /// Whether it has rows, as opposed to commands; `None` when it writes neither.
+    /// True if the entry carries rows, false if every node derives the rows itself, and `None` if it writes nothing.
     fn carries_rows(&self) -> Option<bool> {
         match self {
             Self::Nothing => None,
@@ -177,12 +180,12 @@ impl EntryBuilder<'_, '_> {
         }
     }
 
-    /// Decides an entry of commands, as every node does. Behind the entry that raises the level to [`CHANGES`], a leader that has not
-    /// applied it yet still proposes commands. Nodes of other versions decide them too, so they are decided by the rules of the
-    /// lower levels, which never change.
+    /// Decides an entry that carries commands, as every node does. After the entry that raises the cluster version to
+    /// [`CHANGES`], a leader that has not applied that entry yet still proposes commands. Nodes of other releases decide those
+    /// commands too, so they are decided by the rules of the lower cluster versions, which never change.
     fn commands(&mut self, id: LogId, commands: &Commands) -> Result<Vec<Reply>, StorageError> {
         let batch = &commands.batch;
-        self.position.rise(batch.level, &batch.raised_by);
+        self.position.raise_level(batch.level, &batch.raised_by);
         let level = self.position.counters.level;
         if batch.level < CHANGES {
             self.position.counters.level = level.min(CHANGES - 1);
@@ -192,14 +195,14 @@ impl EntryBuilder<'_, '_> {
         Ok(replies)
     }
 
-    fn entry(&mut self, id: LogId, work: &Work<'_>) -> Result<Outcome, StorageError> {
+    fn entry(&mut self, id: LogId, work: &DecodedEntry<'_>) -> Result<Outcome, StorageError> {
         let (mut replies, mut took_effect) = (Vec::new(), true);
         self.begin(id);
         match work {
-            Work::Nothing => {}
-            Work::Batch(batch) => replies = self.commands(id, batch)?,
-            Work::Membership(membership) => self.membership(id, membership)?,
-            Work::Changes(changes) => took_effect = self.write(id, changes)?,
+            DecodedEntry::Nothing => {}
+            DecodedEntry::Batch(batch) => replies = self.commands(id, batch)?,
+            DecodedEntry::Membership(membership) => self.membership(id, membership)?,
+            DecodedEntry::Changes(changes) => took_effect = self.write(id, changes)?,
         }
         self.end(id);
         Ok(Outcome { replies, took_effect })

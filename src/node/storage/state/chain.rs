@@ -1,14 +1,14 @@
-//! Recent hashes of the state, which nodes compare.
+//! Keeps recent state hashes, which nodes compare to detect divergence. A *point* is a log index with the hash after that entry.
 //!
-//! Nodes are rarely at the same index at the same time. Nodes that are close compare the hash after the last applied entry, so
-//! that even an idle cluster detects a difference. Lagging nodes compare at the multiples of 64, which are kept for more
-//! entries. The last of those is also on disk, with the position.
+//! Nodes are rarely at the same index at the same time. Nodes that are close together compare the hash after the last applied
+//! entry, so that even an idle cluster detects a difference. A lagging node compares at indexes that are multiples of 64, whose
+//! hashes are kept for longer. The latest of those hashes is also stored on disk, with the position.
 
 use std::collections::VecDeque;
 
 use super::apply::POINT_EVERY;
 
-/// What equal states have in common after an entry.
+/// A fingerprint of the state after an entry. Equal states have equal fingerprints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateHash {
     /// The SHA-256 chain over all applied entries and the rows that they wrote.
@@ -28,12 +28,12 @@ impl StateHash {
 /// Maximum number of points of each kind.
 const POINTS_MAX: usize = 4096;
 
-/// The last points, by ascending index.
+/// The most recent points, by ascending index.
 #[derive(Default)]
 pub(super) struct ChainPoints {
-    /// After the last applied entries.
+    /// The points after each of the last applied entries.
     recent: Points,
-    /// At multiples of [`POINT_EVERY`].
+    /// The points at multiples of [`POINT_EVERY`].
     sparse: Points,
 }
 
@@ -86,7 +86,7 @@ mod tests {
         let last = POINTS_MAX as u64 + 200;
         for index in 0..=last {
             points.push(index, hash(0));
-            // The point known from an opened state is added to those applied.
+            // A second point at the same index is ignored. `go_live` pushes such duplicates.
             points.push(index, hash(1));
         }
         assert_eq!(points.at(last), Some(hash(0)));
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn counters_count_once_both_sides_know_them() {
+    fn counters_are_compared_only_if_both_sides_know_them() {
         let hash = |chain, counters| StateHash { chain: [chain; 32], counters };
         assert!(hash(1, 7).is_alike(&hash(1, 7)) && hash(1, 7).is_alike(&hash(1, 0)));
         assert!(!hash(1, 7).is_alike(&hash(1, 8)) && !hash(1, 0).is_alike(&hash(2, 0)));

@@ -1,20 +1,21 @@
-//! Entries of changes: the leader decides the rows, and every node writes them unchanged.
+//! Log entries that carry row changes: the leader decides the rows, and every node writes them unchanged.
 //!
 //! ```text
 //! leader      commands, decided on the state after entry N  ->  rows, counters, decided_on = chain hash after N
-//! every node  does decided_on equal the chain hash here?   yes: writes the rows    no: the entry has no effect, on any node
+//! every node  does decided_on equal the local chain hash?   yes: writes the rows    no: the entry has no effect, on any node
 //! ```
 //!
-//! The chain hash covers every applied entry and every row that it wrote. So an entry takes effect only on exactly the state on
-//! which it was decided. That holds even if a membership entry came in between, if openraft refused the previous entry, or if
-//! the entry comes from a former leader. It does not depend on the order in which openraft appends entries. The leader learns
-//! whether its entry took effect, and decides the commands again if not.
+//! The chain hash covers every applied entry and every row that it wrote. An entry therefore takes effect only on exactly the
+//! state on which it was decided. This holds even if a membership entry came in between, if openraft rejected the previous entry,
+//! or if the entry comes from a former leader. It does not depend on the order in which openraft appends entries. The leader
+//! learns whether its entry took effect, and decides the commands again if it did not.
 //!
-//! The entry does not contain the version that a changed record replaces. Every node already has it as the person's present
-//! row, and copies that row to the history. The entry has only its checksum (`replaced`).
+//! When a record changes, the entry does not contain the old version. Every node already has that version as the person's current
+//! row, and copies the row to the history. The entry carries only its checksum (see `replaced`).
 //!
-//! A wrong decision would affect all nodes. So some entries have an [`Account`]: the commands from which they were decided.
-//! Nodes of the same build decide these again on their own state and compare the results.
+//! A wrong decision by the leader would spread to all nodes. Some entries therefore include an [`Account`], which holds the
+//! commands from which they were decided. Nodes that run the same build decide those commands again on their own state and
+//! compare the results.
 
 use bytes::Bytes;
 use dancu_domain::command::Overlay;
@@ -30,11 +31,11 @@ use super::position::Position;
 use super::replaced;
 use super::requests::Requests;
 use super::rows::Rows;
-use super::tables::{KEPT_POLICIES, Row, Table, id_key, policy_key};
+use super::tables::{IN_MEMORY_POLICIES, Row, Table, id_key, policy_key};
 use super::view::Tables;
 use crate::storage::error::StorageError;
 
-/// The entry that turns the state at `before` into the decided state at `after`.
+/// Builds the entry that turns the state at `before` into the decided state at `after`.
 pub(super) fn encode(
     before: &Position,
     after: &Position,
@@ -53,8 +54,8 @@ pub(super) fn encode(
 }
 
 impl StateStore {
-    /// The entry that writes these rows of the policy table on the present state. Only for a state outside a cluster: a leader's entries
-    /// follow from commands.
+    /// Builds an entry that writes these rows of the policy table on top of the current state. Only for a state outside a
+    /// cluster: in a cluster, every entry results from commands.
     pub fn put_policy_rows(&self, rows: impl IntoIterator<Item = (PolicyKey, PolicyRow)>) -> Changes {
         let (position, earliest_expiry) = self.position_to_decide_on();
         let mut all = Rows::default();
@@ -66,7 +67,7 @@ impl StateStore {
 }
 
 impl EntryBuilder<'_, '_> {
-    /// Writes the rows of an entry. Returns false without changes when it was decided on another state.
+    /// Writes the rows of an entry. Returns false and changes nothing if the entry was decided on a different state.
     pub fn write(&mut self, id: LogId, changes: &Changes) -> Result<bool, StorageError> {
         if changes.decided_on != self.position.chain_hash[..] {
             return Ok(false);
@@ -79,9 +80,9 @@ impl EntryBuilder<'_, '_> {
             self.differs = true;
             return Ok(false);
         }
-        let counters = changes.counters.as_ref().ok_or_else(|| contradictory(id, "it has no counters"))?;
-        if let Err(why) = self.position.take(counters) {
-            // The leader's counters are wrong, or this node's. If the leader's are, no other node may stop because of it.
+        let counters = changes.counters.as_ref().ok_or_else(|| invalid_entry(id, "it has no counters"))?;
+        if let Err(why) = self.position.set_counters(counters) {
+            // Either the leader's counters are wrong or this node's are. A fault of the leader must not stop the other nodes.
             tracing::error!(
                 entry = id.index,
                 "a log entry contradicts this node's state and has no effect: {why}"
@@ -92,7 +93,7 @@ impl EntryBuilder<'_, '_> {
         for row in &changes.rows {
             self.write_row(id, row)?;
         }
-        self.requests.go_on_from(changes.earliest_expiry_ms);
+        self.requests.set_earliest(changes.earliest_expiry_ms);
         Ok(true)
     }
 
@@ -111,22 +112,22 @@ impl EntryBuilder<'_, '_> {
     }
 
     fn write_row(&mut self, id: LogId, row: &RowChange) -> Result<(), StorageError> {
-        let unknown = || contradictory(id, "it writes to a table unknown to this version");
+        let unknown = || invalid_entry(id, "it writes to a table unknown to this version");
         let table = Table::ALL.into_iter().find(|table| *table as u32 == row.table).ok_or_else(unknown)?;
         match &row.change {
             Some(Change::Value(value)) => {
-                self.note(table, &row.key, value)?;
+                self.update_mirrors(table, &row.key, value)?;
                 self.rows.put_value(table, &row.key, value);
             }
             Some(Change::Current(_)) => {
-                let short = || contradictory(id, "it has no person for the row in the history");
+                let short = || invalid_entry(id, "it has no person for the row in the history");
                 let uid = row.key.first_chunk().map(|uid| u64::from_be_bytes(*uid)).ok_or_else(short)?;
                 if let Some(value) = self.written.get(&uid) {
                     self.rows.put_value(table, &row.key, value);
                 } else if let Some(value) = self.generation.value(Table::Person, &id_key(uid))? {
                     self.rows.put_value(table, &row.key, &value);
                 } else {
-                    // A record that only the leader has, or that this node lost.
+                    // Either only the leader has this record, or this node has lost it.
                     self.differs = true;
                 }
             }
@@ -138,15 +139,15 @@ impl EntryBuilder<'_, '_> {
         Ok(())
     }
 
-    /// Updates the data in memory that mirrors the tables.
-    fn note(&mut self, table: Table, key: &[u8], value: &Bytes) -> Result<(), StorageError> {
+    /// Updates the in-memory data that mirrors the tables.
+    fn update_mirrors(&mut self, table: Table, key: &[u8], value: &Bytes) -> Result<(), StorageError> {
         match table {
             Table::Person => {
                 if let Some(uid) = key.first_chunk() {
                     self.written.insert(u64::from_be_bytes(*uid), value.clone());
                 }
             }
-            Table::Policy if KEPT_POLICIES.iter().any(|kept| key.starts_with(kept)) => {
+            Table::Policy if IN_MEMORY_POLICIES.iter().any(|kept| key.starts_with(kept)) => {
                 let policies = self.position.policies.with(&PolicyRow::from_value(value)?);
                 self.position.policies = policies.into();
             }
@@ -156,20 +157,20 @@ impl EntryBuilder<'_, '_> {
     }
 }
 
-/// No leader of any version makes such an entry, so this node's log is damaged.
-fn contradictory(id: LogId, why: &str) -> StorageError {
+/// The error for an entry that no leader of any release would create, which means that this node's log is corrupt.
+fn invalid_entry(id: LogId, why: &str) -> StorageError {
     StorageError::corrupt(format!("log entry {}", id.index), why)
 }
 
-/// A digest of the source code of the rules, made by `build.rs`. Builds with different digests may decide differently.
+/// A digest of the source code of the rules, computed by `build.rs`. Builds with different digests may decide differently.
 pub(super) const RULES_DIGEST: &str = env!("DANCU_RULES_DIGEST");
 
-/// The account of an entry, if this node can decide it again.
-pub(super) fn can_check(changes: &Changes) -> Option<&Account> {
+/// The entry's [`Account`], if it has one and this build has the same rules, so that this node can decide the entry again.
+pub(super) fn checkable_account(changes: &Changes) -> Option<&Account> {
     changes.account.as_ref().filter(|account| account.rules_digest == RULES_DIGEST)
 }
 
-/// Decides an entry again on the state at `before`, and returns the resulting state by this node's own decision.
+/// Decides an entry again on the state at `before`, and returns the position that this node's own decision leads to.
 pub(super) fn decide_again(
     generation: &Generation,
     before: &Position,
@@ -182,7 +183,7 @@ pub(super) fn decide_again(
     let requests = Requests::new(generation, Vec::new(), earliest_expiry);
     let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
     builder.begin(id);
-    builder.position.rise(commands.batch.level, &commands.batch.raised_by);
+    builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
     builder.batch(id, &commands, usize::MAX)?;
     builder.end(id);
     Ok(builder.position)

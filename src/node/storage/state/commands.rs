@@ -1,8 +1,8 @@
-//! The commands of a log entry, encoded and decoded.
+//! The commands of a log entry, kept in both encoded and decoded form.
 //!
-//! The request table stores a hash of each command, to refuse the reuse of a request id with other content. The hash covers the
-//! received bytes without the context and the random bytes. The leader encodes a command once, with fields in the order of
-//! their numbers; encoding it again on every node would take longer than hashing it.
+//! The request table stores a hash of each command, in order to reject a request id that is reused with different content. The
+//! hash covers the bytes as received, without the context and the entropy. The leader encodes a command once, with its fields in
+//! field number order. Encoding it again on every node would take longer than hashing it.
 
 use bytes::Bytes;
 use dancu_proto::store::{Batch, Command, LogId};
@@ -12,9 +12,9 @@ use prost::{DecodeError, Message};
 
 use crate::storage::error::StorageError;
 
-/// Number of `Command.context`.
+/// The field number of `Command.context`.
 const CONTEXT: u32 = 1;
-/// Number of `Command.entropy`.
+/// The field number of `Command.entropy`.
 const ENTROPY: u32 = 6;
 
 /// A `store::Batch` with its commands still encoded.
@@ -28,10 +28,10 @@ pub(super) struct Encoded {
     pub request_window_ms: u64,
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub commands: Vec<Bytes>,
-    /// The level of the cluster from this entry on.
+    /// The cluster version from this entry on.
     #[prost(uint32, tag = "4")]
     pub level: u32,
-    /// The version of dancu that raises the level, if this entry does.
+    /// The dancu release that raises the cluster version, if this entry raises it.
     #[prost(string, tag = "5")]
     pub raised_by: String,
 }
@@ -64,10 +64,10 @@ impl Commands {
         self.batch.commands.iter().map(Bytes::len).sum()
     }
 
-    /// An encoded batch of the first `many` commands.
-    pub(super) fn encode(&self, many: usize) -> Vec<u8> {
+    /// Encodes a batch with only the first `count` commands.
+    pub(super) fn encode(&self, count: usize) -> Vec<u8> {
         let mut batch = self.batch.clone();
-        batch.commands.truncate(many);
+        batch.commands.truncate(count);
         batch.encode_to_vec()
     }
 }

@@ -1,22 +1,23 @@
-//! Compaction: permanently deletes versions that were superseded long ago.
+//! History compaction: permanently deletes record versions that were superseded long ago.
 //!
 //! ```text
 //! superseded   (9, uid 7)  (12, uid 3)  (12, uid 4) | (15, uid 7) ..     revision and uid of the newer version
 //!                  |            |            |      |
-//! history      7 @ 4        3 @ 1        4 @ 2      | kept: superseded_at_ms is not before the instant
+//! history      7 @ 4        3 @ 1        4 @ 2      | kept: superseded_at_ms is not before the cutoff
 //!                                                   first revision = 12
 //! ```
 //!
-//! A command of the leader contains the instant and the maximum number of versions to delete. Versions are deleted in the order
-//! in which they were superseded, so the rest is the complete history from the revision `first` on. Reads as of that revision
-//! or a later one are unaffected. The versions to delete follow only from the command and the tables. Remaining versions are
-//! not read.
+//! The leader proposes a command with a cutoff time and the maximum number of versions to delete. Versions are deleted in the
+//! order in which they were superseded, so what remains is the complete history from the revision `first` on. Reads as of that
+//! revision or a later one are unaffected. Which versions are deleted depends only on the command and the tables. The remaining
+//! versions are not read.
 //!
-//! When a record loses a number, household or name, its alias row stays for reads as of earlier revisions. The row contains the
-//! revision of the version without the value, and is deleted together with the version before that. If the record had the value
-//! again later, the row contains a later revision and is deleted with that one. Rows that a merge handed on are kept.
+//! When a record loses a number, household or name, its alias row stays, for reads as of earlier revisions. The row holds the
+//! revision of the first version without the value, and is deleted together with the version before that one. If the record
+//! regained the value and lost it again, the row holds the later revision and is deleted correspondingly later. Rows for keys
+//! that a merge transferred to the surviving record (`handed_on`) are never deleted.
 //!
-//! A reader with a view from before the first revision must learn that versions may be missing: see `Generation::begin_at`.
+//! A reader whose view is older than the first revision must learn that versions may be missing. See `Generation::begin_at`.
 
 use dancu_domain::command::aliases_of;
 use dancu_proto::store::command::Op;
@@ -32,40 +33,40 @@ use super::tables::{Row, Table, holder_key, split_superseded_key};
 use super::view::record;
 use crate::storage::error::StorageError;
 
-/// The compaction in a batch, which must be the batch's only command.
-pub(super) fn asked(batch: &Commands) -> Option<&CompactHistory> {
+/// The compaction that a batch requests, if any. It must be the batch's only command.
+pub(super) fn requested(batch: &Commands) -> Option<&CompactHistory> {
     match &batch.commands[..] {
         [Command { op: Some(Op::CompactHistory(compact)), .. }] => Some(compact),
         _ => None,
     }
 }
 
-/// Deletes versions and moves `first`. Reads only the disk, so `rows` must contain no pending change of a record. Returns the
-/// number of deleted versions.
+/// Deletes versions and advances `first`. Reads only the tables, so `rows` must not contain a pending change to a record. Returns
+/// the number of deleted versions.
 pub(super) fn compact(
     generation: &Generation,
     rows: &mut Rows,
     first: &mut FirstRevision,
-    ask: &CompactHistory,
+    request: &CompactHistory,
 ) -> Result<u32, StorageError> {
-    let mut gone = 0;
+    let mut deleted = 0;
     for row in superseded(generation, *first) {
         let (key, value) = row?;
         let at_ms = SupersededRow::from_value(&value)?.superseded_at_ms;
-        if at_ms >= ask.superseded_before_ms || gone == ask.max_versions {
+        if at_ms >= request.superseded_before_ms || deleted == request.max_versions {
             break;
         }
         let (revision, uid) = split_superseded_key(&key)?;
         remove_version(generation, rows, uid, revision)?;
         rows.delete(Table::Superseded, &key);
         *first = FirstRevision { revision, at_ms };
-        gone += 1;
+        deleted += 1;
     }
-    Ok(gone)
+    Ok(deleted)
 }
 
-/// The rows of the superseded table from the first possible one on. Earlier rows are deleted, and searching through RocksDB's
-/// tombstones would be slow.
+/// Iterates over the superseded table, starting at the first available revision. Earlier rows are deleted, and skipping over
+/// their tombstones would be slow.
 fn superseded(generation: &Generation, first: FirstRevision) -> impl Iterator<Item = RawRow> {
     generation.rows_from(Table::Superseded, &first.revision.to_be_bytes(), ReadOptions::default())
 }
@@ -91,7 +92,7 @@ fn remove_version(
 }
 
 impl StateStore {
-    /// True if the history has a version that was superseded before an instant, in milliseconds since 1970-01-01T00:00:00Z.
+    /// True if the history has a version that was superseded before `instant_ms`, in milliseconds since 1970-01-01T00:00:00Z.
     ///
     /// # Errors
     /// Disk failures.

@@ -1,12 +1,12 @@
-//! Deciding the commands of a log entry, based on all entries before it.
+//! Decides the commands of a log entry against the state after all earlier entries.
 //!
-//! `domain::command::decide` decides each command from a view of the state and the counters. This file provides the view (the
-//! tables with the changes of earlier commands applied), turns the effects into rows, and stores the replies. It reads no clock
-//! and no random source, and iterates over no unordered collection, so the same entry on the same state gives the same rows on
-//! every node.
+//! To *decide* a command is to compute its effects and its reply. `domain::command::decide` does that from a view of the state
+//! and the counters. This file provides the view (the tables, overlaid with the changes of earlier commands), turns the effects
+//! into rows, and stores the replies. It reads no clock and no random source, and iterates over no unordered collection, so the
+//! same entry on the same state yields the same rows on every node.
 //!
-//! Used by the leader before it proposes the rows (`decider`), and by every node for entries with commands (`apply`) or with
-//! the account of a decision (`changes`).
+//! The leader uses this before it proposes the rows (`decider`). Every node uses it for entries that carry commands (`apply`),
+//! and to check a decision of the leader (`changes`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,14 +45,14 @@ pub(super) struct EntryBuilder<'a, 't> {
     pub position: Position,
     /// Number of versions deleted by compaction.
     pub compacted: u32,
-    /// The encoded records written by entries of changes: see `changes`.
+    /// The encoded records that row-carrying entries have written so far, by uid. See `changes`.
     pub written: BTreeMap<u64, Bytes>,
-    /// True once an entry of changes contradicts this state, so that the leader's must differ.
+    /// True once a row-carrying entry has contradicted this state, which means that the leader's state differs.
     pub differs: bool,
 }
 
 impl<'a, 't> EntryBuilder<'a, 't> {
-    /// Without any decision yet.
+    /// A builder that has not decided anything yet.
     pub fn new(
         generation: &'a Generation,
         view: Overlay<'t, Tables<'a>>,
@@ -94,8 +94,8 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         let time_ms = self.position.counters.time_ms.max(batch.proposed_at_ms);
         self.position.counters.time_ms = time_ms;
         self.requests.expire(&mut self.rows, time_ms)?;
-        if let Some(ask) = compact::asked(commands) {
-            return Ok(vec![self.compact(ask)?]);
+        if let Some(request) = compact::requested(commands) {
+            return Ok(vec![self.compact(request)?]);
         }
         let expires_at_ms = time_ms.saturating_add(batch.request_window_ms);
         let mut replies = Vec::with_capacity(batch.commands.len());
@@ -108,14 +108,14 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         Ok(replies)
     }
 
-    fn compact(&mut self, ask: &CompactHistory) -> Result<Reply, StorageError> {
-        let gone = compact::compact(self.generation, &mut self.rows, &mut self.position.first, ask)?;
-        self.compacted += gone;
+    fn compact(&mut self, request: &CompactHistory) -> Result<Reply, StorageError> {
+        let deleted = compact::compact(self.generation, &mut self.rows, &mut self.position.first, request)?;
+        self.compacted += deleted;
         let revision = self.position.counters.revision;
-        Ok(Reply { reply: Some(reply::Reply::Compacted(gone)), revision })
+        Ok(Reply { reply: Some(reply::Reply::Compacted(deleted)), revision })
     }
 
-    /// The first reply to a command: a new one, or the stored one of an earlier attempt.
+    /// Decides a command and returns its reply. For a retry, returns the stored reply of the first attempt instead.
     fn command(
         &mut self,
         id: LogId,
@@ -127,25 +127,25 @@ impl<'a, 't> EntryBuilder<'a, 't> {
             Some(context) if !context.request_id.is_empty() => {
                 request_key(&context.agency_id, &context.request_id)
             }
-            // A command of the cluster itself, without a request id.
+            // The cluster's internal commands have no request id.
             _ => return self.decide(command),
         };
         let op_sha256 = op_sha256(encoded).map_err(|e| undecodable(id, &e))?;
-        let there = self.requests.row(&key)?;
-        let live = there.as_ref().filter(|row| row.expires_at_ms >= self.position.counters.time_ms);
+        let existing = self.requests.row(&key)?;
+        let live = existing.as_ref().filter(|row| row.expires_at_ms >= self.position.counters.time_ms);
         let live = live.filter(|_| !defect::has(Defect::NoRequestTable));
         if let Some(row) = live {
-            return Ok(self.again(row, &op_sha256));
+            return Ok(self.reply_to_duplicate(row, &op_sha256));
         }
         let reply = self.decide(command)?;
         let op_sha256 = op_sha256.to_vec().into();
         let row = RequestRow { reply: Some(reply.clone()), op_sha256, expires_at_ms };
-        self.requests.put(&mut self.rows, key, row, there.as_ref());
+        self.requests.put(&mut self.rows, key, row, existing.as_ref());
         Ok(reply)
     }
 
-    /// The reply to a request with a key that was used before.
-    fn again(&self, row: &RequestRow, op_sha256: &[u8; 32]) -> Reply {
+    /// The reply to a request whose id was used before: the stored reply if the content is the same, otherwise a rejection.
+    fn reply_to_duplicate(&self, row: &RequestRow, op_sha256: &[u8; 32]) -> Reply {
         if row.op_sha256 == op_sha256[..] {
             return row.reply.clone().unwrap_or_default();
         }
@@ -173,7 +173,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         self.pending.drain(..).for_each(|effects| self.view.absorb(effects));
     }
 
-    /// Adds every member to the node table, and makes sure that ids up to a member's are never assigned again.
+    /// Adds every member to the node table, and ensures that no id up to the highest member id is assigned again.
     pub fn membership(&mut self, id: LogId, membership: &Membership) -> Result<(), StorageError> {
         for member in &membership.members {
             let Counters { next_node_id, .. } = &mut self.position.counters;
@@ -239,8 +239,8 @@ impl<'a, 't> EntryBuilder<'a, 't> {
 /// aliases that it adds and removes.
 type Versions<'a> = BTreeMap<u64, (&'a PersonRow, Option<&'a PersonRow>)>;
 
-/// The alias row of a new holder. When an annulled merge returns a key to its former holder, the row still records that the
-/// merge handed it on, for reads as of that time.
+/// The alias row for a new holder. When an annulled merge returns a key to its former holder, the row still records that the
+/// merge had transferred the key (`handed_on`), for reads as of that time.
 fn added(alias: &Alias, uid: u64, versions: &Versions<'_>) -> Result<HolderRow, StorageError> {
     let Some((_, Some(before))) = versions.get(&uid) else { return Ok(HolderRow::default()) };
     let handed_on = match versions.get(&record(before)?.merged_into) {
@@ -261,7 +261,7 @@ fn removed(alias: &Alias, uid: u64, versions: &Versions<'_>) -> Result<HolderRow
     Ok(HolderRow { removed_revision: person.record_revision, handed_on })
 }
 
-/// True if a key belongs to one version of a record and not to the other.
+/// True if the alias is an old number or a credential that version `with` has and version `without` lacks.
 fn adds_key(alias: &Alias, without: Option<&PersonRow>, with: &PersonRow) -> Result<bool, StorageError> {
     let is_key = matches!(alias, Alias::OldId(_) | Alias::Credential { .. });
     let has = |row: &PersonRow| record(row).map(|person| leads_to(alias, person));

@@ -1,28 +1,29 @@
-//! Decisions on the leader: turns commands into the rows of the next log entry while earlier entries are still in flight.
+//! Pipelined decisions on the leader: turns commands into the rows of the next log entry while earlier entries are still in
+//! flight.
 //!
 //! ```text
-//! applied here              in flight: decided, proposed, not applied here yet       now
+//! applied locally           in flight: decided and proposed, but not yet applied     now
 //! tables at entry N     +   layer N+1  +  layer N+2                              ->  decides N+3
 //! ```
 //!
-//! Each entry in flight has a layer: its effects by key, and the rows of the request table that it wrote or deleted. A read
-//! goes through the layers, newest first, and then to the tables. Meanwhile the tables advance, up to any of the entries in
+//! Each entry in flight has a *layer*, which holds its effects by key and the request table rows that it wrote or deleted. A read
+//! goes through the layers, newest first, and then to the tables. Meanwhile the tables may advance to any of the entries in
 //! flight. Every read is still correct:
 //!
-//! - A row written by an entry in flight is in a layer, which hides the row in the tables, whether that is older or equal. All
-//!   other rows are the same in the tables after each of these entries.
-//! - The holders of an alias are a set: those in the tables, minus those removed and plus those added since entry N. Repeating
-//!   a removal or an addition changes nothing, so it does not matter how many of the entries the tables already include.
-//! - The same holds for expiries of requests and for versions in the history: keys written by layers have the state given
-//!   there.
-//! - Only compaction reads rows that no layer hides. It is decided when nothing is in flight, and so is the entry after it (see
-//!   [`Decider::readiness`]).
+//! - A row that an entry in flight wrote is in a layer, which shadows the row in the tables, whether that row is older or the
+//!   same. All other rows in the tables are the same after each of these entries.
+//! - The holders of an alias form a set: those in the tables, minus those removed and plus those added since entry N. Removals
+//!   and additions are idempotent, so it does not matter how many of the entries the tables already include.
+//! - The same holds for request expiries and for versions in the history: if a layer wrote a key, the layer determines its state.
+//! - Only history compaction reads rows that no layer shadows. It is decided when nothing is in flight, and so is the entry after
+//!   it (see [`Decider::readiness`]).
 //!
 //! A layer is dropped once its entry is applied, so memory is bounded by the entries in flight.
 //!
-//! The decider predicts the id of each entry, and therefore the chain hash after it. If the state's hash is none of those, the
-//! log continued differently: with a membership entry in between, a refused entry, or another leader. Decisions made since then
-//! have no effect anywhere (see `changes`), and the leader starts a new decider from the present state.
+//! The decider predicts the id of each entry, and therefore the chain hash after it. If the state's hash matches none of the
+//! predictions, the log took a different course: a membership entry came in between, an entry was rejected, or another leader
+//! took over. The decisions made since then have no effect on any node (see `changes`), and the leader starts a new decider from
+//! the current state.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -40,21 +41,21 @@ use super::{Live, StateStore, compact, replaced};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
-/// The decisions of one leadership, from an entry of its own term on.
+/// Decides the entries of one leader's term, starting from an applied entry of that term.
 pub struct Decider {
     state: StateStore,
     /// The position after the last decided entry.
     position: Position,
     /// The state's chain hash at the last check.
     applied: [u8; 32],
-    under_way: VecDeque<UnderWay>,
+    in_flight: VecDeque<InFlight>,
     earliest_expiry: u64,
     /// True if the last entry was a compaction.
     compacted: bool,
 }
 
-/// A decided entry that was not applied here at the last check.
-struct UnderWay {
+/// A decided entry that had not been applied locally at the last check.
+struct InFlight {
     /// The chain hash after it.
     hash: [u8; 32],
     rows: Layer,
@@ -72,39 +73,40 @@ pub struct Decided {
     pub id: LogId,
     /// The entry: an encoded `store::Changes`.
     pub changes: Vec<u8>,
-    /// The replies to the first commands, as many as fitted. Send them once the entry has taken effect.
+    /// The replies to the commands that fit into the entry, which are a prefix of the batch. Send them only after the entry has
+    /// taken effect.
     pub replies: Vec<Reply>,
 }
 
-/// Whether the decider can decide.
+/// Whether the decider can decide a batch of commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// Now.
+    /// It can decide now.
     Ready,
-    /// Not before all entries in flight are applied.
+    /// It must wait until all entries in flight are applied.
     Waits,
-    /// Never: the log continued differently than predicted, and a new decider is needed.
+    /// The log did not continue as predicted, so a new decider is needed.
     Astray,
 }
 
-/// Options for making an entry.
+/// Options for building an entry.
 #[derive(Clone, Copy, Debug)]
 pub struct Making {
     /// The entry accepts no more commands once its rows have this many bytes.
     pub max_bytes: usize,
-    /// True if the entry must contain the account of its decision.
+    /// True if the entry must include its commands (an [`Account`]), so that other nodes can check the decision.
     pub with_account: bool,
 }
 
 impl Decider {
-    /// Starts at the last applied entry. It must belong to this leadership and be the last one in the log.
+    /// Starts at the last applied entry, which must belong to this leader's term and be the last entry in the log.
     pub fn new(state: &StateStore) -> Self {
         let (position, earliest_expiry) = state.position_to_decide_on();
         Self {
             state: state.clone(),
             applied: position.chain_hash,
             position,
-            under_way: VecDeque::new(),
+            in_flight: VecDeque::new(),
             earliest_expiry,
             compacted: false,
         }
@@ -118,10 +120,10 @@ impl Decider {
     /// Checks whether these commands can be decided now. A compaction, and the entry after it, must wait until nothing is in
     /// flight.
     pub fn readiness(&mut self, commands: &Commands) -> Readiness {
-        let alone = self.compacted || compact::asked(commands).is_some();
-        if !self.follow(&self.state.live()) {
+        let alone = self.compacted || compact::requested(commands).is_some();
+        if !self.catch_up(&self.state.live()) {
             Readiness::Astray
-        } else if alone && !self.under_way.is_empty() {
+        } else if alone && !self.in_flight.is_empty() {
             Readiness::Waits
         } else {
             Readiness::Ready
@@ -129,37 +131,37 @@ impl Decider {
     }
 
     /// Checks that the log continued as predicted, and drops the layers of applied entries.
-    fn follow(&mut self, live: &Live) -> bool {
+    fn catch_up(&mut self, live: &Live) -> bool {
         let hash = live.position.chain_hash;
         if hash == self.applied {
             return true;
         }
-        let Some(last) = self.under_way.iter().position(|entry| entry.hash == hash) else {
+        let Some(last) = self.in_flight.iter().position(|entry| entry.hash == hash) else {
             let outlives = defect::has(Defect::DecisionsOutliveLeadership);
             if outlives {
-                // It goes on from the state as it is, with the layers of entries that were lost.
+                // The injected bug: continue from the current state, but keep the layers of the lost entries.
                 self.position = live.position.as_ref().clone();
                 self.applied = hash;
             }
             return outlives;
         };
-        self.under_way.drain(..=last);
+        self.in_flight.drain(..=last);
         self.applied = hash;
         true
     }
 
-    /// Decides commands on the state after the last decided entry. `None` when it is [`Readiness::Astray`].
+    /// Decides commands on the state after the last decided entry. Returns `None` if the decider is [`Readiness::Astray`].
     ///
     /// # Errors
     /// Disk failures.
     pub fn decide(&mut self, commands: &Commands, making: Making) -> Result<Option<Decided>, StorageError> {
         let live = self.state.live();
-        if !self.follow(&live) {
+        if !self.catch_up(&live) {
             return Ok(None);
         }
         match self.decide_on(&live, commands, making) {
             // The read may have mixed in rows of another leader.
-            Err(_) if !self.follow(&self.state.live()) => Ok(None),
+            Err(_) if !self.catch_up(&self.state.live()) => Ok(None),
             decided => decided.map(Some),
         }
     }
@@ -170,21 +172,21 @@ impl Decider {
         commands: &Commands,
         making: Making,
     ) -> Result<Decided, StorageError> {
-        for entry in &mut self.under_way {
+        for entry in &mut self.in_flight {
             entry.pending.drain(..).for_each(|effects| entry.rows.absorb(effects));
         }
         let generation = &live.generation;
         let before = self.position.clone();
         let tables = Tables::with_policies(generation, &before.policies);
-        let under_way = || self.under_way.iter().filter(|_| !defect::has(Defect::DecidesOnApplied));
-        let view = Overlay::over(&tables, under_way().map(|entry| &entry.rows).collect());
-        let layers = under_way().map(|entry| &entry.requests).collect();
+        let in_flight = || self.in_flight.iter().filter(|_| !defect::has(Defect::DecidesOnApplied));
+        let view = Overlay::over(&tables, in_flight().map(|entry| &entry.rows).collect());
+        let layers = in_flight().map(|entry| &entry.requests).collect();
         let requests = Requests::new(generation, layers, self.earliest_expiry);
         let mut builder = EntryBuilder::new(generation, view, requests, before.clone());
         let last = before.log_id.unwrap_or_default();
         let id = LogId { index: last.index + 1, ..last };
         builder.begin(id);
-        builder.position.rise(commands.batch.level, &commands.batch.raised_by);
+        builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
         let replies = builder.batch(id, commands, making.max_bytes)?;
         builder.end(id);
         let EntryBuilder { view, pending, requests, rows, position, .. } = builder;
@@ -195,15 +197,15 @@ impl Decider {
             rules_digest: RULES_DIGEST.to_owned(),
         });
         let mut changes = changes::encode(&before, &position, rows, earliest_expiry, account);
-        let is_in_flight = |uid| self.under_way.iter().any(|entry| entry.persons.contains(&uid));
+        let is_in_flight = |uid| self.in_flight.iter().any(|entry| entry.persons.contains(&uid));
         let persons;
         (changes.replaced, persons) = replaced::list(generation, &changes.rows, is_in_flight)?;
-        let entry = UnderWay { hash: position.chain_hash, rows: rows_of_entry, pending, requests, persons };
-        // Its iterators borrow from the layers.
+        let entry = InFlight { hash: position.chain_hash, rows: rows_of_entry, pending, requests, persons };
+        // The iterators in `tables` borrow from the layers.
         drop(tables);
-        self.compacted = compact::asked(commands).is_some();
+        self.compacted = compact::requested(commands).is_some();
         self.earliest_expiry = earliest_expiry;
-        self.under_way.push_back(entry);
+        self.in_flight.push_back(entry);
         self.position = position;
         Ok(Decided { id, changes: changes.encode_to_vec(), replies })
     }

@@ -1,4 +1,4 @@
-//! A digest of a node's whole state, to compare with other nodes.
+//! A digest of a node's whole state, for comparison with other nodes.
 
 use dancu_domain::policy::Policies;
 use dancu_sha256::Sha256;
@@ -20,7 +20,7 @@ pub struct Digest {
     /// Number of people: the rows of the person table.
     pub persons: u64,
     /// SHA-256 over the unencrypted rows of every replicated table, ordered by table and key. Each key and value is preceded by
-    /// its length (u32, big endian), and each table by its number.
+    /// its length (u32, big-endian), and each table by its number.
     pub sha256: [u8; 32],
     /// The chain hash after the last entry. It covers the policy table too.
     pub chain_hash: [u8; 32],
@@ -36,7 +36,7 @@ impl StateStore {
         let failed = || StorageError::rocks("read", generation.path());
         let snapshot = generation.db().snapshot();
         let meta = |key: &[u8]| snapshot.get_cf(generation.table(Table::Meta), key).map_err(failed());
-        let position = Position::new(Position::look(meta)?, Policies::default())?;
+        let position = Position::new(Position::read(meta)?, Policies::default())?;
 
         let (mut hash, mut persons) = (Sha256::new(), 0);
         for table in Table::REPLICATED {
@@ -47,7 +47,7 @@ impl StateStore {
             options.set_total_order_seek(true);
             for row in snapshot.iterator_cf_opt(generation.table(table), options, IteratorMode::Start) {
                 let (key, value) = row.map_err(failed())?;
-                let value = generation.opened(table, &key, &value)?;
+                let value = generation.decrypted(table, &key, &value)?;
                 for part in [&key[..], &value] {
                     hash.update(
                         u32::try_from(part.len()).expect("a row is smaller than 4 GiB").to_be_bytes(),

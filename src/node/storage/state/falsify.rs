@@ -1,4 +1,4 @@
-//! A wrong state on purpose, for tests of how nodes find it: it stands for a bit that flipped in memory, or for a bug.
+//! Corrupts a state on purpose, to test how nodes detect divergence. This simulates a bit flip in memory, or a bug.
 
 use dancu_proto::store::{Applied, PersonRow};
 use rocksdb::IteratorMode;
@@ -7,20 +7,20 @@ use super::StateStore;
 use super::tables::{APPLIED_KEY, Row, Table};
 use crate::storage::error::StorageError;
 
-/// What is wrong.
+/// The corruption to inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
-    /// A bit of the chain hash.
+    /// One bit of the chain hash is flipped.
     Hash,
     /// The next uid is too high.
     Uid,
-    /// The next uid is too low, so that this node would give the last ones to others.
+    /// The next uid is too low, so this node would assign the most recent uids again.
     ReusedUid,
-    /// The name of the last person.
+    /// The name of the last person is altered.
     Person,
 }
 
-/// Falsifies the state of a stopped node on disk. The store must not be used afterwards.
+/// Corrupts the on-disk state of a stopped node. The store must not be used afterwards.
 ///
 /// # Errors
 /// Disk failures.
@@ -32,7 +32,7 @@ pub fn falsify(store: &StateStore, wrong: Wrong) -> Result<(), StorageError> {
         let last = generation.db().iterator_cf(table, IteratorMode::End).next();
         let missing = || StorageError::corrupt(Table::Person.row(), "there is none to falsify");
         let (key, value) = last.ok_or_else(missing)?.map_err(failed())?;
-        let mut row = PersonRow::from_value(&generation.opened(Table::Person, &key, &value)?)?;
+        let mut row = PersonRow::from_value(&generation.decrypted(Table::Person, &key, &value)?)?;
         let person = row.person.get_or_insert_default();
         person.birth_name.get_or_insert_default().given.push('x');
         let mut value = Vec::new();

@@ -11,8 +11,8 @@
 //! after 2:     (3, uid 1)  (4, uid 3)  (5, uid 2)  (5, uid 4)
 //! ```
 //!
-//! A scan returns complete revisions, so a batch never contains a part of an event. No state is kept for a reader between two
-//! scans. The changes after a revision are available as long as reads as of that revision.
+//! A scan returns whole revisions, so a batch never contains part of an event. The store keeps no per-reader state between scans.
+//! The changes after a revision are available for as long as reads as of that revision are.
 
 use std::collections::VecDeque;
 use std::iter::from_fn;
@@ -33,17 +33,17 @@ use super::view::{AsOfError, ReadError, StateView, consent_in, version_of};
 use crate::storage::error::StorageError;
 
 /// Number of cached scans. Feeds that are up to date continue from the same revision, so one scan serves many of them.
-const RECENT: usize = 8;
+const CACHED_SCANS: usize = 8;
 
-/// The most changes in a cached scan. Longer ones belong to a feed that catches up by itself.
-const SHORT: usize = 200;
+/// The maximum number of changes in a cached scan. A longer scan belongs to a lone feed that is catching up.
+const MAX_CACHED_CHANGES: usize = 200;
 
 /// The size of a scan. It ends once either limit is reached, but never within a revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScanLimit {
-    /// Versions of people.
+    /// The maximum number of record versions.
     pub people: usize,
-    /// Bytes of them, encoded.
+    /// Their maximum encoded size in bytes.
     pub bytes: usize,
 }
 
@@ -59,7 +59,7 @@ pub struct ChangeScan {
 #[derive(Default)]
 pub(super) struct RecentScans(Mutex<VecDeque<(ScanKey, Arc<ChangeScan>)>>);
 
-/// What determines the changes of a scan, besides its end.
+/// The parameters that determine a scan's result, apart from the revision at which it ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct ScanKey {
     after: u64,
@@ -69,7 +69,7 @@ struct ScanKey {
 }
 
 impl RecentScans {
-    /// The longest scan that a view at this revision may show.
+    /// The longest cached scan that does not go beyond `revision`.
     fn find(&self, key: ScanKey, revision: u64) -> Option<Arc<ChangeScan>> {
         let recent = self.0.lock();
         let shown = recent.iter().filter(|(of, scan)| *of == key && scan.through <= revision);
@@ -77,11 +77,11 @@ impl RecentScans {
     }
 
     fn keep(&self, key: ScanKey, scan: &Arc<ChangeScan>) {
-        if scan.through == key.after || scan.changes.len() > SHORT {
+        if scan.through == key.after || scan.changes.len() > MAX_CACHED_CHANGES {
             return;
         }
         let mut recent = self.0.lock();
-        recent.truncate(RECENT - 1);
+        recent.truncate(CACHED_SCANS - 1);
         recent.push_front((key, scan.clone()));
     }
 }
@@ -94,13 +94,13 @@ struct Draft {
     after: Option<PersonRow>,
 }
 
-/// Uid and revision of a version, in the order in which changes are sent.
-fn place_of(row: &PersonRow) -> Result<(u64, u64), StorageError> {
+/// The revision and uid of a version. Changes are sent in this order.
+fn sort_key(row: &PersonRow) -> Result<(u64, u64), StorageError> {
     version_of(row).map(|(uid, revision)| (revision, uid))
 }
 
 impl StateView {
-    /// The changes after a revision, up to the revision of this view or a little less.
+    /// Scans the changes after `revision`, up to the revision of this view or until `limit` is reached.
     ///
     /// # Errors
     /// `RevisionFuture` for a revision above this view's, `RevisionCompacted` when some of the changes have been deleted; disk
@@ -116,10 +116,10 @@ impl StateView {
         }
         let first_added = self.generation.first_added_after(revision)?;
         let (drafts, through) = self.drafts_after(revision, first_added, limit.people)?;
-        let (changes, through) = cut(self.read_versions(drafts, revision)?, through, limit.bytes);
+        let (changes, through) = truncate_scan(self.read_versions(drafts, revision)?, through, limit.bytes);
         // Compaction may have deleted rows during the scan.
         self.has_changes_after(revision)?;
-        // The next scan starts there.
+        // Cache the uid at which the next scan starts.
         let added = changes.iter().filter(|change| change.before.is_none()).count() as u64;
         self.generation.first_added.insert(through, first_added + added);
         let scan = Arc::new(ChangeScan { changes, through });
@@ -127,8 +127,8 @@ impl StateView {
         Ok(scan)
     }
 
-    /// The changes after a revision in order, with the first versions of added people; and the revision up to which they are
-    /// complete. The scan ends with the revision in which it reaches this number of people.
+    /// Lists the changes after `revision` in order, and returns the revision up to which the list is complete. For added people,
+    /// the first version is already filled in. The scan ends with the revision in which it reaches `people` changes.
     fn drafts_after(
         &self,
         revision: u64,
@@ -140,7 +140,7 @@ impl StateView {
         let (mut next_replaced, mut next_added) = (replaced.next().transpose()?, added.next().transpose()?);
         let (mut drafts, mut through) = (Vec::new(), revision);
         loop {
-            let place_added = next_added.as_ref().map(place_of).transpose()?;
+            let place_added = next_added.as_ref().map(sort_key).transpose()?;
             let next = [next_replaced, place_added].into_iter().flatten().min();
             let Some(place) = next.filter(|(at, _)| *at <= self.revision()) else {
                 return Ok((drafts, self.revision()));
@@ -165,8 +165,8 @@ impl StateView {
         if revision < first.revision { Err(AsOfError::RevisionCompacted { first }) } else { Ok(()) }
     }
 
-    /// Reads the missing versions, in the order of the tables, which is faster than the order of the changes. `since` is the
-    /// start of the scan.
+    /// Reads the versions that the drafts lack. Reads in table order, which is faster than the order of the changes. `since` is
+    /// the revision at which the scan started.
     fn read_versions(&self, mut drafts: Vec<Draft>, since: u64) -> Result<Vec<PersonChange>, ReadError> {
         let mut replaced: Vec<_> = drafts.iter_mut().filter(|draft| draft.after.is_none()).collect();
         replaced.sort_unstable_by_key(|draft| draft.place.1);
@@ -174,13 +174,13 @@ impl StateView {
             let current = self.generation.value(Table::Person, &id_key(draft.place.1))?;
             let current = current.map(|value| self.decoded(&value)).transpose()?;
             if let Some(row) = current
-                && place_of(&row)? == draft.place
+                && sort_key(&row)? == draft.place
             {
                 draft.after = Some(row);
             }
         }
-        // Opened after the current versions were read: one that was replaced before is found here, and the others are not
-        // searched for.
+        // Open the iterator after reading the current versions. It then sees every version that was replaced before that read,
+        // and no other version is looked up.
         let mut history = Versions::new(&self.generation);
         for draft in replaced {
             let (revision, uid) = draft.place;
@@ -210,7 +210,7 @@ impl StateView {
         limit: ScanLimit,
     ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
         let (mut people, mut bytes, mut next) = (Vec::new(), 0, None);
-        for row in self.generation.rows_from(Table::Person, &id_key(uid), once()) {
+        for row in self.generation.rows_from(Table::Person, &id_key(uid), uncached()) {
             let (key, value) = row?;
             let uid = id_of(Table::Person, &key)?;
             if people.len() >= limit.people || bytes >= limit.bytes {
@@ -229,11 +229,12 @@ impl StateView {
             bytes += version.encoded_len();
             people.push(version);
         }
-        self.kept((people, next))
+        self.unless_compacted((people, next))
     }
 
-    /// The people from a uid on with a wanted consent in its current state: at most `limit.people` people and about
-    /// `limit.bytes` of consents, and the uid to continue from; `None` at the end.
+    /// Lists the people, from `uid` on, who have a consent whose current state satisfies `is_wanted`. Returns at most
+    /// `limit.people` people and reads about `limit.bytes` of consents. Also returns the uid to continue from, or `None` at the
+    /// end.
     ///
     /// # Errors
     /// Disk failures.
@@ -244,7 +245,7 @@ impl StateView {
         is_wanted: impl Fn(&ConsentRecord) -> bool,
     ) -> Result<(Vec<u64>, Option<u64>), StorageError> {
         let (mut people, mut bytes) = (Vec::new(), 0);
-        for row in self.generation.rows_from(Table::Policy, &consents_of(uid), once()) {
+        for row in self.generation.rows_from(Table::Policy, &consents_of(uid), uncached()) {
             let (key, value) = row?;
             let Some(id) = key.strip_prefix(CONSENTS_OF).and_then(<[u8]>::first_chunk) else { break };
             let uid = u64::from_be_bytes(*id);
@@ -263,8 +264,8 @@ impl StateView {
     }
 }
 
-/// Ends a scan after the revision in which it reaches a size.
-fn cut(mut changes: Vec<PersonChange>, through: u64, bytes: usize) -> (Vec<PersonChange>, u64) {
+/// Truncates a scan after the revision in which it reaches `bytes`.
+fn truncate_scan(mut changes: Vec<PersonChange>, through: u64, bytes: usize) -> (Vec<PersonChange>, u64) {
     let revision =
         |change: &PersonChange| change.after.person.as_ref().map_or(0, |person| person.record_revision);
     let (mut size, mut last) = (0, 0);
@@ -306,7 +307,7 @@ impl<'a> Versions<'a> {
             self.rows.status().map_err(StorageError::rocks("read", self.generation.path()))?;
             return Ok(None);
         };
-        let value = self.generation.opened(Table::History, key, stored)?.into_owned();
+        let value = self.generation.decrypted(Table::History, key, stored)?.into_owned();
         self.rows.next();
         Ok(Some(value))
     }
@@ -322,9 +323,9 @@ impl Generation {
 
     /// The first versions of the people from a uid on.
     fn added_from(&self, uid: u64) -> impl Iterator<Item = Result<Box<[u8]>, StorageError>> {
-        let mut people = self.rows_from(Table::Person, &id_key(uid), once());
+        let mut people = self.rows_from(Table::Person, &id_key(uid), uncached());
         // Opened after the current versions: a version replaced in between is found in the history.
-        let mut history = self.rows_from(Table::History, &id_key(uid), once()).peekable();
+        let mut history = self.rows_from(Table::History, &id_key(uid), uncached()).peekable();
         from_fn(move || {
             let (key, mut value) = match people.next()? {
                 Ok(row) => row,
@@ -356,8 +357,8 @@ impl Generation {
     }
 }
 
-/// For rows that are read only once, which should not displace others in the cache.
-fn once() -> ReadOptions {
+/// Read options for rows that are read only once and should not displace others in the block cache.
+fn uncached() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.fill_cache(false);
     options

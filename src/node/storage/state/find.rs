@@ -11,10 +11,10 @@ use super::tables::{Table, name_prefix};
 use super::view::{ReadError, StateView, record};
 use crate::storage::error::StorageError;
 
-/// Maximum number of index rows that one call reads, which limits the cost of a common name.
-const ROWS: usize = 2_000;
+/// The maximum number of index rows that one call reads. It bounds the cost of searching for a common name.
+const MAX_ROWS: usize = 2_000;
 
-/// A position in the index of a name: the last key read. It contains a birth date, which Debug leaves out.
+/// A position in the index of a name: the last key read. It contains a birth date, which `Debug` omits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct NameCursor {
     /// Birth date: year, month and day, 0 where unknown.
@@ -30,9 +30,9 @@ impl fmt::Debug for NameCursor {
 }
 
 impl StateView {
-    /// The people with a folded name (see `domain::text::folded`), born on or within `born` if given, after a position in the
-    /// index. Returns at most `limit` people and the position to continue from. There may be fewer although more exist, because
-    /// a call reads a bounded number of index rows.
+    /// Finds the people with a folded name (see `domain::text::folded`), optionally born on or within the date `born`, starting
+    /// after the cursor `after`. Returns at most `limit` people and the cursor to continue from. A page may be short although
+    /// more people match, because a call reads a bounded number of index rows.
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -44,7 +44,7 @@ impl StateView {
         limit: usize,
     ) -> Result<(Vec<PersonRow>, Option<NameCursor>), ReadError> {
         let name = name_prefix(folded);
-        let prefix = [&name[..], &known(born)].concat();
+        let prefix = [&name[..], &date_prefix(born)].concat();
         let mut start = prefix.clone();
         if let Some(NameCursor { born: (year, month, day), uid }) = after {
             // The zero byte leads to the first key after the last one read.
@@ -55,22 +55,22 @@ impl StateView {
         options.set_iterate_range(rocksdb::PrefixRange(prefix));
         let mut found = Vec::new();
         for (looked_at, row) in self.generation.rows_from(Table::Alias, &start, options).enumerate() {
-            let cursor = place(&row?.0[name.len()..])?;
+            let cursor = parse_cursor(&row?.0[name.len()..])?;
             if let Some(row) = self.person(cursor.uid)?
                 && leads_to(&alias(folded, cursor), record(&row)?)
             {
                 found.push(row);
             }
-            if found.len() >= limit || looked_at + 1 >= ROWS {
-                return self.kept((found, Some(cursor)));
+            if found.len() >= limit || looked_at + 1 >= MAX_ROWS {
+                return self.unless_compacted((found, Some(cursor)));
             }
         }
-        self.kept((found, None))
+        self.unless_compacted((found, None))
     }
 }
 
 /// The prefix of index keys for a date: the bytes of its known parts.
-fn known(born: Option<PartialDate>) -> Vec<u8> {
+fn date_prefix(born: Option<PartialDate>) -> Vec<u8> {
     let Some(PartialDate { year, month, day }) = born else { return Vec::new() };
     let parts = [month, day].into_iter().take_while(|part| *part != 0);
     year.to_be_bytes().into_iter().chain(parts.map(|part| part.to_be_bytes()[3])).collect()
@@ -80,8 +80,8 @@ fn alias(folded: &str, cursor: NameCursor) -> Alias {
     Alias::Name { folded: folded.to_owned(), born: cursor.born }
 }
 
-/// The part of a key after the name.
-fn place(key: &[u8]) -> Result<NameCursor, StorageError> {
+/// Parses the part of an index key that follows the name.
+fn parse_cursor(key: &[u8]) -> Result<NameCursor, StorageError> {
     let short = || StorageError::corrupt(Table::Alias.row(), "the key of a name is truncated");
     let (year, rest) = key.split_first_chunk::<4>().ok_or_else(short)?;
     let ([month, day], rest) = rest.split_first_chunk::<2>().ok_or_else(short)?;

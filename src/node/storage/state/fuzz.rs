@@ -1,4 +1,4 @@
-//! For the fuzzer: decoding of arbitrary bytes in the state. See `crate::testing::fuzz`.
+//! Fuzz targets that decode arbitrary bytes as the state's stored values. See `crate::testing::fuzz`.
 
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::Policies;
@@ -16,7 +16,7 @@ use super::tables::{
 use super::{generation, projection, receive};
 use crate::storage::{codec, data_dir};
 
-/// A value of each table.
+/// Decodes the bytes as a value of each table.
 pub(crate) fn rows(bytes: &[u8]) {
     let framed = [&[codec::FORMAT], bytes].concat();
     for bytes in [bytes, &framed] {
@@ -50,7 +50,7 @@ fn row<R: Row + PartialEq>(bytes: &[u8]) -> Option<R> {
     Some(row)
 }
 
-/// A key of each table.
+/// Decodes the bytes as a key of each table.
 pub(crate) fn keys(key: &[u8]) {
     if let Ok((revision, uid)) = split_superseded_key(key) {
         assert_eq!(superseded_key(revision, uid), key);
@@ -64,7 +64,8 @@ pub(crate) fn keys(key: &[u8]) {
     assert!(key.starts_with(shared_part(key)));
 }
 
-/// CURRENT, a snapshot's manifest, incarnations and IDENTITY, either sealed or sealed here.
+/// Decodes the bytes as CURRENT, a snapshot manifest and the incarnations file, both as given and with a valid checksum added,
+/// and as IDENTITY.
 pub(crate) fn files(bytes: &[u8]) {
     for sealed in [bytes.to_vec(), codec::seal(bytes)] {
         if let Ok(number) = generation::parse("CURRENT", &sealed) {

@@ -1,7 +1,7 @@
-//! A generation of the state: a RocksDB database in its own folder.
+//! A *generation* of the state: one RocksDB database in its own directory.
 //!
-//! `state/CURRENT` names the live generation. Installing a snapshot creates the next one and changes that name. Readers of the
-//! old one can finish, and its folder is deleted with the last of them.
+//! `state/CURRENT` holds the name of the live generation. Installing a snapshot creates the next generation and updates that
+//! file. Readers of the old generation can finish, and its directory is deleted when the last of them is done.
 
 use std::borrow::Cow;
 use std::ops::Deref;
@@ -20,27 +20,30 @@ use rocksdb::{
     WriteOptions,
 };
 
-use super::Patience;
+use super::OnStall;
 use super::feed::RecentScans;
 use super::guess_filter::GuessFilter;
 use super::options::{self, StateOptions};
 use super::position::{FirstRevision, Position};
 use super::row_cache::RowCache;
 use super::rows::Written;
-use super::tables::{GUESSES, KEPT_POLICIES, Row, Table, history_key, holder_key, holder_prefix, id_key};
+use super::tables::{
+    GUESSES, IN_MEMORY_POLICIES, Row, Table, history_key, holder_key, holder_prefix, id_key,
+};
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
 use crate::storage::{codec, files};
 
-/// The size of the row cache, as a fraction of the block cache's: one part in this many.
-const ROW_CACHE_PART: usize = 8;
+/// The size of the row cache is the size of the block cache divided by this number.
+const ROW_CACHE_DIVISOR: usize = 8;
 
-/// Number of rows with wrong claims read before a generation is used. The rest is read in the background.
+/// The number of guess budget rows read in one step. The first step runs before a generation is used, and the rest run in the
+/// background.
 pub(super) const GUESSES_AT_ONCE: usize = 4096;
 
-/// Number of instants and revisions for which an answer is cached: many people are read as of the same one, and many feeds
-/// continue from the same one.
-const REMEMBERED: usize = 1024;
+/// The capacity of the caches keyed by time and by revision. Many people are read as of the same time, and many feeds continue
+/// from the same revision.
+const LOOKUP_CACHE_ENTRIES: usize = 1024;
 
 /// The file that names the live generation.
 const CURRENT: &str = "CURRENT";
@@ -68,25 +71,25 @@ pub(super) fn parse(what: &str, sealed: &[u8]) -> Result<u64, StorageError> {
     named.ok_or_else(|| StorageError::corrupt(what, "it names no generation"))
 }
 
-/// The position on disk of a stopped node's state. Changes nothing.
+/// Reads the applied position of a stopped node's state, without changing anything.
 ///
 /// # Errors
 /// As [`StateStore::open`](super::StateStore::open).
 pub fn look(data_folder: &Path) -> Result<Applied, StorageError> {
     let state_folder = data_folder.join("state");
     let Some(number) = read_current(&state_folder)? else { return Ok(Applied::default()) };
-    look_at(&state_folder.join(name(number)))
+    read_applied(&state_folder.join(name(number)))
 }
 
 /// The position in the database at `path`, which must not be open for writing.
-pub(super) fn look_at(path: &Path) -> Result<Applied, StorageError> {
+pub(super) fn read_applied(path: &Path) -> Result<Applied, StorageError> {
     let options = options::rocks(&StateOptions { block_cache_bytes: 1 << 20, ..StateOptions::default() });
     let meta = [(Table::Meta.name(), options.clone())];
     let db = DB::open_cf_with_opts_for_read_only(&options, path, meta, false)
         .map_err(StorageError::rocks("read", path))?;
     let table = db.cf_handle(Table::Meta.name()).expect("every database has it");
     let row = |key: &[u8]| db.get_cf(table, key).map_err(StorageError::rocks("read", path));
-    Ok(Position::look(row)?.unwrap_or_default())
+    Ok(Position::read(row)?.unwrap_or_default())
 }
 
 /// Makes a generation the live one, durably.
@@ -107,14 +110,14 @@ pub(super) fn remove_stale(state_folder: &Path, live: Option<u64>) -> Result<(),
 /// Key and value of a row, or the error of reading it.
 pub(super) type RawRow = Result<(Box<[u8]>, Box<[u8]>), StorageError>;
 
-/// A value: in RocksDB's memory, decrypted, or from the cache.
+/// The bytes of a row's value.
 pub(super) enum Value<'a> {
-    /// Unencrypted.
+    /// A plaintext value, pinned in RocksDB's memory.
     Stored(DBPinnableSlice<'a>),
     /// Decrypted.
-    Opened(Vec<u8>),
+    Decrypted(Vec<u8>),
     /// From the row cache.
-    Known(Arc<[u8]>),
+    Cached(Arc<[u8]>),
 }
 
 impl Deref for Value<'_> {
@@ -123,39 +126,39 @@ impl Deref for Value<'_> {
     fn deref(&self) -> &[u8] {
         match self {
             Self::Stored(value) => value,
-            Self::Opened(value) => value,
-            Self::Known(value) => value,
+            Self::Decrypted(value) => value,
+            Self::Cached(value) => value,
         }
     }
 }
 
 /// An open generation.
 pub(super) struct Generation {
-    // Before `folder`, so that RocksDB is closed before its files are deleted.
+    // Declared before `folder`, so that RocksDB is closed before its files are deleted.
     db: DB,
-    folder: Folder,
+    folder: GenerationDir,
     number: u64,
     keyring: Arc<Keyring>,
-    /// Options for all lookups: creating them takes a tenth of a lookup.
+    /// Options shared by all lookups, because creating them takes a tenth of the time of a lookup.
     lookups: ReadOptions,
     row_cache: RowCache,
     guess_filter: GuessFilter,
-    /// The last revision at an instant. Only past instants are added, so the answers never change.
+    /// Caches the last revision at a point in time. Only past times are added, so the results never change.
     pub(super) instants: Cache<u64, u64>,
-    /// The first person added after a revision. The answer for a revision never changes.
+    /// Caches the uid of the first person added after a revision. The result for a revision never changes.
     pub(super) first_added: Cache<u64, u64>,
     pub(super) recent_scans: RecentScans,
-    /// The start of the history. Moved before the versions before it are deleted.
+    /// The start of the history. It advances before the earlier versions are deleted.
     first: RwLock<FirstRevision>,
 }
 
-/// The folder of a generation. Deleted with its last user after [`Generation::delete_when_unused`].
-struct Folder {
+/// The directory of a generation. After [`Generation::delete_when_unused`], it is deleted when its last user drops it.
+struct GenerationDir {
     path: PathBuf,
     is_unused: AtomicBool,
 }
 
-impl Drop for Folder {
+impl Drop for GenerationDir {
     fn drop(&mut self) {
         if self.is_unused.load(Ordering::Acquire)
             && let Err(error) = files::remove_folder(&self.path)
@@ -165,8 +168,8 @@ impl Drop for Folder {
     }
 }
 
-/// Adds the remaining rows with wrong claims to the filter, unless the generation is closed first. Until then, each check reads
-/// the row itself.
+/// Loads the remaining guess budget rows into the filter, unless the generation is closed first. Until that is done, each check
+/// reads the row itself.
 fn load_remaining_guesses(generation: &Weak<Generation>, mut from: Vec<u8>) {
     while let Some(generation) = generation.upgrade() {
         match generation.load_guesses(&from) {
@@ -190,7 +193,7 @@ impl Generation {
     ) -> Result<Arc<Self>, StorageError> {
         let path = state_folder.join(name(number));
         if !create && !path.join("CURRENT").exists() {
-            // Otherwise RocksDB would leave a folder behind that looks like an unfinished database.
+            // Otherwise RocksDB would leave a directory behind that looks like an unfinished database.
             return Err(StorageError::corrupt(path.display().to_string(), "there is no database in it"));
         }
         let mut rocks = rocks.clone();
@@ -199,17 +202,17 @@ impl Generation {
         rocks.create_missing_column_families(true);
         let tables = Table::ALL.map(|table| (table.name(), options::of_table(table, &rocks)));
         let db = DB::open_cf_with_opts(&rocks, &path, tables).map_err(StorageError::rocks("open", &path))?;
-        let folder = Folder { path, is_unused: AtomicBool::new(false) };
+        let folder = GenerationDir { path, is_unused: AtomicBool::new(false) };
         let generation = Arc::new(Self {
             db,
             folder,
             number,
             keyring: options.keyring.clone(),
             lookups: ReadOptions::default(),
-            row_cache: RowCache::new(options.block_cache_bytes / ROW_CACHE_PART),
+            row_cache: RowCache::new(options.block_cache_bytes / ROW_CACHE_DIVISOR),
             guess_filter: GuessFilter::new(),
-            instants: Cache::new(REMEMBERED),
-            first_added: Cache::new(REMEMBERED),
+            instants: Cache::new(LOOKUP_CACHE_ENTRIES),
+            first_added: Cache::new(LOOKUP_CACHE_ENTRIES),
             recent_scans: RecentScans::default(),
             first: RwLock::default(),
         });
@@ -223,8 +226,8 @@ impl Generation {
         Ok(generation)
     }
 
-    /// Adds agencies that used up their allowance to the filter, from a number of rows starting at a key. Returns the next key;
-    /// `None` at the end.
+    /// Adds the exhausted guess budgets among the next [`GUESSES_AT_ONCE`] rows to the filter, starting at the key `from`.
+    /// Returns the key to continue from, or `None` at the end.
     fn load_guesses(&self, from: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let mut options = ReadOptions::default();
         options.fill_cache(false);
@@ -236,13 +239,13 @@ impl Generation {
             if number == GUESSES_AT_ONCE {
                 return Ok(Some(key.into()));
             }
-            self.note_guesses(&key, &value)?;
+            self.update_guess_filter(&key, &value)?;
         }
-        self.guess_filter.is_complete();
+        self.guess_filter.mark_complete();
         Ok(None)
     }
 
-    fn note_guesses(&self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
+    fn update_guess_filter(&self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
         if let Some(policy_row::Row::Guesses(row)) = PolicyRow::from_value(value)?.row
             && row.spent
         {
@@ -251,7 +254,7 @@ impl Generation {
         Ok(())
     }
 
-    /// False if an agency has certainly not used up its allowance of wrong claims about a person.
+    /// False if the agency has certainly not exhausted its guess budget for this person.
     pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
         self.guess_filter.may_have(agency.as_bytes(), uid)
     }
@@ -260,7 +263,7 @@ impl Generation {
         self.number
     }
 
-    /// Its folder.
+    /// Its directory.
     pub fn path(&self) -> &Path {
         &self.folder.path
     }
@@ -275,7 +278,7 @@ impl Generation {
         &self.keyring
     }
 
-    /// Marks the folder for deletion with the last user.
+    /// Marks the directory for deletion once the last user has dropped the generation.
     pub fn delete_when_unused(&self) {
         self.folder.is_unused.store(true, Ordering::Release);
     }
@@ -285,8 +288,8 @@ impl Generation {
         *self.first.read()
     }
 
-    /// Moves the start of the history. Call it before the write that deletes earlier versions: a reader that then misses a
-    /// version can see here that it may have been deleted.
+    /// Advances the start of the history. Call this before the write that deletes the earlier versions, so that a reader who
+    /// misses a version can tell that it may have been compacted.
     pub fn begin_at(&self, first: FirstRevision) {
         *self.first.write() = first;
     }
@@ -307,12 +310,12 @@ impl Generation {
 
     pub fn value(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
         let missing = match self.row_cache.get(table, key) {
-            Ok(known) => return Ok(Some(Value::Known(known))),
+            Ok(cached) => return Ok(Some(Value::Cached(cached))),
             Err(missing) => missing,
         };
         let value = self.look_up(table, key)?;
         if let Some(value) = &value {
-            missing.keep(value);
+            missing.fill(value);
         }
         Ok(value)
     }
@@ -320,15 +323,15 @@ impl Generation {
     fn look_up(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
         let stored = reading(|| self.db.get_pinned_cf_opt(self.table(table), key, &self.lookups));
         let Some(stored) = stored.map_err(StorageError::rocks("read", self.path()))? else { return Ok(None) };
-        let opened = match self.opened(table, key, &stored)? {
-            Cow::Owned(opened) => Some(opened),
+        let decrypted = match self.decrypted(table, key, &stored)? {
+            Cow::Owned(decrypted) => Some(decrypted),
             Cow::Borrowed(_) => None,
         };
-        Ok(Some(opened.map_or(Value::Stored(stored), Value::Opened)))
+        Ok(Some(decrypted.map_or(Value::Stored(stored), Value::Decrypted)))
     }
 
     /// Decrypts a value, if the values of its table are encrypted.
-    pub fn opened<'v>(
+    pub fn decrypted<'v>(
         &self,
         table: Table,
         key: &[u8],
@@ -385,11 +388,11 @@ impl Generation {
         let mut rows = reading(|| self.db.iterator_cf_opt(self.table(table), options, start));
         std::iter::from_fn(move || reading(|| rows.next())).map(move |row| {
             let (key, stored) = row.map_err(StorageError::rocks("read", self.path()))?;
-            let opened = match self.opened(table, &key, &stored)? {
-                Cow::Owned(opened) => Some(opened.into_boxed_slice()),
+            let decrypted = match self.decrypted(table, &key, &stored)? {
+                Cow::Owned(decrypted) => Some(decrypted.into_boxed_slice()),
                 Cow::Borrowed(_) => None,
             };
-            Ok((key, opened.unwrap_or(stored)))
+            Ok((key, decrypted.unwrap_or(stored)))
         })
     }
 
@@ -400,8 +403,8 @@ impl Generation {
         self.rows_from(Table::History, &history_key(uid, newest), options)
     }
 
-    /// The rows of an alias's holders, in order. Usually a new number has none, which the bloom filters show without a search
-    /// in each file.
+    /// The rows of an alias's holders, in order. A new number usually has none, which the Bloom filters show without searching
+    /// each file.
     pub fn holders<'a>(&'a self, alias: &Alias) -> impl Iterator<Item = RawRow> + use<'a> {
         let mut options = ReadOptions::default();
         options.set_iterate_range(rocksdb::PrefixRange(holder_prefix(alias)));
@@ -409,20 +412,21 @@ impl Generation {
         self.rows(Table::Alias, &holder_key(alias, 0), Direction::Forward, options)
     }
 
-    /// An iterator for the holders of several aliases in turn: each search must start at a [`holder_key`], and ends with its
-    /// prefix.
+    /// An iterator that can be reused for the holders of several aliases. Each seek must start at a [`holder_key`], and iteration
+    /// ends with that key's prefix.
     pub fn all_holders(&self) -> DBRawIterator<'_> {
         let mut options = ReadOptions::default();
         options.set_prefix_same_as_start(true);
         self.db.raw_iterator_cf_opt(self.table(Table::Alias), options)
     }
 
-    /// Writes a batch atomically. It is visible at once and on disk with the next flush. Returns false if it gave up waiting.
+    /// Writes a batch atomically. It is visible at once and reaches the disk with the next flush. Returns false without writing
+    /// if RocksDB is stalling writes and `on_stall` says to give up.
     ///
     /// # Errors
-    /// Also after an earlier flush or compaction failed in the background. RocksDB would otherwise keep accepting writes in
-    /// memory, which would never reach the disk.
-    pub fn write(&self, mut written: Written, patience: Patience) -> Result<bool, StorageError> {
+    /// Also fails if an earlier flush or compaction failed in the background. RocksDB would otherwise keep accepting writes in
+    /// memory that would never reach the disk.
+    pub fn write(&self, mut written: Written, on_stall: OnStall) -> Result<bool, StorageError> {
         let errors = self.db.property_int_value(rocksdb::properties::BACKGROUND_ERRORS);
         match errors.map_err(StorageError::rocks("ask for the health of", self.path()))? {
             None | Some(0) => {}
@@ -430,10 +434,10 @@ impl Generation {
         }
         let mut options = WriteOptions::default();
         options.disable_wal(true);
-        options.set_no_slowdown(patience == Patience::GivesUp);
+        options.set_no_slowdown(on_stall == OnStall::GiveUp);
         match self.db.write_opt(std::mem::take(&mut written.batch), &options) {
             Ok(()) => {}
-            Err(error) if patience == Patience::GivesUp && error.kind() == ErrorKind::Incomplete => {
+            Err(error) if on_stall == OnStall::GiveUp && error.kind() == ErrorKind::Incomplete => {
                 return Ok(false);
             }
             Err(error) => return Err(StorageError::rocks("write to", self.path())(error)),
@@ -441,13 +445,13 @@ impl Generation {
         for (table, key, value) in written.rows() {
             self.row_cache.update(table, key, value);
             if let Some(value) = value.filter(|_| table == Table::Policy) {
-                self.note_guesses(key, value)?;
+                self.update_guess_filter(key, value)?;
             }
         }
         Ok(true)
     }
 
-    /// Finds a background error by a flush; RocksDB offers no other way.
+    /// Retrieves the background error by attempting a flush, because RocksDB offers no other way.
     fn background_error(&self) -> Result<(), StorageError> {
         self.flush()?;
         Err(StorageError::stopped(format!("a flush or compaction of {} failed", self.path().display())))
@@ -462,13 +466,13 @@ impl Generation {
 
     /// The position up to which this generation has applied the log.
     pub fn position(&self) -> Result<Position, StorageError> {
-        Position::new(Position::look(|key| self.value(Table::Meta, key))?, self.policies()?)
+        Position::new(Position::read(|key| self.value(Table::Meta, key))?, self.policies()?)
     }
 
     /// All agencies, procedures and policies.
     fn policies(&self) -> Result<Policies, StorageError> {
         let mut policies = Policies::default();
-        for prefix in KEPT_POLICIES {
+        for prefix in IN_MEMORY_POLICIES {
             for row in self.rows_with(Table::Policy, prefix) {
                 policies = policies.with(&PolicyRow::from_value(&row?.1)?);
             }

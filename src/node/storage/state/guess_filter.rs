@@ -1,9 +1,11 @@
-//! A one-hash Bloom filter of agencies that have used up their allowance of wrong claims about a person. Every verification
-//! needs this check, but hardly any pair of agency and person is in the set. Looking for a missing row in RocksDB would take an
-//! eighth of the time per person of a batch.
+//! A single-hash Bloom filter of the (agency, person) pairs whose guess budget is exhausted, that is, for which the agency has
+//! made too many failed verification attempts.
 //!
-//! A bit that is not set is certain, once all rows that existed when the state was opened have been added. If a bit is set, the
-//! row must be read.
+//! Every verification needs this check, but hardly any pair is in the set. Looking up a missing row in RocksDB would take an
+//! eighth of the time spent on each person of a batch.
+//!
+//! Once all rows that existed when the state was opened have been loaded, a clear bit proves that the pair is not in the set. If
+//! the bit is set, the caller must read the row.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -13,7 +15,7 @@ use super::tables::split_guesses_key;
 /// Number of bits. With 100,000 pairs in the set, one in ten other pairs needs an unnecessary read.
 const BITS: usize = 1 << 20;
 
-/// See the module documentation.
+/// The filter. It is `complete` once all existing rows have been loaded.
 pub(super) struct GuessFilter {
     bits: Box<[AtomicU64]>,
     hasher: RandomState,
@@ -27,26 +29,26 @@ impl GuessFilter {
         Self { bits, hasher: RandomState::new(), complete: AtomicBool::new(false) }
     }
 
-    /// False if the agency with this id has certainly not used up its allowance for a person.
+    /// False if the agency with this id has certainly not exhausted its guess budget for this person.
     pub fn may_have(&self, agency: &[u8], uid: u64) -> bool {
-        let (word, bit) = self.place(agency, uid);
+        let (word, bit) = self.bit_of(agency, uid);
         self.bits[word].load(Ordering::Relaxed) & bit != 0 || !self.complete.load(Ordering::Acquire)
     }
 
     /// Adds the pair in a row's key. Call it after RocksDB has the row and before readers may see it.
     pub fn add(&self, key: &[u8]) {
         if let Some((agency, uid)) = split_guesses_key(key) {
-            let (word, bit) = self.place(agency, uid);
+            let (word, bit) = self.bit_of(agency, uid);
             self.bits[word].fetch_or(bit, Ordering::Relaxed);
         }
     }
 
-    /// Notes that all earlier rows have been added.
-    pub fn is_complete(&self) {
+    /// Records that all existing rows have been loaded.
+    pub fn mark_complete(&self) {
         self.complete.store(true, Ordering::Release);
     }
 
-    fn place(&self, agency: &[u8], uid: u64) -> (usize, u64) {
+    fn bit_of(&self, agency: &[u8], uid: u64) -> (usize, u64) {
         let hash = self.hasher.hash_one((agency, uid));
         let at = usize::try_from(hash % BITS as u64).expect("there are fewer bits than a usize can count");
         (at / 64, 1 << (at % 64))
@@ -66,7 +68,7 @@ mod tests {
         assert!(guess_filter.may_have(b"G12", 7));
         guess_filter.add(&policy_key(&PolicyKey::Guesses("G12".to_owned(), 8)));
         guess_filter.add(&policy_key(&PolicyKey::Calls("G12".to_owned())));
-        guess_filter.is_complete();
+        guess_filter.mark_complete();
         assert!(guess_filter.may_have(b"G12", 8));
         let others = [(&b"G12"[..], 7), (b"G1", 8), (b"G13", 8)];
         // Two pairs share a bit once in a million times.

@@ -1,16 +1,17 @@
-//! Installing a snapshot: the next generation is created next to the live one, and a single rename makes it live.
+//! Installs a snapshot. The snapshot becomes a new generation (a RocksDB database) next to the live one, and a single rename
+//! makes it live.
 //!
 //! ```text
-//! failpoint    state/ on disk                          state after a crash there
+//! failpoint    state/ on disk                          state after a crash at that point
 //! Linked       .tmp-g000002 (links and copies)         the old one
 //! Named        g000002, synced                         the old one
-//! Opened       g000002 was opened and compared         the old one
+//! Opened       g000002 was opened and checked          the old one
 //! Swapped      CURRENT -> g000002                      the new one
 //! Published    (in memory)                             the new one
 //! ```
 //!
-//! The snapshot's own folder stays complete, so a crash before `Swapped` loses no work: at the next start the store finds a
-//! snapshot that is ahead of its state, and installs it.
+//! The snapshot's own directory stays intact, so a crash before `Swapped` loses no work: at the next start, the store finds a
+//! snapshot that is ahead of its state and installs it.
 
 use std::fs;
 use std::path::Path;
@@ -37,10 +38,10 @@ impl StateStore {
         let live = self.live();
         if snapshot.index() > live.position.index() {
             let swapped = self.swap(snapshot, &live);
-            writer.note(swapped)?;
+            writer.record_failure(swapped)?;
             writer.earliest_expiry = 0;
         }
-        self.publish(snapshot);
+        self.publish_snapshot(snapshot);
         reached(Failpoint::InstallPublished);
         Ok(())
     }
@@ -77,7 +78,7 @@ impl StateStore {
     }
 }
 
-/// Creates a folder with the snapshot's files. Table files are linked, because they never change; the others are copied,
+/// Creates a directory with the snapshot's files. Table files are linked, because they never change; the others are copied,
 /// because RocksDB keeps writing to them.
 fn link(snapshot: &Snapshot, to: &Path) -> Result<(), StorageError> {
     if to.exists() {

@@ -1,6 +1,6 @@
-//! Finds the registry's revision at an instant: the last one written at or before it.
+//! Finds the registry's revision at a point in time, which is the last revision written at or before that time.
 //!
-//! Times never decrease from one revision to the next, so a binary search is possible. There is no table of revisions, but each
+//! Timestamps never decrease from one revision to the next, so a binary search works. There is no table of revisions, but each
 //! revision has a row in one of two tables:
 //!
 //! ```text
@@ -10,8 +10,8 @@
 //! person       uid 1     uid 2                          uid 3      uid 4                   ordered by revision, too
 //! ```
 //!
-//! Compaction deletes rows of `superseded` and the oldest versions, all from before the first available revision. The remaining
-//! versions of such a person were written at or before that revision, so the search stays correct.
+//! History compaction deletes rows of `superseded` and the oldest versions, but only from before the first available revision.
+//! The oldest remaining version of an affected person was written at or before that revision, so the search stays correct.
 
 use dancu_proto::store::{PersonRow, SupersededRow};
 use rocksdb::ReadOptions;
@@ -21,23 +21,23 @@ use super::tables::{Row, Table, history_key, id_key, id_of, split_superseded_key
 use super::view::version_of;
 use crate::storage::error::StorageError;
 
-/// A row with the time at which a revision was written.
-pub(super) struct Written {
-    /// The number by which the rows are ordered.
+/// A revision and the time at which it was written, as found in a table row.
+pub(super) struct RevisionRow {
+    /// The number by which the table is ordered: a revision or a uid.
     pub number: u64,
     pub revision: u64,
     pub at_ms: u64,
 }
 
 impl Generation {
-    /// The last revision written at or before an instant; 0 if there is none. Something with a later time must already be
-    /// applied. The result is wrong for an instant before the first available revision.
+    /// The last revision written at or before `instant_ms`; 0 if there is none. An entry with a later timestamp must already have
+    /// been applied. The result is wrong for a time before the first available revision.
     pub fn revision_at(&self, instant_ms: u64) -> Result<u64, StorageError> {
-        if let Some(known) = self.instants.get(&instant_ms) {
-            return Ok(known);
+        if let Some(cached) = self.instants.get(&instant_ms) {
+            return Ok(cached);
         }
-        let by_then = |row: &Written| row.at_ms <= instant_ms;
-        let revision_of = |row: Option<Written>| row.map_or(0, |row| row.revision);
+        let by_then = |row: &RevisionRow| row.at_ms <= instant_ms;
+        let revision_of = |row: Option<RevisionRow>| row.map_or(0, |row| row.revision);
         let (changed, next_change) =
             search(self.end(Table::Superseded)?, by_then, |from| self.change_from(from))?;
         let changed = revision_of(changed).max(self.first().revision);
@@ -52,31 +52,31 @@ impl Generation {
         Ok(found)
     }
 
-    /// The number after the last row of a table with numbers as key prefixes.
+    /// For a table whose keys begin with a number: the number in its last key, plus one.
     pub(super) fn end(&self, table: Table) -> Result<u64, StorageError> {
         let last = self.rows_back_from(table, &[0xff; 17], ReadOptions::default()).next().transpose()?;
         let number = last.as_ref().and_then(|(key, _)| key.first_chunk());
         Ok(number.map_or(0, |number| u64::from_be_bytes(*number).saturating_add(1)))
     }
 
-    /// The first revision from a number on that changed an existing record.
-    fn change_from(&self, revision: u64) -> Result<Option<Written>, StorageError> {
+    /// The first revision at or after `revision` that changed an existing record.
+    fn change_from(&self, revision: u64) -> Result<Option<RevisionRow>, StorageError> {
         let mut rows = self.rows_from(Table::Superseded, &revision.to_be_bytes(), ReadOptions::default());
         let Some((key, value)) = rows.next().transpose()? else { return Ok(None) };
         let (revision, _) = split_superseded_key(&key)?;
         let at_ms = SupersededRow::from_value(&value)?.superseded_at_ms;
-        Ok(Some(Written { number: revision, revision, at_ms }))
+        Ok(Some(RevisionRow { number: revision, revision, at_ms }))
     }
 
     /// The first person from a uid on, with the oldest available version.
-    pub(super) fn person_from(&self, uid: u64) -> Result<Option<Written>, StorageError> {
+    pub(super) fn person_from(&self, uid: u64) -> Result<Option<RevisionRow>, StorageError> {
         let mut rows = self.rows_from(Table::Person, &id_key(uid), ReadOptions::default());
         let Some((key, value)) = rows.next().transpose()? else { return Ok(None) };
         let number = id_of(Table::Person, &key)?;
-        // Read after the current version: if that was replaced meanwhile, it is here.
+        // Read the history after the current version, so that a version replaced in between is found there.
         let oldest = self.oldest_version(number).transpose()?.map(|(_, value)| value).unwrap_or(value);
         let oldest = PersonRow::from_value(&oldest)?;
-        Ok(Some(Written { number, revision: version_of(&oldest)?.1, at_ms: oldest.written_at_ms }))
+        Ok(Some(RevisionRow { number, revision: version_of(&oldest)?.1, at_ms: oldest.written_at_ms }))
     }
 
     fn oldest_version(&self, uid: u64) -> Option<RawRow> {
@@ -86,13 +86,13 @@ impl Generation {
     }
 }
 
-/// Searches the rows before the number `end`, of which a first part is `early`: returns the last early row and the next row.
-/// `from` returns the first row from a number on.
+/// Binary search over the rows numbered below `end`. `early` must be true for a prefix of the rows. Returns the last row of that
+/// prefix and the row after it. `from(n)` returns the first row numbered `n` or higher.
 pub(super) fn search(
     mut end: u64,
-    early: impl Fn(&Written) -> bool,
-    from: impl Fn(u64) -> Result<Option<Written>, StorageError>,
-) -> Result<(Option<Written>, Option<Written>), StorageError> {
+    early: impl Fn(&RevisionRow) -> bool,
+    from: impl Fn(u64) -> Result<Option<RevisionRow>, StorageError>,
+) -> Result<(Option<RevisionRow>, Option<RevisionRow>), StorageError> {
     let (mut begin, mut last, mut next) = (0, None, None);
     while begin < end {
         let middle = begin + (end - begin) / 2;

@@ -1,4 +1,4 @@
-//! The state machine on disk: the log's result as tables.
+//! The Raft state machine on disk: the tables that result from applying the log.
 //!
 //! ```text
 //! state/CURRENT          -> g000002                       the live generation, changed by one rename
@@ -9,62 +9,69 @@
 //!   history          uid, revision descending           its earlier versions
 //!   superseded       revision, uid                      the time at which that version replaced an earlier one
 //!   alias            'p' personal id                    its holder, and the holders before merges
-//!                    'c' CMND number, uid               a present or former holder
+//!                    'c' CMND number, uid               a current or former holder
 //!                    'd' credential, uid                the same
 //!                    'h' residence file, uid            the same
 //!                    'n' name, birth date, uid          the same
 //!   request          agency, request id                 the first reply
 //!   request_expiry   time, agency, request id           -
-//!   node             node id                            its name at assignment
+//!   node             node id                            the node's name when the id was assigned
+//!   policy           see `tables::policy_key`           agencies, policies, consents, guess budgets, feeds, ..
 //!   meta             "applied", "membership"            the position in the log, and the counters
 //!
-//! snapshots/<id>/           the newest complete snapshot: a checkpoint of RocksDB and MANIFEST.dancu
+//! snapshots/<id>/           the newest complete snapshot: a RocksDB checkpoint and MANIFEST.dancu
 //! incoming/<id>/            a snapshot being received from another node
 //! ```
 //!
 //! # Writing
-//! The leader decides commands (`decider`): `domain` determines the effects of each, and the resulting rows, replies and
-//! counters form the next log entry. `apply` takes entries in order, and writes the rows together with the chain hash and the
-//! position of the last entry in ONE write batch (`changes`, `rows`). So the tables always have the state after some entry, and
-//! its position. Logs of earlier versions contain commands, which each node decides when it applies them (`decide`).
+//! The leader *decides* commands (`decider`): `domain` computes the effects of each command, and the resulting rows, replies and
+//! counters form the next log entry. `apply` takes entries in order and writes their rows, the chain hash and the position of the
+//! last entry in a single write batch (`changes`, `rows`). The tables therefore always hold the state after some entry, together
+//! with the position of that entry. The *chain hash* covers every applied entry and every row that it wrote. Logs of earlier
+//! releases contain commands instead of rows, and each node decides those commands when it applies them (`decide`).
 //!
 //! # Why there is no write-ahead log
-//! The Raft log already serves that purpose. The tables are in memory until RocksDB flushes all of them together
-//! (`atomic_flush`). After a crash they have the state after some earlier entry, and replaying the log from there gives the
-//! same state again, byte for byte. Two rules in the raft folder make this safe:
+//! The Raft log already serves that purpose. Writes stay in memory until RocksDB flushes all tables together (`atomic_flush`).
+//! After a crash, the tables hold the state after some earlier entry, and replaying the log from there reproduces the same state,
+//! byte for byte. Two rules in the `raft` module make this safe:
 //!
 //! - An entry is applied only once it is durable in this node's log, so the state is never ahead of the log.
-//! - The log is purged only up to a durable snapshot. A snapshot starts with a flush, so the tables on disk are never behind
-//!   the newest one. If they are (the folder was emptied), the snapshot is installed when the store opens.
+//! - The log is purged only up to a durable snapshot. Taking a snapshot starts with a flush, so the tables on disk are never
+//!   behind the newest snapshot. If they are anyway (because `state/` was emptied), the store installs the snapshot when it
+//!   opens.
 //!
 //! # Reading
-//! Every version of a record is kept until compaction, so a view is simply a revision (`view`). It is owned and needs no locks,
-//! and reads of the present and of the past work in the same way (`instant` finds the revision at a time). The changes since a
-//! revision are also read from the tables (`feed`). A key resolves to the person who had it at the view (`resolve`): a
-//! cancelled number to the same person, and a key of a merged record to the survivor.
+//! Every version of a record is kept until history compaction, so a consistent view is simply a revision number (`view`). A view
+//! is an owned value that needs no locks, and reads of the present and of the past work in the same way (`instant` finds the
+//! revision at a point in time). The changes since a revision are also read from the tables (`feed`). A key resolves to the
+//! person who held it at the view's revision (`resolve`). A canceled number still resolves to its former holder, and a key of a
+//! merged record resolves to the surviving record.
 //!
-//! Recently read records and personal ids are cached (`row_cache`). A filter in memory has the agencies that used up their
-//! allowance of wrong claims about a person (`guess_filter`).
+//! Recently read records and personal ids are cached (`row_cache`). An in-memory filter tracks which agencies have exhausted
+//! their guess budget for which people (`guess_filter`).
 //!
-//! # Compaction
-//! Versions superseded before an instant are deleted by log entries (`compact`), a few at a time and in the order in which they
-//! were superseded, so the versions to delete depend only on the log. The first remaining revision is part of the state's
-//! position. Reads as of that revision or later are unaffected; earlier ones are refused.
+//! # History compaction
+//! Log entries delete the versions that were superseded before a cutoff time (`compact`). They delete a few at a time, in the
+//! order in which the versions were superseded, so the result depends only on the log. The first remaining revision is part of
+//! the state's position. Reads as of that revision or later are unaffected, and earlier ones are rejected.
 //!
 //! # Generations
-//! A snapshot from the leader replaces everything at once (`install`). It becomes a new RocksDB database next to the live one,
-//! made of hard links, and a single rename makes it live. Readers of the old database can finish, and its folder is deleted
-//! with the last of them. A crash at any point leaves either the old or the new one; the next start deletes unfinished files.
+//! A snapshot from the leader replaces the whole state at once (`install`). It becomes a new *generation*: a RocksDB database
+//! next to the live one, built from hard links. A single rename makes it live. Readers of the old database can finish, and its
+//! directory is deleted when the last of them is done. A crash at any point leaves either the old or the new generation, and the
+//! next start deletes unfinished files.
 //!
-//! # A state without a log
-//! `load` makes the first state of a cluster from files, in the same tables.
+//! # Bulk loading
+//! `load` builds the initial state of a cluster from files, in the same tables but without a log.
 //!
-//! # Faults
-//! Any error of `apply` or `install` is permanent: the store accepts no more entries, and the node stops. A failed background
-//! flush or compaction is reported by the next `apply`.
+//! # Failures
+//! Any error in `apply` or `install` is permanent: the store accepts no more entries, and the node stops. The next `apply`
+//! reports a failed background flush or RocksDB compaction.
 //!
-//! Deliberately absent: a snapshot in memory; locks held while reading; compaction of personal ids and of numbers handed on by
-//! merges, which must resolve to their person forever.
+//! # Deliberately absent
+//! - An in-memory snapshot.
+//! - Locks that are held while reading.
+//! - Compaction of personal ids and of numbers that merges have transferred, because they must resolve to their person forever.
 
 mod apply;
 mod chain;
@@ -146,12 +153,13 @@ pub struct AppliedMark {
     pub revision: u64,
     /// The time of the last batch. Entries applied later have no earlier time.
     pub time_ms: u64,
-    /// The last entry after which this state may have parted from that of the other nodes: the first one since the start or a snapshot,
-    /// or one that contradicted it or had no effect. Such a state may lack writes until it has been compared after that entry.
+    /// The last entry at which this state may have diverged from the other nodes: the position at startup or after installing a
+    /// snapshot, or an entry that contradicted the state or had no effect. The state may lack writes until it has been compared
+    /// with other nodes after that entry.
     pub unproven: Option<u64>,
 }
 
-/// The state machine on disk. Cheap to clone; RocksDB is flushed and closed with the last clone and view.
+/// The state machine on disk. Cheap to clone. RocksDB is flushed and closed when the last clone and the last view are dropped.
 #[derive(Clone)]
 pub struct StateStore(Arc<Inner>);
 
@@ -165,7 +173,7 @@ struct Inner {
     mark: watch::Sender<AppliedMark>,
     points: Mutex<ChainPoints>,
     newest: Mutex<Option<Snapshot>>,
-    /// Number of the last transfer started; locked during a write of a transfer.
+    /// The number of the most recently started snapshot transfer. A transfer holds this lock while it writes.
     incoming_turn: Mutex<u64>,
 }
 
@@ -176,12 +184,12 @@ struct Live {
     position: Arc<Position>,
 }
 
-/// State needed only for changes.
+/// State that only writers need.
 #[derive(Default)]
 struct Writer {
-    /// See `requests`.
+    /// The time before which no request row expires. See `requests`.
     earliest_expiry: u64,
-    /// The failure that ended all changes.
+    /// The failure after which the store accepts no more changes.
     failed: Option<String>,
 }
 
@@ -194,8 +202,8 @@ impl Writer {
         }
     }
 
-    /// Passes on the result of a change. After a failure no more changes are possible.
-    fn note<T>(&mut self, outcome: Result<T, StorageError>) -> Result<T, StorageError> {
+    /// Returns `outcome` unchanged. If it is an error, records it, so that all further changes fail.
+    fn record_failure<T>(&mut self, outcome: Result<T, StorageError>) -> Result<T, StorageError> {
         if let Err(error) = &outcome {
             self.failed = Some(error.to_string());
         }
@@ -220,24 +228,24 @@ impl StateStore {
         position.log_id.zip(position.membership.clone())
     }
 
-    /// The level of the cluster.
+    /// The cluster version.
     pub fn level(&self) -> u32 {
         self.live().position.counters.level
     }
 
-    /// Follows the position of the state.
+    /// Watches the position of the state.
     pub fn watch(&self) -> watch::Receiver<AppliedMark> {
         self.0.mark.subscribe()
     }
 
-    /// The last applied entry, and a time before which no request row expires.
+    /// The current position, and a time before which no request row expires.
     fn position_to_decide_on(&self) -> (Position, u64) {
-        // Locked, so that both belong to the same state.
+        // Hold the writer lock, so that both values belong to the same state.
         let writer = self.0.writer.lock();
         (self.live().position.as_ref().clone(), writer.earliest_expiry)
     }
 
-    /// A consistent view of the present state.
+    /// A consistent view of the current state.
     pub fn view(&self) -> StateView {
         let live = self.live();
         StateView::new(live.generation, &live.position)
@@ -298,8 +306,8 @@ impl StateStore {
         self.0.points.lock().latest()
     }
 
-    /// Flushes the data in memory to disk, concurrently with `apply`. A snapshot made next delays `apply` only for the data
-    /// added since.
+    /// Flushes the memtables to disk, concurrently with `apply`. A snapshot taken right afterwards then blocks `apply` only while
+    /// it flushes the data added since.
     ///
     /// # Errors
     /// Disk failures.
@@ -316,7 +324,7 @@ impl StateStore {
         self.0.live.read().clone()
     }
 
-    /// Publishes a new position or generation for later reads. `unproven` is as in [`AppliedMark`], if it is new.
+    /// Publishes a new position or generation to later reads. `unproven` is a new value for the field of [`AppliedMark`], if any.
     fn go_live(&self, live: Live, points: Vec<(u64, StateHash)>, unproven: Option<u64>) {
         let position = live.position.clone();
         *self.0.live.write() = live;
@@ -325,7 +333,7 @@ impl StateStore {
             for (index, hash) in points {
                 kept.push(index, hash);
             }
-            // These two hashes are known for a state that was opened or installed.
+            // The position itself provides two more hashes, which are all that is known after opening or installing a state.
             let compared = position.point.map(|(index, chain)| (index, StateHash { chain, counters: 0 }));
             let newest = position.index().map(|index| (index, position.hash()));
             for (index, hash) in compared.into_iter().chain(newest) {
@@ -339,9 +347,9 @@ impl StateStore {
         });
     }
 
-    /// Makes a snapshot the newest one, unless there is a newer one. The files of the older one are deleted with its last
-    /// handle.
-    fn publish(&self, snapshot: &Snapshot) {
+    /// Makes a snapshot the newest one, unless there is a newer one. The files of the replaced snapshot are deleted when its last
+    /// handle is dropped.
+    fn publish_snapshot(&self, snapshot: &Snapshot) {
         let mut newest = self.0.newest.lock();
         let old = match &*newest {
             Some(old) if old.folder() == snapshot.folder() || old.index() > snapshot.index() => return,
@@ -367,11 +375,11 @@ impl StateStore {
     }
 }
 
-/// How a write behaves while RocksDB accepts none, because its memory is full and the disk has not caught up.
+/// What a write does during a RocksDB write stall, when the memtables are full and the disk has not caught up.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Patience {
-    Waits,
-    GivesUp,
+enum OnStall {
+    Wait,
+    GiveUp,
 }
 
 impl fmt::Debug for StateStore {

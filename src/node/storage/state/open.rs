@@ -1,4 +1,4 @@
-//! Opening the state: finds the live generation and the newest snapshot, and deletes unfinished files.
+//! Opens the state store: finds the live generation and the newest snapshot, and deletes unfinished files.
 
 use parking_lot::{Mutex, RwLock};
 use std::path::Path;
@@ -14,9 +14,9 @@ use crate::storage::sealing::Keyring;
 use crate::storage::{data_dir, files};
 
 impl StateStore {
-    /// Opens the state in a data folder, or creates an empty one. Deletes the remains of an interrupted snapshot, transfer or
-    /// installation, and installs the newest snapshot if it is ahead of the state. A folder must have only one store; between
-    /// processes the data folder's lock ensures that.
+    /// Opens the state in a data directory, or creates an empty one. Deletes the remains of an interrupted snapshot, transfer or
+    /// installation, and installs the newest snapshot if it is ahead of the state. A directory must have only one open store.
+    /// Across processes, the data directory's lock ensures that.
     ///
     /// # Errors
     /// `Corrupt` or `Format` for unusable files, and disk failures.
@@ -73,7 +73,7 @@ fn open_generation(
     Ok(first)
 }
 
-/// The newest complete snapshot; deletes all others.
+/// Returns the newest complete snapshot and deletes all others.
 fn newest_snapshot(snapshots: &Path, keyring: &Arc<Keyring>) -> Result<Option<Snapshot>, StorageError> {
     let mut newest: Option<Snapshot> = None;
     for name in files::names(snapshots)? {
@@ -83,12 +83,12 @@ fn newest_snapshot(snapshots: &Path, keyring: &Arc<Keyring>) -> Result<Option<Sn
             continue;
         }
         let found = Snapshot::load(folder, keyring.clone())?;
-        let (keep, go) = match newest.take() {
+        let (keep, discard) = match newest.take() {
             Some(other) if other.index() > found.index() => (other, Some(found)),
             other => (found, other),
         };
-        if let Some(go) = go {
-            go.keep(false);
+        if let Some(discard) = discard {
+            discard.keep(false);
         }
         newest = Some(keep);
     }

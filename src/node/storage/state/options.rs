@@ -1,9 +1,9 @@
-//! The settings of the state store, and the observer of its events.
+//! The settings of the state store, its RocksDB tuning, and the observer of its events.
 //!
 //! # The size of a record
-//! Records have similar content, so zstd with a dictionary per file compresses them well. Measured on 50,000 synthetic people
-//! (611 bytes of protobuf each; `tests::size` prints the present figures), after compaction into the last level. The last
-//! columns are the CPU time of a random read with its block outside and inside the cache:
+//! Records have similar content, so zstd with one dictionary per file compresses them well. The table shows measurements on
+//! 50,000 synthetic people (611 bytes of protobuf each) after compaction into the last level. `tests::size` prints current
+//! results. The last two columns are the CPU time of a random read that misses or hits the block cache.
 //!
 //! ```text
 //! blocks   compression            bytes a record   not cached   cached
@@ -15,9 +15,9 @@
 //! 4 KiB    zstd, 64 KiB dictionary    152.9          17.9 us    10.7 us     four times the memory for dictionaries
 //! ```
 //!
-//! The zstd rows were measured at zstd's default level, which is no longer used: see `ZSTD_LEVEL`. Larger blocks save less and
-//! make each read slower. The rows of other tables are too short and too random for a dictionary: aliases took 59.9 bytes a
-//! person without one and 61.1 with it.
+//! The zstd rows were measured at zstd's default level, whereas the store uses `ZSTD_LEVEL`. Larger blocks save less than a
+//! dictionary does, and make each read slower. The rows of other tables are too short and too random for a dictionary: aliases
+//! took 59.9 bytes per person without one and 61.1 with one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,9 +35,9 @@ use crate::storage::sealing::Keyring;
 pub struct StateOptions {
     /// Memory for table blocks, including indexes and filters. Default 256 MiB.
     pub block_cache_bytes: usize,
-    /// Size at which a table's memtable is flushed, together with those of all tables. Default 32 MiB. With a smaller one, the
-    /// numbers, which arrive in random order, are merged with those on disk more often, which takes longer than searching a
-    /// larger memtable. 64 MiB is no faster.
+    /// The size at which a table's memtable is flushed, together with those of all other tables. Default 32 MiB. Personal numbers
+    /// arrive in random order, so with a smaller memtable they are merged with those on disk more often, which costs more than
+    /// searching a larger memtable. 64 MiB is no faster.
     pub memtable_bytes: usize,
     /// Maximum number of files that RocksDB keeps open. Default 512.
     pub max_open_files: i32,
@@ -70,10 +70,10 @@ pub trait StateObserver: Send + Sync {
     /// Compaction deleted this many versions from the history.
     fn compacted(&self, versions: u32);
 
-    /// This node's decision on a log entry differs from its leader's, by the same rules.
+    /// This node decided a log entry differently from its leader, although both use the same rules.
     fn decided_otherwise(&self, index: u64);
 
-    /// Bytes of a snapshot that have their checksum and are durable, and all; `None` when it has ended.
+    /// Reports the progress of a snapshot as (bytes checksummed and durable, total bytes), or `None` once it has ended.
     fn snapshot_progress(&self, _progress: Option<(u64, u64)>) {}
 }
 
@@ -92,23 +92,23 @@ impl StateObserver for () {
     }
 }
 
-/// The fastest level, because each record is compressed several times on its way down the levels. A record takes 178.7 bytes
-/// instead of 171.8 at zstd's default level (`tests::size`). The time saved was not measured separately.
+/// The fastest zstd level, because each record is compressed several times as it moves down the LSM tree. A record takes 178.7
+/// bytes, against 171.8 at zstd's default level (`tests::size`). The time saved was not measured separately.
 const ZSTD_LEVEL: i32 = 1;
 
 /// Size of the dictionary of a file of records, in bytes.
-const DICTIONARY: i32 = 16 << 10;
+const DICTIONARY_BYTES: i32 = 16 << 10;
 
 /// Size of a dictionary's training data in bytes: as much as zstd's authors advise.
-const TRAINING: i32 = 100 * DICTIONARY;
+const TRAINING_BYTES: i32 = 100 * DICTIONARY_BYTES;
 
-/// The options of one table: RocksDB's own, and dictionaries where they help.
+/// The options of one table: the common ones, plus dictionaries and Bloom filters where they help.
 pub(super) fn of_table(table: Table, rocks: &Options) -> Options {
     let mut rocks = rocks.clone();
     if matches!(table, Table::Person | Table::History) {
         // Window and strategy as in RocksDB's defaults.
-        rocks.set_bottommost_compression_options(-14, ZSTD_LEVEL, 0, DICTIONARY, true);
-        rocks.set_bottommost_zstd_max_train_bytes(TRAINING, true);
+        rocks.set_bottommost_compression_options(-14, ZSTD_LEVEL, 0, DICTIONARY_BYTES, true);
+        rocks.set_bottommost_zstd_max_train_bytes(TRAINING_BYTES, true);
     }
     if table == Table::Alias {
         // Each new number is looked up and nearly always has no row.
@@ -123,22 +123,24 @@ pub(super) fn of_table(table: Table, rocks: &Options) -> Options {
     rocks
 }
 
-/// RocksDB's options for every generation of the state; the generations share one block cache. These made neither imports nor
-/// changes faster: universal compaction of the numbers, lz4 on their last level, the hyper clock cache, hash indexes within
-/// blocks.
+/// The RocksDB options for every generation of the state. The generations share one block cache.
+///
+/// These alternatives sped up neither imports nor updates: universal compaction for the alias table, lz4 on its last level, the
+/// hyper clock cache, and hash indexes within blocks.
 pub(super) fn rocks(options: &StateOptions) -> Options {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&Cache::new_lru_cache(options.block_cache_bytes));
     blocks.set_bloom_filter(10.0, false);
     blocks.set_cache_index_and_filter_blocks(true);
     blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // Partitions of some KiB. The filter of a file of numbers has several megabytes, more than a shard of the cache holds. In
-    // one piece it would be read from the file and checksummed for each lookup, which slowed an import of a million people down
-    // to 150 a second.
+    // Split indexes and filters into partitions of a few KiB. The filter of an alias table file takes several megabytes, more
+    // than a cache shard holds. Unpartitioned, it would be read from the file and checksummed on each lookup, which slowed an
+    // import of a million people to 150 a second.
     blocks.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     blocks.set_partition_filters(true);
     blocks.set_pin_top_level_index_and_filter(true);
-    // The dictionaries of records, 16 KiB a file. A scan, which leaves the cache alone, would read one for each block.
+    // Pin the compression dictionaries (16 KiB per file). A scan does not fill the cache, so it would otherwise read the
+    // dictionary again for each block.
     blocks.set_unpartitioned_pinning_tier(BlockBasedTablePinningTier::All);
     blocks.set_format_version(6);
 
@@ -154,9 +156,9 @@ pub(super) fn rocks(options: &StateOptions) -> Options {
     rocks.set_level_compaction_dynamic_level_bytes(true);
     rocks.set_bytes_per_sync(1 << 20);
     rocks.set_max_open_files(options.max_open_files);
-    // Merging never gives way to callers, as other background work does: their writes wait for it once it falls behind.
+    // Unlike other background work, compaction never yields to requests, because writes stall once it falls behind.
     rocks.set_max_background_jobs(options.background_jobs);
-    // RocksDB's own log helps only its authors, and without a limit it fills the disk.
+    // RocksDB's info log is useful only to RocksDB's developers, and without a limit it fills the disk.
     rocks.set_keep_log_file_num(2);
     rocks.set_max_log_file_size(4 << 20);
     rocks.set_stats_dump_period_sec(0);

@@ -17,7 +17,7 @@ use crate::storage::error::StorageError;
 pub struct FirstRevision {
     /// The earliest revision that can be read with AS_OF; 0 before the first compaction.
     pub revision: u64,
-    /// The earliest such instant: the time of that revision, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The earliest time that can be read, which is the time of that revision, in milliseconds since 1970-01-01T00:00:00Z.
     pub at_ms: u64,
 }
 
@@ -36,9 +36,9 @@ pub(super) struct Position {
     pub first: FirstRevision,
     /// SHA-256 chain over every applied entry and every row that it wrote; 32 zeros before the first entry.
     pub chain_hash: [u8; 32],
-    /// The last point at which nodes compare the chain hash.
+    /// The latest comparison point (see `chain`): a log index and the chain hash after it.
     pub point: Option<(u64, [u8; 32])>,
-    /// The version of dancu that raised the level of the cluster; empty when unknown.
+    /// The dancu release that raised the cluster version; empty if unknown.
     pub raised_by: Arc<str>,
 }
 
@@ -48,8 +48,9 @@ impl Position {
         Applied { next_person_uid: 1, next_node_id: 1, chain_hash: vec![0; 32].into(), ..Applied::default() }
     }
 
-    /// The whole position in the meta table, if there is one. `row` returns the table's row with a key.
-    pub fn look<V: Deref<Target = [u8]>>(
+    /// Reads the position, including the membership, from the meta table; `None` if there is none. `row` looks up a key in that
+    /// table.
+    pub fn read<V: Deref<Target = [u8]>>(
         row: impl Fn(&[u8]) -> Result<Option<V>, StorageError>,
     ) -> Result<Option<Applied>, StorageError> {
         let Some(applied) = row(APPLIED_KEY)? else { return Ok(None) };
@@ -60,7 +61,7 @@ impl Position {
         Ok(Some(Applied { membership, ..applied }))
     }
 
-    /// From the position in the meta table, and the policies in the policy table.
+    /// Builds the position from the content of the meta table and the policy table.
     pub fn new(applied: Option<Applied>, policies: Policies) -> Result<Self, StorageError> {
         let applied = applied.unwrap_or_else(Self::start);
         let chain_hash = applied.chain_hash.as_ref().try_into();
@@ -104,7 +105,7 @@ impl Position {
         }
     }
 
-    /// The counters for an entry of changes.
+    /// The counters in the form that a log entry carries.
     pub fn to_counters(&self) -> store::Counters {
         let Counters { revision, next_person_uid, next_node_id, time_ms, persons, level } = self.counters;
         store::Counters {
@@ -120,7 +121,7 @@ impl Position {
         }
     }
 
-    /// The hash of the state, with the counters: a leader with a wrong one would give out a number twice.
+    /// The hash of the state. It covers the counters too, because a leader with a wrong counter would assign a number twice.
     pub fn hash(&self) -> StateHash {
         let Counters { revision, next_person_uid, next_node_id, time_ms, persons, level } = self.counters;
         let FirstRevision { revision: first, at_ms } = self.first;
@@ -137,32 +138,32 @@ impl Position {
         facts(self) == facts(other)
     }
 
-    /// Sets the counters from an entry of changes. The error names a counter that would decrease.
-    pub fn take(&mut self, said: &store::Counters) -> Result<(), &'static str> {
+    /// Sets the counters to those of a log entry. Fails, naming the counter, if one of them would decrease.
+    pub fn set_counters(&mut self, new: &store::Counters) -> Result<(), &'static str> {
         let now = self.to_counters();
-        for (is_back, why) in [
-            (said.revision < now.revision, "the revision would go back"),
-            (said.next_person_uid < now.next_person_uid, "a person's uid would be reused"),
-            (said.next_node_id < now.next_node_id, "a node's id would be reused"),
-            (said.time_ms < now.time_ms, "the time would go back"),
-            (said.level < now.level, "the level would fall"),
-            (said.first_revision < now.first_revision, "the history would begin earlier"),
+        for (decreases, why) in [
+            (new.revision < now.revision, "the revision would go back"),
+            (new.next_person_uid < now.next_person_uid, "a person's uid would be reused"),
+            (new.next_node_id < now.next_node_id, "a node's id would be reused"),
+            (new.time_ms < now.time_ms, "the time would go back"),
+            (new.level < now.level, "the level would fall"),
+            (new.first_revision < now.first_revision, "the history would begin earlier"),
         ] {
-            if is_back {
+            if decreases {
                 return Err(why);
             }
         }
-        let store::Counters { revision, next_person_uid, next_node_id, time_ms, persons, level, .. } = *said;
+        let store::Counters { revision, next_person_uid, next_node_id, time_ms, persons, level, .. } = *new;
         self.counters = Counters { revision, next_person_uid, next_node_id, time_ms, persons, level };
-        self.first = FirstRevision { revision: said.first_revision, at_ms: said.first_revision_at_ms };
-        if *said.raised_by != *self.raised_by {
-            self.raised_by = said.raised_by.as_str().into();
+        self.first = FirstRevision { revision: new.first_revision, at_ms: new.first_revision_at_ms };
+        if *new.raised_by != *self.raised_by {
+            self.raised_by = new.raised_by.as_str().into();
         }
         Ok(())
     }
 
-    /// Raises the level, unless it is already as high.
-    pub fn rise(&mut self, level: u32, raised_by: &str) {
+    /// Raises the cluster version to `level`, unless it is already that high.
+    pub fn raise_level(&mut self, level: u32, raised_by: &str) {
         if level > self.counters.level {
             self.counters.level = level;
             self.raised_by = raised_by.into();

@@ -1,4 +1,4 @@
-//! Decoding of chosen fields only. A verification of name, birth date and gender needs three fields of more than thirty, and
+//! Decodes only selected fields of a record. Verifying name, birth date and gender needs three of more than thirty fields, and
 //! decoding the others takes longer than finding the row.
 
 use bytes::{Buf, BufMut};
@@ -12,11 +12,11 @@ use super::tables::Row as _;
 use crate::storage::codec;
 use crate::storage::error::StorageError;
 
-/// Number of `PersonRow.person`.
+/// The field number of `PersonRow.person`.
 const PERSON: u32 = 1;
-/// Number of `PersonRow.written_at_ms`.
+/// The field number of `PersonRow.written_at_ms`.
 const WRITTEN_AT_MS: u32 = 2;
-/// Number of `PersonRow.level`.
+/// The field number of `PersonRow.level`.
 const LEVEL: u32 = 4;
 
 /// Decodes a row of the person table with only these fields of its record. `written_by` is decoded only together with all

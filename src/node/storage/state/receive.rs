@@ -1,9 +1,9 @@
-//! Receiving a snapshot from another node, in chunks of files and over any number of connections.
+//! Receives a snapshot from another node, in file chunks and over any number of connections.
 //!
-//! Received data is in `incoming/<id>/`, next to the manifest; the length of each file shows how much is there. After a broken
-//! connection or a restart the transfer resumes. A transfer of another snapshot starts with the files that both have in common
-//! (`reuse`). At the end every file is read back and compared with the manifest, and a file that differs is deleted and
-//! requested again.
+//! The received files are stored in `incoming/<id>/`, next to the manifest. The length of each file shows how much of it has
+//! arrived, so the transfer resumes after a broken connection or a restart. The transfer of a different snapshot reuses the files
+//! that both snapshots have in common (see `reuse`). At the end, every file is read back and checked against the manifest. A file
+//! that does not match is deleted and requested again.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -28,13 +28,13 @@ const FILES_MAX: usize = 1 << 20;
 /// The reason why a transfer cannot continue. Except for `Storage`, these are harmless for both nodes.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
-    /// The manifest breaks a rule.
+    /// The manifest is invalid.
     #[error("the offered snapshot is refused: {0}. Nothing was written")]
     Refused(String),
     /// Another transfer to this node started after this one.
     #[error("a later transfer replaced this one; the received data is kept for it")]
     Superseded,
-    /// A chunk does not continue its file, or exceeds it.
+    /// A chunk does not start at the current end of its file, or extends beyond the file's size.
     #[error(
         "file {file} has {have} of {size} bytes here, but received a chunk of {length} bytes for offset {offset}"
     )]
@@ -69,7 +69,7 @@ pub struct Incoming {
     have: Vec<u64>,
     /// The last file written, with its position in the manifest.
     open: Option<(usize, File)>,
-    /// The pace at which files are received and verified; by default that of optional work.
+    /// Throttles receiving and verifying files. The default is the pace of optional background work.
     pub pace: Pace,
 }
 
@@ -84,8 +84,8 @@ impl StateStore {
         if self.snapshots_folder().join(&manifest.id).exists() {
             return Err(ReceiveError::Refused("this node already has it".to_owned()));
         }
-        // The keys are stored first and permanently, so that no value is ever here without its key. They are removed from the
-        // manifest, which is stored unencrypted.
+        // Store the data keys first and permanently, so that no value is ever on this disk without its key. Remove them from the
+        // manifest, which is stored in plaintext.
         self.0.options.keyring.import(&mem::take(&mut manifest.keys))?;
         let turn = {
             let mut turn = self.0.incoming_turn.lock();
@@ -94,7 +94,7 @@ impl StateStore {
             *turn
         };
         let folder = self.incoming_folder().join(&manifest.id);
-        let have = manifest.files.iter().map(|file| present(&folder.join(&file.name), file.size));
+        let have = manifest.files.iter().map(|file| received_len(&folder.join(&file.name), file.size));
         let have = have.collect::<Result<_, StorageError>>()?;
         Ok(Incoming { store: self.clone(), turn, folder, manifest, have, open: None, pace: Pace::default() })
     }
@@ -115,7 +115,7 @@ impl Incoming {
         self.manifest.files.iter().zip(&self.have).all(|(file, have)| file.size == *have)
     }
 
-    /// Appends a chunk to a file, given by its position in the manifest. Some of the calls sync it.
+    /// Appends a chunk to the file at index `file` of the manifest. Syncs the file every [`SYNC_EVERY`] bytes.
     ///
     /// # Errors
     /// `Misplaced`, `Superseded`, or a disk failure. The received data stays intact.
@@ -146,8 +146,8 @@ impl Incoming {
         Ok(())
     }
 
-    /// Compares every file with the manifest, makes everything durable and returns the snapshot for installation. If it is not
-    /// installed, its files are deleted with the handle.
+    /// Checks every file against the manifest, makes everything durable, and returns the snapshot for installation. If the
+    /// snapshot is not installed, its files are deleted when the handle is dropped.
     ///
     /// # Errors
     /// `Damaged` for files that differ or are incomplete. They are deleted, [`Incoming::have`] shows that, and the transfer may
@@ -183,7 +183,7 @@ impl Incoming {
         let listed = &self.manifest.files[file];
         let opened = open(&path)?;
         opened.sync_all().map_err(StorageError::io("sync", &path))?;
-        // Blocks too: an earlier version may have taken the checksum of a file that was already damaged.
+        // Verify the blocks too: an earlier release may have computed the CRC of a file that was already corrupt.
         match verify::checksum(&path, &mut self.pace) {
             Ok(found) if found == (listed.size, listed.crc32) => return Ok(true),
             Ok(_) => {}
@@ -212,8 +212,8 @@ impl fmt::Debug for Incoming {
     }
 }
 
-/// The length of a file. Deletes a file that is too long.
-fn present(path: &Path, size: u64) -> Result<u64, StorageError> {
+/// The number of bytes of a file that have been received. A file that is longer than `size` is deleted.
+fn received_len(path: &Path, size: u64) -> Result<u64, StorageError> {
     match fs::metadata(path) {
         Ok(file) if file.len() <= size => Ok(file.len()),
         Ok(_) => fs::remove_file(path).map(|()| 0).map_err(StorageError::io("remove", path)),
@@ -227,9 +227,9 @@ fn open(path: &Path) -> Result<File, StorageError> {
     opened.map_err(StorageError::io("open", path))
 }
 
-/// Checks a manifest from another node, which determines file names on this one.
+/// Validates a manifest from another node. This matters because the manifest determines file names on this node.
 pub(super) fn check(manifest: &SnapshotManifest, bytes_max: u64) -> Result<(), String> {
-    if !plain(&manifest.id) {
+    if !is_plain_name(&manifest.id) {
         return Err("its id is not a plain name".to_owned());
     }
     if super::snapshot::index(manifest).is_none() {
@@ -242,7 +242,7 @@ pub(super) fn check(manifest: &SnapshotManifest, bytes_max: u64) -> Result<(), S
         return Err(format!("it comes with {} keys; at most {KEYS_MAX} are allowed", manifest.keys.len()));
     }
     let mut names: Vec<_> = manifest.files.iter().map(|file| file.name.as_str()).collect();
-    if let Some(name) = names.iter().find(|name| !plain(name) || **name == MANIFEST) {
+    if let Some(name) = names.iter().find(|name| !is_plain_name(name) || **name == MANIFEST) {
         return Err(format!("{name:?} is not allowed as the name of a file"));
     }
     names.sort_unstable();
@@ -256,9 +256,9 @@ pub(super) fn check(manifest: &SnapshotManifest, bytes_max: u64) -> Result<(), S
     Ok(())
 }
 
-/// True for a name of letters, digits, `.`, `_` and `-`, at most 200, that does not begin with a dot: it can only name a file
-/// in the folder.
-fn plain(name: &str) -> bool {
+/// True if the name has 1 to 200 letters, digits, `.`, `_` and `-`, and does not begin with a dot. Such a name cannot escape its
+/// directory.
+fn is_plain_name(name: &str) -> bool {
     let character = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'.' | b'_' | b'-');
     (1..=200).contains(&name.len()) && !name.starts_with('.') && name.bytes().all(character)
 }

@@ -1,11 +1,13 @@
-//! Checksums of the records that an entry replaces, so that a wrong row at the leader does not spread.
+//! Checksums of the records that a log entry replaces. They keep a corrupt row on the leader from spreading.
 //!
-//! The leader builds a new version from its own row. If that row is wrong, the states of leader and followers part at this entry, and
-//! all later entries in flight have no effect on the followers. So the entry lists what it replaces, and a voter compares the list before
-//! it acknowledges the entry. That takes a lookup, which `apply` needs anyway, and no round trip.
+//! The leader builds a new version of a record from its own copy. If that copy is wrong, the states of the leader and the
+//! followers diverge at this entry, and all later entries in flight have no effect on the followers. The entry therefore lists
+//! the records that it replaces, and a voter checks the list before it acknowledges the entry. The check costs a lookup, which
+//! `apply` needs anyway, and no round trip.
 //!
-//! A record that an entry in flight wrote is not listed: it comes from the log, and a follower may not have applied it yet. All listed
-//! records are therefore the same in every state from the leader's applied entry up to the entry before this one.
+//! A record that was written by an entry still in flight is not listed: it comes from the log, and a follower may not have
+//! applied it yet. All listed records are therefore identical in every state from the leader's last applied entry up to the entry
+//! before this one.
 
 use std::collections::BTreeSet;
 
@@ -47,7 +49,7 @@ pub(super) fn list(
     Ok((replaced, written))
 }
 
-/// The checksum of a record as it is stored. Encoding it again could give other bytes, if another version wrote it.
+/// The checksum of a record's stored bytes. Encoding the record again could yield different bytes if another release wrote it.
 pub(super) fn checksum(generation: &Generation, uid: u64) -> Result<Option<u32>, StorageError> {
     Ok(generation.value(Table::Person, &id_key(uid))?.map(|value| crc32fast::hash(&value)))
 }
@@ -61,7 +63,7 @@ pub fn replaced_by(entry: &LogEntry) -> Vec<ReplacedRecord> {
 }
 
 impl StateStore {
-    /// True if the present state has all these records.
+    /// True if the current state has all these records.
     ///
     /// # Errors
     /// Disk failures.

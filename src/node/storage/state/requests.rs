@@ -1,9 +1,10 @@
-//! The request table: each (agency, request id) is applied at most once, and a retry gets the first reply.
+//! The request table, which deduplicates writes: each (agency, request id) is applied at most once, and a retry gets the first
+//! reply.
 //!
-//! Expired rows are deleted at the beginning of each batch, the earliest first and at most [`EXPIRE_MAX`] of them, so that no
-//! single entry pays for a long backlog. An expired row that still exists counts as absent. The result depends only on the log,
-//! not on how entries are grouped into calls: rows written earlier in the same call are treated as if they were on disk. The
-//! same holds for a leader's entries in flight, each with its own [`RequestLayer`].
+//! Each batch begins by deleting expired rows, earliest first. It deletes at most [`EXPIRE_MAX`] of them, so that no single entry
+//! pays for a long backlog. An expired row that still exists counts as absent. The result depends only on the log, and not on how
+//! entries are grouped into calls, because rows written earlier in the same call are treated as if they were on disk. The same
+//! holds for a leader's entries in flight, each of which has its own [`RequestLayer`].
 
 use std::collections::BTreeMap;
 
@@ -24,7 +25,7 @@ pub(super) struct Requests<'a> {
     /// Changes of earlier entries that may not be on disk yet, oldest first.
     below: Vec<&'a RequestLayer>,
     top: RequestLayer,
-    /// No row expires before this time. Saves the search for most entries; any earlier time is correct too.
+    /// No row expires before this time, which lets most entries skip the search. Any earlier time would also be correct.
     earliest: u64,
 }
 
@@ -55,7 +56,7 @@ impl<'a> Requests<'a> {
     }
 
     /// Sets a time, determined by the leader, before which no row expires.
-    pub fn go_on_from(&mut self, earliest: u64) {
+    pub fn set_earliest(&mut self, earliest: u64) {
         self.earliest = earliest;
     }
 
@@ -73,9 +74,9 @@ impl<'a> Requests<'a> {
     }
 
     /// Stores a reply, replacing an expired row.
-    pub fn put(&mut self, rows: &mut Rows, key: Vec<u8>, row: RequestRow, past: Option<&RequestRow>) {
-        if let Some(past) = past {
-            self.set_expiry(rows, expiry_key(past.expires_at_ms, &key), false);
+    pub fn put(&mut self, rows: &mut Rows, key: Vec<u8>, row: RequestRow, expired: Option<&RequestRow>) {
+        if let Some(expired) = expired {
+            self.set_expiry(rows, expiry_key(expired.expires_at_ms, &key), false);
         }
         self.set_expiry(rows, expiry_key(row.expires_at_ms, &key), true);
         self.earliest = self.earliest.min(row.expires_at_ms);
@@ -103,7 +104,7 @@ impl<'a> Requests<'a> {
         Ok(())
     }
 
-    /// The first keys of the expiry table, with the layers applied: those before `now_ms`, and the next one.
+    /// The first keys of the expiry table with the layers applied: those that expire before `now_ms`, plus one more.
     fn first(&self, now_ms: u64, limit: usize) -> Result<Vec<Vec<u8>>, StorageError> {
         let (from, now) = (self.earliest.to_be_bytes(), now_ms.to_be_bytes());
         let mut keys = Vec::new();
@@ -139,12 +140,12 @@ impl<'a> Requests<'a> {
         self.layers().find_map(|layer| layer.expiries.get(key)).copied()
     }
 
-    fn set_expiry(&mut self, rows: &mut Rows, key: Vec<u8>, there: bool) {
-        if there {
+    fn set_expiry(&mut self, rows: &mut Rows, key: Vec<u8>, exists: bool) {
+        if exists {
             rows.put_value(Table::RequestExpiry, &key, &[]);
         } else {
             rows.delete(Table::RequestExpiry, &key);
         }
-        self.top.expiries.insert(key, there);
+        self.top.expiries.insert(key, exists);
     }
 }

@@ -1,16 +1,17 @@
-//! Resolves a key to a person at a view.
+//! Resolves a key to the person who held it at a view's revision.
 //!
 //! ```text
-//! personal id   alias row: C, before it B, before it A      the one of them that had it at the view
-//! CMND number   alias rows of all past and present holders  the holders at the view; several are ambiguous
-//! credential    the same                                    the holder at the view
-//! uid           the record                                  the record into which it was merged by then
+//! key           what is stored                               resolves to
+//! personal id   one alias row: holder C, earlier B and A     whichever of them held it at the view
+//! CMND number   an alias row per past or present holder      the holders at the view; several are ambiguous
+//! credential    the same                                     the holder at the view
+//! uid           the record                                   the record itself, or the one it had been merged into by then
 //! ```
 //!
-//! Numbers move between records only by merges, and back when a merge is annulled. A merged record stays unchanged until then.
-//! Two things record permanently which record a key named before: the row left behind when a merged record gave up its number
-//! (`HolderRow.handed_on`), and the list of earlier uids of a personal id. Compaction keeps both, so the answer does not
-//! change.
+//! A number moves to another record only in a merge, and moves back only if the merge is annulled. Until then, the merged record
+//! stays unchanged. Two things permanently record which record a key used to identify: the alias row that a merged record leaves
+//! behind (`HolderRow.handed_on`), and the list of earlier uids of a personal id. History compaction keeps both, so it does not
+//! change the result.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -31,7 +32,7 @@ pub enum Resolved {
     Found {
         /// The record at the view's revision.
         row: Box<PersonRow>,
-        /// Whether the key was a cancelled number, or named a merged record.
+        /// Whether the key was a canceled number, or named a merged record.
         resolution: KeyResolution,
     },
     /// No person.
@@ -47,13 +48,13 @@ impl Resolved {
 }
 
 impl StateView {
-    /// Finds the person with a key. An absent key has no person.
+    /// Finds the person that a key identifies. An unset key identifies nobody.
     ///
     /// # Errors
     /// See [`ReadError`].
     pub fn resolve(&self, key: &PersonKey) -> Result<Resolved, ReadError> {
         match &key.key {
-            // The uid takes the place of a token before: see `domain::policy`.
+            // The caller has already replaced a token with its uid. See `domain::policy`.
             None | Some(Key::Token(_)) => Ok(Resolved::NotFound),
             Some(Key::PersonUid(uid)) => self.resolve_uid(*uid),
             Some(Key::PersonalId(number)) => self.resolve_personal_id(number),
@@ -71,7 +72,7 @@ impl StateView {
         Ok(Resolved::found(row, KeyResolution { merged_from, ..KeyResolution::default() }))
     }
 
-    /// The record that represents another one at this view: itself, or the one that it was merged into.
+    /// Follows merges as of this view: returns the record itself, or the record that it was ultimately merged into.
     fn survivor(&self, mut row: PersonRow) -> Result<PersonRow, ReadError> {
         let lost = || {
             StorageError::corrupt(Table::Person.row(), "it is missing although a record was merged into it")
@@ -86,7 +87,7 @@ impl StateView {
     fn resolve_personal_id(&self, number: &str) -> Result<Resolved, ReadError> {
         let alias: Option<PersonalIdRow> = self.generation.row(&personal_id_key(number))?;
         let Some(alias) = alias else { return Ok(Resolved::NotFound) };
-        // From the last one back, because some merges may be later than this view.
+        // Search from the newest holder to the oldest, because some merges may have happened after this view.
         let earlier = alias.earlier_uids.iter().rev().copied();
         for uid in iter::once(alias.person_uid).chain(earlier) {
             let Some(row) = self.person(uid)? else { continue };
@@ -111,7 +112,7 @@ impl StateView {
         })
     }
 
-    /// The records merged into a person's record, as far as a number connects them.
+    /// The uids of the records that were merged into this person's record, as far as a transferred number links them.
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -123,10 +124,12 @@ impl StateView {
             earlier.extend(alias.into_iter().flat_map(|alias| alias.earlier_uids));
         }
         let old_ids = person.old_id_numbers.iter().cloned().map(Alias::OldId);
-        let papers = person.credentials.iter();
-        let papers =
-            papers.map(|paper| Alias::Credential { kind: paper.r#type, number: paper.number.clone() });
-        for alias in old_ids.chain(papers) {
+        let credentials = person.credentials.iter();
+        let credentials = credentials.map(|credential| Alias::Credential {
+            kind: credential.r#type,
+            number: credential.number.clone(),
+        });
+        for alias in old_ids.chain(credentials) {
             for held in Tables::new(&self.generation).all_holders(&alias) {
                 let (uid, row) = held?;
                 earlier.extend(Some(uid).filter(|_| row.handed_on));
@@ -143,8 +146,8 @@ impl StateView {
         Ok(merged)
     }
 
-    /// The record that handed an alias on to `holder` by a merge before this view, the first if there were several; 0 when
-    /// there was none.
+    /// The uid of the record from which a merge transferred the alias to `holder`, as of this view. Returns the earliest if there
+    /// are several, and 0 if there is none.
     fn handed_on(&self, alias: &Alias, holder: u64) -> Result<u64, ReadError> {
         let mut merged_into_it = Vec::new();
         for held in Tables::new(&self.generation).all_holders(alias) {

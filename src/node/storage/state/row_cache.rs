@@ -1,14 +1,14 @@
-//! Cache of recently read rows: records, and the rows of personal ids. The same people are often read several times in a row,
-//! and a read from RocksDB takes many times as long as one from this cache.
+//! A cache of recently read rows: records and personal id rows. The same people are often read several times in quick succession,
+//! and a read from RocksDB takes many times as long as a read from this cache.
 //!
 //! ```text
 //! reader   not cached -> slot reserved -> read from RocksDB -> cached, if the slot is still reserved
 //! writer   written to RocksDB -> replaced here, or the reservation cancelled -> the new position is published
 //! ```
 //!
-//! So a reader that sees a position never gets an older row: a row read from RocksDB before a write is not cached after it. A
-//! cached row may be newer than a view, as in RocksDB. Rows are cached encoded and unencrypted, evicted by frequency (S3-FIFO),
-//! and dropped with their generation.
+//! This protocol ensures that a row read from RocksDB before a write is never cached after that write. A reader that sees a
+//! position therefore never gets a row older than that position. As in RocksDB, a cached row may be newer than a view. Rows are
+//! cached encoded but decrypted, are evicted by frequency (S3-FIFO), and are dropped with their generation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,15 +18,15 @@ use quick_cache::{DefaultHashBuilder, Weighter};
 
 use super::tables::Table;
 
-/// A table, the length of a key, and the key: 14 bytes at most.
+/// The table number, the key length, and the key itself, which has at most 14 bytes.
 type CacheKey = [u8; 16];
 
 /// Approximate memory of a row besides its value.
 const OVERHEAD: usize = 100;
-/// Approximate memory of a row in total: a record and its personal id are two rows.
-const ROW: usize = 400;
+/// The approximate average memory of a row. A person takes two rows: the record and the personal id.
+const AVERAGE_ROW_BYTES: usize = 400;
 
-/// See the module documentation.
+/// The cache, bounded by the total size of its rows.
 pub(super) struct RowCache(Cache<CacheKey, Arc<[u8]>, Bytes>);
 
 #[derive(Clone)]
@@ -39,10 +39,10 @@ impl Weighter<CacheKey, Arc<[u8]>> for Bytes {
 }
 
 /// A row that is not cached, and may be added after reading it.
-pub(super) struct Missing<'a>(Option<Held<'a>>);
+pub(super) struct Missing<'a>(Option<Reservation<'a>>);
 
 /// A reserved slot for a row that is being read.
-type Held<'a> = PlaceholderGuard<
+type Reservation<'a> = PlaceholderGuard<
     'a,
     CacheKey,
     Arc<[u8]>,
@@ -53,9 +53,9 @@ type Held<'a> = PlaceholderGuard<
 
 impl Missing<'_> {
     /// Caches the value, unless the row was written meanwhile.
-    pub fn keep(self, value: &[u8]) {
+    pub fn fill(self, value: &[u8]) {
         if let Some(place) = self.0 {
-            // Fails when the reservation was cancelled.
+            // Fails when the reservation was canceled.
             let _ = place.insert(value.into());
         }
     }
@@ -64,7 +64,7 @@ impl Missing<'_> {
 impl RowCache {
     /// A cache of about this size in bytes.
     pub fn new(bytes: usize) -> Self {
-        Self(Cache::with_weighter(bytes / ROW, bytes as u64, Bytes))
+        Self(Cache::with_weighter(bytes / AVERAGE_ROW_BYTES, bytes as u64, Bytes))
     }
 
     /// The value of a row, or a reservation for it.
@@ -72,7 +72,7 @@ impl RowCache {
         let Some(place) = cache_key(table, key) else { return Err(Missing(None)) };
         match self.0.get_value_or_guard(&place, Some(Duration::ZERO)) {
             GuardResult::Value(value) => Ok(value),
-            GuardResult::Guard(held) => Err(Missing(Some(held))),
+            GuardResult::Guard(reservation) => Err(Missing(Some(reservation))),
             // Another reader is reading the row.
             GuardResult::Timeout => Err(Missing(None)),
         }
@@ -95,10 +95,10 @@ impl RowCache {
 
 /// The key of a row in the cache, if its table is cached.
 fn cache_key(table: Table, key: &[u8]) -> Option<CacheKey> {
-    let kept = table == Table::Person || (table == Table::Alias && key.first() == Some(&b'p'));
+    let is_cached = table == Table::Person || (table == Table::Alias && key.first() == Some(&b'p'));
     let mut place = [0; 16];
     place[..2].copy_from_slice(&[table as u8, u8::try_from(key.len()).ok()?]);
-    place[2..].get_mut(..key.len()).filter(|_| kept)?.copy_from_slice(key);
+    place[2..].get_mut(..key.len()).filter(|_| is_cached)?.copy_from_slice(key);
     Some(place)
 }
 
@@ -110,7 +110,7 @@ mod tests {
 
     fn read(row_cache: &RowCache, value: &[u8]) -> Option<Arc<[u8]>> {
         let (table, key) = ROW_OF_7;
-        row_cache.get(table, key).map_err(|missing| missing.keep(value)).ok()
+        row_cache.get(table, key).map_err(|missing| missing.fill(value)).ok()
     }
 
     #[test]
@@ -134,7 +134,7 @@ mod tests {
             row_cache.update(table, key, value);
             // The next reader may finish before the first one.
             assert_eq!(read(&row_cache, b"new"), None);
-            reading.keep(b"old");
+            reading.fill(b"old");
             assert_eq!(read(&row_cache, b"never").as_deref(), Some(&b"new"[..]));
         }
     }
@@ -144,7 +144,7 @@ mod tests {
         let (row_cache, (table, key)) = (RowCache::new(1 << 20), ROW_OF_7);
         let Err(reading) = row_cache.get(table, key) else { panic!("nothing was kept yet") };
         assert_eq!(read(&row_cache, b"one"), None);
-        reading.keep(b"one");
+        reading.fill(b"one");
         assert_eq!(read(&row_cache, b"never").as_deref(), Some(&b"one"[..]));
     }
 
@@ -157,7 +157,7 @@ mod tests {
             (Table::Alias, b"p0123456789012345"),
         ] {
             for _again in 0..2 {
-                row_cache.get(table, key).map_err(|missing| missing.keep(b"x")).expect_err("it is not kept");
+                row_cache.get(table, key).map_err(|missing| missing.fill(b"x")).expect_err("it is not kept");
             }
             row_cache.update(table, key, Some(b"y"));
         }
@@ -168,7 +168,7 @@ mod tests {
         let row_cache = RowCache::new(1 << 20);
         for uid in 0_u64..10_000 {
             let key = uid.to_be_bytes();
-            let _ = row_cache.get(Table::Person, &key).map_err(|missing| missing.keep(&[1; 600]));
+            let _ = row_cache.get(Table::Person, &key).map_err(|missing| missing.fill(&[1; 600]));
         }
         assert!((500_000..=1 << 20).contains(&row_cache.0.weight()), "{} bytes", row_cache.0.weight());
     }

@@ -5,12 +5,12 @@
 //! row              = table u8 | 1 put, 0 delete | key length u32 | key | value length u32 | value
 //! ```
 //!
-//! in the order in which the entry writes them; numbers are big endian. The hash covers unencrypted values, which are encrypted
-//! for the disk afterwards, so that nodes with different keys have the same hash. It leaves out the position's rows, one of
-//! which has the hash itself.
+//! Rows are hashed in the order in which the entry writes them, and numbers are big-endian. The hash covers plaintext values,
+//! which are encrypted for the disk only afterwards, so nodes with different keys compute the same hash. The rows that store the
+//! position are left out, because one of them contains the hash itself.
 //!
-//! RocksDB gets the rows of a call sorted by key, and only the last of several rows with the same key. The resulting tables are
-//! the same, and RocksDB finds the position of each key in its memtable faster.
+//! RocksDB receives the rows of a call sorted by key, and only the last of several rows with the same key. The resulting tables
+//! are the same, but inserting into the memtable is faster.
 
 use bytes::Bytes;
 use dancu_proto::store::row_change::Change;
@@ -32,13 +32,13 @@ pub(super) struct Rows {
     hash: Sha256,
 }
 
-/// A row to write: the positions of its key and, unless it is deleted, of its value.
+/// A row to write, as offsets into the shared buffer: those of its key and, unless the row is deleted, of its value.
 struct Pending {
     table: Table,
     begin: usize,
     key_end: usize,
     value_end: Option<usize>,
-    /// True if the value is a copy of the present record of the person whose uid begins the key.
+    /// True if the value is a copy of the current record of the person whose uid begins the key.
     is_current: bool,
 }
 
@@ -76,13 +76,13 @@ impl Rows {
     /// Writes an encoded row.
     pub fn put_value(&mut self, table: Table, key: &[u8], value: &[u8]) {
         self.chain(table, 1, key, value);
-        let (begin, key_end) = self.keep(key);
+        let (begin, key_end) = self.push_key(key);
         self.bytes.extend_from_slice(value);
         let value_end = Some(self.bytes.len());
         self.rows.push(Pending { table, begin, key_end, value_end, is_current: false });
     }
 
-    /// Copies a person's present record into the history. Call it before the record is replaced.
+    /// Copies a person's current record into the history. Call it before the record is replaced.
     pub fn put_current(&mut self, key: &[u8], value: &[u8]) {
         self.put_value(Table::History, key, value);
         self.rows.last_mut().expect("it was just put").is_current = true;
@@ -91,7 +91,7 @@ impl Rows {
     /// Deletes a row.
     pub fn delete(&mut self, table: Table, key: &[u8]) {
         self.chain(table, 0, key, &[]);
-        let (begin, key_end) = self.keep(key);
+        let (begin, key_end) = self.push_key(key);
         self.rows.push(Pending { table, begin, key_end, value_end: None, is_current: false });
     }
 
@@ -115,7 +115,7 @@ impl Rows {
         self.rows.into_iter().map(change).collect()
     }
 
-    fn keep(&mut self, key: &[u8]) -> (usize, usize) {
+    fn push_key(&mut self, key: &[u8]) -> (usize, usize) {
         let begin = self.bytes.len();
         self.bytes.extend_from_slice(key);
         (begin, self.bytes.len())
@@ -130,7 +130,7 @@ impl Rows {
         }
     }
 
-    /// The complete write, with the position that it leads to.
+    /// Builds the write batch from the rows and the position that they lead to.
     pub fn finish(self, generation: &Generation, before: &Position, after: &Position) -> Written {
         let Self { mut rows, bytes, .. } = self;
         // By table number; index 0 is unused.
@@ -171,7 +171,7 @@ impl Rows {
     }
 }
 
-/// An atomic write, with its unencrypted rows.
+/// An atomic write batch, along with its rows in plaintext.
 pub(super) struct Written {
     /// The batch for RocksDB.
     pub batch: WriteBatch,
@@ -180,7 +180,8 @@ pub(super) struct Written {
 }
 
 impl Written {
-    /// Tables, keys and values, `None` for a deleted row. Of several rows with the same key the last one counts.
+    /// The table, key and value of each row. The value is `None` for a deleted row. If a key occurs several times, the last one
+    /// wins.
     pub fn rows(&self) -> impl Iterator<Item = (Table, &[u8], Option<&[u8]>)> {
         self.rows.iter().map(|row| {
             (row.table, row.key(&self.bytes), row.value_end.map(|end| &self.bytes[row.key_end..end]))

@@ -1,16 +1,17 @@
-//! Snapshots of this node's own state: a checkpoint of RocksDB with a manifest of its files, made durable.
+//! Creates snapshots of this node's state. A snapshot is a durable RocksDB checkpoint with a manifest of its files.
 //!
 //! ```text
-//! freeze   excludes apply       hard links, no copy      snapshots/.tmp-<id>/
-//! finish   runs beside apply    checksums, manifest,     snapshots/<id>/  MANIFEST.dancu, CURRENT, *.sst, ..
+//! step     relation to apply    work                     result
+//! freeze   blocks it            hard links, no copy      snapshots/.tmp-<id>/
+//! finish   runs concurrently    checksums, manifest,     snapshots/<id>/  MANIFEST.dancu, CURRENT, *.sst, ..
 //!                               sync, rename
 //! ```
 //!
-//! A table file is verified block by block when it first enters a snapshot (`storage::verify`). Its CRC-32 is taken in the same pass,
-//! and protects it from then on: in later snapshots, in transfers and in backups.
+//! A table file is verified block by block when it first enters a snapshot (see `storage::verify`). The same pass computes its
+//! CRC-32, which protects the file from then on in later snapshots, in transfers and in backups.
 //!
-//! A folder with its final name is complete. A [`Snapshot`] keeps its files while a clone exists: if it is replaced while
-//! another node copies it, the files are deleted after the copy.
+//! A directory that has its final name is complete. A [`Snapshot`] keeps its files as long as a clone of it exists. If it is
+//! replaced while another node is copying it, the files are deleted after the copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
@@ -32,23 +33,23 @@ use crate::storage::verify;
 pub(super) use crate::storage::verify::is_table;
 use crate::testing::failpoint::{Failpoint, reached};
 
-/// The file that lists the others.
+/// The name of the manifest, which lists the other files.
 pub(super) const MANIFEST: &str = "MANIFEST.dancu";
 
 /// A complete snapshot on this node's disk. Cheap to clone; its files are kept while a clone exists.
 #[derive(Clone)]
-pub struct Snapshot(Arc<Held>);
+pub struct Snapshot(Arc<Inner>);
 
-struct Held {
+struct Inner {
     manifest: SnapshotManifest,
     folder: PathBuf,
-    /// Has the keys to decrypt values in its files.
+    /// The keys that decrypt the values in the files.
     keyring: Arc<Keyring>,
-    /// False if the files are deleted with the last handle.
+    /// If false, the files are deleted when the last handle is dropped.
     keep: AtomicBool,
 }
 
-impl Drop for Held {
+impl Drop for Inner {
     fn drop(&mut self) {
         if !self.keep.load(Ordering::Acquire)
             && let Err(error) = files::remove_folder(&self.folder)
@@ -61,10 +62,10 @@ impl Drop for Held {
 impl Snapshot {
     /// A snapshot whose files are deleted with the last handle, unless the store keeps it as the newest one.
     pub(super) fn new(manifest: SnapshotManifest, folder: PathBuf, keyring: Arc<Keyring>) -> Self {
-        Self(Arc::new(Held { manifest, folder, keyring, keep: AtomicBool::new(false) }))
+        Self(Arc::new(Inner { manifest, folder, keyring, keep: AtomicBool::new(false) }))
     }
 
-    /// The snapshot in a folder with a final name.
+    /// Opens the snapshot in a directory that has its final name.
     ///
     /// # Errors
     /// `Corrupt` when files are missing, truncated or damaged, as far as that is visible without reading them completely.
@@ -97,7 +98,7 @@ impl Snapshot {
         &self.0.manifest
     }
 
-    /// The folder of its files.
+    /// The directory of its files.
     pub fn folder(&self) -> &Path {
         &self.0.folder
     }
@@ -107,7 +108,7 @@ impl Snapshot {
         index(&self.0.manifest)
     }
 
-    /// Disk space used only by this snapshot; the state or another snapshot shares the other files.
+    /// The disk space that only this snapshot uses. Its other files are shared with the state or with another snapshot.
     pub fn unshared_bytes(&self) -> u64 {
         let alone = |file: &&SnapshotFile| {
             fs::metadata(self.0.folder.join(&file.name)).is_ok_and(|there| there.nlink() == 1)
@@ -121,7 +122,7 @@ impl Snapshot {
 
     /// Checksums of the table files by inode. RocksDB never changes such a file, so the next snapshot need not read the files
     /// that both share.
-    fn known(&self) -> BTreeMap<(u64, u64), SnapshotFile> {
+    fn checksums_by_inode(&self) -> BTreeMap<(u64, u64), SnapshotFile> {
         let tables = self.0.manifest.files.iter().filter(|file| is_table(&file.name));
         tables.filter_map(|file| Some((inode(&self.0.folder.join(&file.name)).ok()?, file.clone()))).collect()
     }
@@ -133,7 +134,7 @@ impl fmt::Debug for Snapshot {
     }
 }
 
-/// A checkpoint without a manifest that is not durable yet. Deleted if it is dropped unfinished.
+/// A checkpoint that has no manifest and is not durable yet. It is deleted if it is dropped unfinished.
 pub struct Frozen {
     store: StateStore,
     id: String,
@@ -142,7 +143,7 @@ pub struct Frozen {
 }
 
 impl StateStore {
-    /// Starts a snapshot of the present state. Waits for `apply` and blocks it while RocksDB flushes; [`Frozen::finish`] does
+    /// Starts a snapshot of the current state. Waits for `apply` and blocks it while RocksDB flushes; [`Frozen::finish`] does
     /// the rest of the work.
     ///
     /// # Errors
@@ -189,7 +190,8 @@ impl Frozen {
     /// # Errors
     /// `Corrupt` for a damaged file, and disk failures; nothing is left behind.
     pub fn finish(self) -> Result<Snapshot, StorageError> {
-        let known = self.store.snapshot().map(|snapshot| snapshot.known()).unwrap_or_default();
+        let checksums_by_inode =
+            self.store.snapshot().map(|snapshot| snapshot.checksums_by_inode()).unwrap_or_default();
         let names = files::names(&self.folder)?;
         let size =
             names.iter().filter_map(|name| Some(fs::metadata(self.folder.join(name)).ok()?.len())).sum();
@@ -197,7 +199,7 @@ impl Frozen {
         for name in names {
             self.store.0.observer.snapshot_progress(Some((done, size)));
             let path = self.folder.join(&name);
-            let of_table = || known.get(&inode(&path).ok()?).cloned();
+            let of_table = || checksums_by_inode.get(&inode(&path).ok()?).cloned();
             let file = match is_table(&name).then(of_table).flatten() {
                 Some(file) => SnapshotFile { name, ..file },
                 None => {
@@ -211,7 +213,7 @@ impl Frozen {
             listed.push(file);
         }
         // RocksDB verifies its own manifest when it opens a database.
-        generation::look_at(&self.folder)?;
+        generation::read_applied(&self.folder)?;
         reached(Failpoint::SnapshotListed);
         let applied = Some(self.position.to_applied());
         let manifest = SnapshotManifest { id: self.id.clone(), applied, files: listed, keys: Vec::new() };
@@ -220,7 +222,7 @@ impl Frozen {
         files::rename(&self.folder, &folder)?;
         reached(Failpoint::SnapshotNamed);
         let snapshot = Snapshot::new(manifest, folder, self.store.0.options.keyring.clone());
-        self.store.publish(&snapshot);
+        self.store.publish_snapshot(&snapshot);
         Ok(snapshot)
     }
 }
@@ -228,7 +230,7 @@ impl Frozen {
 impl Drop for Frozen {
     fn drop(&mut self) {
         self.store.0.observer.snapshot_progress(None);
-        // The folder no longer exists if the snapshot was finished. RocksDB may have left its own temporary folder.
+        // The directory no longer exists if the snapshot was finished. RocksDB may have left its own temporary directory.
         for folder in [self.folder.clone(), self.folder.with_extension("tmp")] {
             if folder.exists()
                 && let Err(error) = fs::remove_dir_all(&folder).map_err(StorageError::io("remove", &folder))
@@ -252,12 +254,12 @@ pub(super) fn index(manifest: &SnapshotManifest) -> Option<u64> {
     Some(manifest.applied.as_ref()?.log_id?.index)
 }
 
-/// Reads the manifest in a folder, if there is one.
+/// Reads the manifest in a directory, if there is one.
 pub(super) fn read_manifest(folder: &Path) -> Result<Option<SnapshotManifest>, StorageError> {
     files::read_message(&folder.join(MANIFEST))
 }
 
-/// Writes the manifest into a folder, durably.
+/// Writes the manifest into a directory, durably.
 pub(super) fn write_manifest(folder: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
     files::write_message(&folder.join(MANIFEST), manifest)
 }

@@ -1,7 +1,7 @@
 //! The tables of the state machine: their names, keys and values.
 //!
 //! A value is a format byte and protobuf (`storage::codec`); the values of some tables are encrypted on disk
-//! (`storage::sealing`). Some tables have empty values and only use the keys. Numbers in keys are big endian, so that RocksDB
+//! (`storage::sealing`). Some tables have empty values and only use the keys. Numbers in keys are big-endian, so that RocksDB
 //! orders them correctly.
 
 use dancu_domain::command::Alias;
@@ -32,13 +32,13 @@ pub(super) enum Table {
     RequestExpiry = 5,
     /// Node id -> the node's name at assignment.
     Node = 6,
-    /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also the checkpoints
-    /// of the nodes' audit logs and their receipt keys, which the digest leaves out because they change without a new revision.
+    /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also holds the nodes'
+    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision.
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
-    /// Agencies, procedures, policies, consents, wrong claims, calls and keys of tokens; see [`policy_key`]. Part of the chain hash, but not of
-    /// the digest, because they change without a new revision.
+    /// Agencies, procedures, policies, consents, failed verification attempts, call counts and token keys; see [`policy_key`].
+    /// The chain hash covers these rows, but the digest does not, because they change without a new revision.
     Policy = 9,
 }
 
@@ -89,12 +89,12 @@ impl Table {
         matches!(self, Self::Person | Self::History | Self::Request | Self::Policy)
     }
 
-    /// The position to which a row's encryption is bound.
+    /// The associated data that binds a row's ciphertext to its table and key.
     pub fn place(self, key: &[u8]) -> AssociatedData {
         AssociatedData::row(self as u8, key)
     }
 
-    /// The description of a row in errors: without its key, which may be a citizen's number.
+    /// Describes a row for error messages. The key is omitted, because it may be a citizen's number.
     pub fn row(self) -> String {
         format!("a row of table {}", self.name())
     }
@@ -111,7 +111,7 @@ pub(super) trait Row: Message + Default {
 
     /// Decodes the output of [`Row::to_value`].
     fn from_value(value: &[u8]) -> Result<Self, StorageError> {
-        // The name of the row is built only for errors, because every read passes here.
+        // Pass the static table name: every read comes through here, so formatting a description would be wasteful.
         codec::decode(Self::TABLE.name(), value)
     }
 }
@@ -146,7 +146,8 @@ pub(super) fn audit_log_key(node_id: u64) -> Vec<u8> {
     [b"audit/", &node_id.to_be_bytes()[..]].concat()
 }
 
-/// Key of a row of the policy table. A person's uid comes last, after a text without zero bytes: all texts are printable.
+/// The key of a row in the policy table. Where a uid follows a string, a zero byte separates them, which is unambiguous because
+/// all strings are printable.
 pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
     match key {
         PolicyKey::Agency(id) => [b"a", id.as_bytes()].concat(),
@@ -162,7 +163,7 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
     }
 }
 
-/// Key prefix of the rows with wrong claims.
+/// The key prefix of the guess budget rows, which count failed verification attempts.
 pub(super) const GUESSES: &[u8] = b"g";
 
 /// Agency and person in the key of such a row; `None` for other keys.
@@ -182,8 +183,9 @@ pub(super) fn consents_of(uid: u64) -> Vec<u8> {
     [CONSENTS_OF, &uid.to_be_bytes()].concat()
 }
 
-/// Key prefixes of the rows kept in memory: agencies, policies, procedures, change feeds, keys of tokens and the recovery.
-pub(super) const KEPT_POLICIES: [&[u8]; 6] = [b"a", b"p", b"r", b"f", b"t", b"l"];
+/// The key prefixes of the rows that are also kept in memory: agencies, policies, procedures, change feeds, token keys and the
+/// recovery row.
+pub(super) const IN_MEMORY_POLICIES: [&[u8]; 6] = [b"a", b"p", b"r", b"f", b"t", b"l"];
 
 /// Key prefix of the rows for receipt keys.
 pub(super) const RECEIPT_KEYS: &[u8] = b"receipt/";
@@ -262,8 +264,8 @@ pub(super) fn holder_key(alias: &Alias, uid: u64) -> Vec<u8> {
     key
 }
 
-/// The part of a key that all holders of an alias share, which the bloom filters use: [`holder_prefix`]. For a personal id the
-/// whole key.
+/// The prefix that the Bloom filters use. It is the part of a key that all holders of an alias share ([`holder_prefix`]), or the
+/// whole key for a personal id.
 pub(super) fn shared_part(key: &[u8]) -> &[u8] {
     match key.first() {
         Some(b'p') => key,

@@ -1,18 +1,18 @@
-//! Reading the state: a view is a revision.
+//! Reads the state through a *view*, which is the state as of one revision.
 //!
-//! The tables keep every version of a record, so a consistent view needs no RocksDB snapshot. It is the number of a revision,
-//! and a read through it returns the newest version up to that revision. Later writes are not visible in it. A read as of an
-//! earlier revision works the same way with a smaller number; an instant is converted to a revision (`instant`).
+//! The tables keep every version of a record, so a consistent view needs no RocksDB snapshot. A view is just a revision number,
+//! and a read through it returns the newest version up to that revision. Later writes are invisible to it. A read of the past
+//! works in the same way with a smaller number, and a point in time is first converted to a revision (see `instant`).
 //!
 //! ```text
 //! person 7 @ 12         history 7 @ 9, 7 @ 4        view 12: person row    view 10: 7 @ 9    view 3: not found
 //! ```
 //!
-//! Numbers are not versioned: an alias row lists everyone who ever had the number, and the person's version at the view's
-//! revision shows whether they had it then.
+//! Alias rows are not versioned. They list everyone who ever had a number, and the person's version at the view's revision shows
+//! whether that person had the number then.
 //!
-//! Compaction may delete versions that an existing view needs. So every read ends by checking the start of the history
-//! (`StateView::kept`), and its result is valid only if the view is not older.
+//! History compaction may delete versions that an existing view needs. Every read therefore ends by checking the start of the
+//! history (`StateView::unless_compacted`), and its result is valid only if the view is not older than that.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -43,12 +43,13 @@ use crate::storage::error::StorageError;
 pub enum AsOf {
     /// After the change that made this revision, and before the next.
     Revision(u64),
-    /// After the last write at or before this instant, in milliseconds since 1970-01-01T00:00:00Z, by the times that leaders
-    /// gave to writes. Writes that this view does not include yet may still get its [`StateView::time_ms`], or a later time.
+    /// After the last write at or before this time, in milliseconds since 1970-01-01T00:00:00Z, according to the timestamps that
+    /// leaders assigned. Writes that this view does not include yet may still get its [`StateView::time_ms`] or a later
+    /// timestamp.
     Instant(u64),
 }
 
-/// The reason why a view cannot be moved.
+/// The reason why a view cannot be moved to the requested position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AsOfError {
     /// The registry, as far as this view includes it, has not reached the revision.
@@ -65,7 +66,7 @@ pub enum AsOfError {
         /// The start of the history.
         first: FirstRevision,
     },
-    /// The revision was made by an earlier cluster, and its change was lost.
+    /// A predecessor of this cluster created the revision, and the change was lost with that cluster.
     #[error(
         "revision {revision} was lost with an earlier cluster: the last one taken over from it is {last}"
     )]
@@ -87,8 +88,8 @@ pub enum ReadError {
     Storage(#[from] StorageError),
 }
 
-/// The state at one revision. Owned, cheap to create and to clone. Writes and compaction continue. It keeps the files of its
-/// generation, so use it only for the duration of a request.
+/// The state at one revision. A view is owned and cheap to create and clone, and it blocks neither writes nor compaction. It
+/// keeps the files of its generation on disk, so hold it only for the duration of a request.
 #[derive(Clone)]
 pub struct StateView {
     pub(super) generation: Arc<Generation>,
@@ -135,7 +136,7 @@ impl StateView {
         Ok(consents)
     }
 
-    /// The wrong claims of an agency about a person.
+    /// The agency's failed verification attempts for a person.
     ///
     /// # Errors
     /// Disk failures.
@@ -148,7 +149,7 @@ impl StateView {
         }))
     }
 
-    /// False if an agency has certainly not used up its allowance of wrong claims about a person. Reads no row.
+    /// False if the agency has certainly not exhausted its guess budget for this person. Reads no row.
     pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
         self.generation.may_have_spent(agency, uid)
     }
@@ -168,17 +169,18 @@ impl StateView {
         self.time_ms
     }
 
-    /// The cluster's [level](dancu_domain::level) at the creation of the view. It determines the codes in all records, also of the past.
+    /// The [cluster version](dancu_domain::level) when the view was created. It determines the codes in all records, including
+    /// past versions.
     pub fn level(&self) -> u32 {
         self.level
     }
 
-    /// The record in a row of any version, converted for this view.
+    /// Decodes a current or historical row, and converts its record to this view's cluster version.
     pub(super) fn decoded(&self, value: &[u8]) -> Result<PersonRow, StorageError> {
-        projection::decode(value, self.fields).map(|row| self.in_force(row))
+        projection::decode(value, self.fields).map(|row| self.converted(row))
     }
 
-    fn in_force(&self, row: PersonRow) -> PersonRow {
+    fn converted(&self, row: PersonRow) -> PersonRow {
         let reworded = editions::reworded(&row, self.level);
         PersonRow { person: reworded.or(row.person), ..row }
     }
@@ -208,7 +210,7 @@ impl StateView {
                 Self { revision: revision.min(self.revision), ..self }
             }
         };
-        moved.history_holds()?;
+        moved.check_not_compacted()?;
         Ok(moved)
     }
 
@@ -227,12 +229,12 @@ impl StateView {
     }
 
     /// Returns the result of a read, unless compaction may have deleted something that this view needs.
-    pub(super) fn kept<T>(&self, found: T) -> Result<T, ReadError> {
-        self.history_holds()?;
+    pub(super) fn unless_compacted<T>(&self, found: T) -> Result<T, ReadError> {
+        self.check_not_compacted()?;
         Ok(found)
     }
 
-    fn history_holds(&self) -> Result<(), AsOfError> {
+    fn check_not_compacted(&self) -> Result<(), AsOfError> {
         let first = self.generation.first();
         if self.revision < first.revision {
             return Err(AsOfError::RevisionCompacted { first });
@@ -257,7 +259,7 @@ impl StateView {
                 holders.push(row);
             }
         }
-        self.kept(holders)
+        self.unless_compacted(holders)
     }
 
     /// A person's version at this view; `None` if there was none. Does not follow merges.
@@ -271,7 +273,7 @@ impl StateView {
             Some(_) => self.earlier(uid, self.revision, 1, usize::MAX)?.0.pop(),
             None => None,
         };
-        self.kept(version.map(|row| self.in_force(row)))
+        self.unless_compacted(version.map(|row| self.converted(row)))
     }
 
     /// The versions of a record, newest first, and whether there are older ones. Returns at most `limit` versions, and stops
@@ -304,11 +306,11 @@ impl StateView {
         versions.extend(earlier);
         let more = cut || versions.len() > limit;
         versions.truncate(limit);
-        self.kept((versions.into_iter().map(|row| self.in_force(row)).collect(), more))
+        self.unless_compacted((versions.into_iter().map(|row| self.converted(row)).collect(), more))
     }
 
-    /// Versions in the history table from revision `newest` on, newest first, and whether some were left out because of
-    /// `max_bytes`.
+    /// Reads versions from the history table, starting at revision `newest` and going back. Also returns whether `max_bytes` cut
+    /// the list short.
     fn earlier(
         &self,
         uid: u64,
@@ -354,7 +356,7 @@ pub(super) fn consent_in(row: PolicyRow) -> Option<ConsentRecord> {
     }
 }
 
-/// The tables as read by one call of `apply` to decide on.
+/// The tables, as one call of `apply` reads them to decide commands.
 pub(super) struct Tables<'a> {
     generation: &'a Generation,
     /// The policies in memory; `None` if only rows are looked up.
@@ -371,7 +373,7 @@ impl<'a> Tables<'a> {
         Self { generation, policies: None, holders: RefCell::default(), last_id: RefCell::default() }
     }
 
-    /// The same with policies, for decisions about them.
+    /// Like [`Tables::new`], but with the in-memory policies, which decisions about policies need.
     pub fn with_policies(generation: &'a Generation, policies: &'a Arc<Policies>) -> Self {
         Self { policies: Some(policies), ..Self::new(generation) }
     }

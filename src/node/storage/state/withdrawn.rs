@@ -1,5 +1,5 @@
-//! Withdrawn consents and credentials out of force. A restore of an earlier instant uses them, so that they do not become valid
-//! again.
+//! Finds withdrawn consents and suspended or revoked credentials. A point-in-time recovery uses these queries to keep them from
+//! becoming valid again.
 
 use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus};
 use dancu_proto::store::PolicyRow;
@@ -11,7 +11,7 @@ use super::{ReadError, StateStore};
 use crate::storage::error::StorageError;
 
 impl StateStore {
-    /// The consents that were withdrawn at or after an instant, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The consents that were withdrawn at or after `at_ms`, in milliseconds since 1970-01-01T00:00:00Z.
     ///
     /// # Errors
     /// Disk failures.
@@ -24,24 +24,26 @@ impl StateStore {
         Ok(withdrawn)
     }
 
-    /// Credentials that are not in force, with the person's uid, for all records changed after a revision.
+    /// The suspended or revoked credentials, each with its holder's uid, in all records that changed after `revision`.
     ///
     /// # Errors
     /// See [`ReadError`].
     pub fn papers_out_of_force_since(&self, revision: u64) -> Result<Vec<(u64, Credential)>, ReadError> {
         let (generation, view) = (self.live().generation, self.view());
         let from = revision.saturating_add(1).to_be_bytes();
-        let mut papers = Vec::new();
+        let mut credentials = Vec::new();
         for row in generation.rows_from(Table::Superseded, &from, ReadOptions::default()) {
             let (revision, uid) = split_superseded_key(&row?.0)?;
             let person = view.person(uid)?.and_then(|row| row.person);
-            // Each person only once, at the last change.
+            // Visit each person only once, at their last change.
             let Some(person) = person.filter(|person| person.record_revision == revision) else { continue };
-            let out_of_force = |paper: &Credential| {
-                matches!(paper.status(), CredentialStatus::Suspended | CredentialStatus::Revoked)
+            let out_of_force = |credential: &Credential| {
+                matches!(credential.status(), CredentialStatus::Suspended | CredentialStatus::Revoked)
             };
-            papers.extend(person.credentials.into_iter().filter(out_of_force).map(|paper| (uid, paper)));
+            credentials.extend(
+                person.credentials.into_iter().filter(out_of_force).map(|credential| (uid, credential)),
+            );
         }
-        Ok(papers)
+        Ok(credentials)
     }
 }

@@ -1,37 +1,37 @@
-//! Writing to the store: entries are applied one call at a time, and each is written whole.
+//! The store's write path. Calls that apply entries run one at a time, and each entry is written atomically.
 
 use std::time::Instant;
 
 use dancu_domain::command::Counters;
 use dancu_proto::store::Entry;
 
-use super::apply::{self, Applying, Outcome};
-use super::{Live, Patience, StateStore, Writer};
+use super::apply::{self, Outcome, PreparedWrite};
+use super::{Live, OnStall, StateStore, Writer};
 use crate::storage::data_dir;
 use crate::storage::error::StorageError;
 use crate::testing::failpoint::{Failpoint, reached};
 
 impl StateStore {
-    /// Applies entries that follow the last applied one: all of them, or after an error only the first ones. Returns the result
-    /// of each entry. On return new views see the result; it is durable because the log is. Blocks; concurrent calls run one
-    /// after the other.
+    /// Applies entries that follow the last applied one, and returns the outcome of each. After an error, only a prefix of them
+    /// may have been applied. On return, new views see the result, which is durable because the log is. Blocks, and concurrent
+    /// calls run one after the other.
     ///
     /// # Errors
     /// `Corrupt` for an entry that is undecodable or does not follow the last one, and disk failures. Any error is permanent:
     /// later calls fail with `Stopped`.
     pub fn apply(&self, entries: &[Entry]) -> Result<Vec<Outcome>, StorageError> {
-        let outcomes = self.apply_as(&mut self.0.writer.lock(), entries, Patience::Waits)?;
+        let outcomes = self.apply_as(&mut self.0.writer.lock(), entries, OnStall::Wait)?;
         outcomes.ok_or_else(|| StorageError::stopped("a write that may wait was not done"))
     }
 
-    /// The same for a thread that must not block. Returns `None` without applying anything if it would have to wait for the
-    /// disk or another change.
+    /// Like [`StateStore::apply`], but for a thread that must not block. Returns `None` without applying anything if it would
+    /// have to wait for the disk or for another writer.
     ///
     /// # Errors
     /// As [`StateStore::apply`].
     pub fn apply_at_once(&self, entries: &[Entry]) -> Result<Option<Vec<Outcome>>, StorageError> {
         match self.0.writer.try_lock() {
-            Some(mut writer) => self.apply_as(&mut writer, entries, Patience::GivesUp),
+            Some(mut writer) => self.apply_as(&mut writer, entries, OnStall::GiveUp),
             None => Ok(None),
         }
     }
@@ -45,8 +45,8 @@ impl StateStore {
         writer.check()?;
         let Live { generation, position } = self.live();
         let entries = std::slice::from_ref(entry);
-        let applying = apply::apply(&generation, &position, writer.earliest_expiry, entries)?;
-        let Counters { revision, time_ms, .. } = applying.position.counters;
+        let prepared = apply::apply(&generation, &position, writer.earliest_expiry, entries)?;
+        let Counters { revision, time_ms, .. } = prepared.position.counters;
         Ok((revision, time_ms))
     }
 
@@ -54,19 +54,19 @@ impl StateStore {
         &self,
         writer: &mut Writer,
         entries: &[Entry],
-        mut patience: Patience,
+        mut on_stall: OnStall,
     ) -> Result<Option<Vec<Outcome>>, StorageError> {
         let started = Instant::now();
         writer.check()?;
         let mut outcomes = Vec::with_capacity(entries.len());
         while outcomes.len() < entries.len() {
             let applied =
-                self.apply_to(self.live(), writer.earliest_expiry, &entries[outcomes.len()..], patience);
-            let Some((applied, earliest_expiry)) = writer.note(applied)? else { return Ok(None) };
+                self.apply_to(self.live(), writer.earliest_expiry, &entries[outcomes.len()..], on_stall);
+            let Some((applied, earliest_expiry)) = writer.record_failure(applied)? else { return Ok(None) };
             writer.earliest_expiry = earliest_expiry;
             outcomes.extend(applied);
             // An operation that has begun must be completed.
-            patience = Patience::Waits;
+            on_stall = OnStall::Wait;
         }
         if !entries.is_empty() {
             self.0.observer.applied(entries.len(), started.elapsed());
@@ -80,20 +80,28 @@ impl StateStore {
         live: Live,
         earliest_expiry: u64,
         entries: &[Entry],
-        patience: Patience,
+        on_stall: OnStall,
     ) -> Result<Option<(Vec<Outcome>, u64)>, StorageError> {
-        let Applying { written, position, outcomes, points, earliest_expiry, compacted, differs, unproven } =
-            apply::apply(&live.generation, &live.position, earliest_expiry, entries)?;
+        let PreparedWrite {
+            written,
+            position,
+            outcomes,
+            points,
+            earliest_expiry,
+            compacted,
+            differs,
+            unproven,
+        } = apply::apply(&live.generation, &live.position, earliest_expiry, entries)?;
         live.generation.begin_at(position.first);
         reached(Failpoint::ApplyDecided);
         if position.counters.level > live.position.counters.level {
-            // A file must be synced, which a thread that must not block cannot do.
-            if matches!(patience, Patience::GivesUp) {
+            // Raising the directory's format syncs a file, which a thread that must not block cannot do.
+            if matches!(on_stall, OnStall::GiveUp) {
                 return Ok(None);
             }
             data_dir::reach_level(&self.0.folder, position.counters.level)?;
         }
-        if !live.generation.write(written, patience)? {
+        if !live.generation.write(written, on_stall)? {
             return Ok(None);
         }
         reached(Failpoint::ApplyWritten);

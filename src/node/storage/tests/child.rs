@@ -1,4 +1,4 @@
-//! The process to be killed: it runs a script and records its progress.
+//! The child process of the crash tests. It runs a script on real stores and records its progress until it is killed.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use dancu_proto::store::{LogId, SnapshotManifest};
 use prost::Message;
 
-use super::script::{Act, Script, log_entry, vote};
+use super::script::{Action, Script, log_entry, vote};
 use super::{Run, newest_wal, open_log};
 use crate::storage::data_dir::{DataDir, Identity};
 use crate::storage::log::{Done, LogObserver, LogStore};
@@ -17,7 +17,7 @@ use crate::storage::state::tests::open as open_state;
 use crate::storage::state::{ReceiveError, Snapshot, StateStore};
 use crate::testing::failpoint;
 
-/// The environment variable with the folder of the run.
+/// The environment variable that holds the directory of the run.
 pub(super) const FOLDER: &str = "DANCU_CRASH_FOLDER";
 
 /// The node's identity.
@@ -32,7 +32,7 @@ impl LogObserver for Synced {
     fn flushed(&self, _entries: usize, _bytes: usize, _took: Duration) {
         let (wal, length) = newest_wal(&self.0.data()).expect("a written log has a file");
         let name = wal.file_name().unwrap().to_str().unwrap();
-        // By a rename, so that a kill never leaves half a file.
+        // Replace the file with a rename, so that a kill never leaves half a file.
         let new = self.0.0.join("synced.new");
         fs::write(&new, format!("{name} {length}")).unwrap();
         fs::rename(new, self.0.synced()).unwrap();
@@ -62,7 +62,7 @@ struct Child {
 }
 
 impl Child {
-    fn note(&self, place: u64, acts: u64) {
+    fn record_progress(&self, place: u64, acts: u64) {
         self.ledger.write_all_at(&acts.to_le_bytes(), place * 8).unwrap();
     }
 
@@ -70,9 +70,9 @@ impl Child {
         self.node.as_ref().unwrap()
     }
 
-    /// Calls the log by `call`, and waits for the acknowledgement.
+    /// Calls the log through `call`, and waits for the acknowledgment.
     fn acknowledged(&self, acts: u64, call: impl FnOnce(&LogStore, Done)) {
-        let (sender, told) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         let ledger = self.ledger.clone();
         let done = Box::new(move |outcome: std::io::Result<()>| {
             outcome.unwrap();
@@ -80,38 +80,38 @@ impl Child {
             sender.send(()).unwrap();
         });
         call(&self.node().log, done);
-        told.recv().unwrap();
+        receiver.recv().unwrap();
     }
 
-    /// Executes an act, after `before` others.
-    fn act(&mut self, before: u64, act: &Act) {
+    /// Executes an action. `before` is the number of actions that preceded it.
+    fn act(&mut self, before: u64, act: &Action) {
         let acts = before + 1;
         match act {
-            Act::Append(entries) => {
+            Action::Append(entries) => {
                 self.acknowledged(acts, |log, done| log.append(entries.clone(), done));
             }
-            Act::Vote(term) => self.acknowledged(acts, |log, done| log.save_vote(vote(*term), done)),
-            Act::Truncate(last) => self.node().log.truncate_after(*last),
-            Act::Committed(id) => self.node().log.save_committed(Some(*id)),
-            Act::Apply(upto) => {
+            Action::Vote(term) => self.acknowledged(acts, |log, done| log.save_vote(vote(*term), done)),
+            Action::Truncate(last) => self.node().log.truncate_after(*last),
+            Action::Committed(id) => self.node().log.save_committed(Some(*id)),
+            Action::Apply(upto) => {
                 let first = self.node().state.last_applied().map_or(0, |id| id.index + 1);
                 let entries = usize::try_from(first).unwrap()..=usize::try_from(*upto).unwrap();
                 self.node().state.apply(&self.script.history[entries]).unwrap();
             }
-            Act::Snapshot(id) => {
+            Action::Snapshot(id) => {
                 self.node().state.freeze().unwrap().finish().unwrap();
                 self.node().log.purge(*id);
             }
-            Act::Install(id) => self.install(*id),
-            Act::Restart => {
+            Action::Install(id) => self.install(*id),
+            Action::Restart => {
                 self.node = None;
                 self.node = Some(Node::open(&self.run));
-                self.note(1, acts);
+                self.record_progress(1, acts);
             }
         }
     }
 
-    /// Like raft, once a snapshot from the leader has arrived.
+    /// Does what `raft` does once a snapshot from the leader has arrived.
     fn install(&self, id: LogId) {
         let snapshot = receive(&self.run, id, &self.node().state).unwrap();
         self.node().state.install(&snapshot).unwrap();
@@ -119,7 +119,7 @@ impl Child {
     }
 }
 
-/// Receives the other node's snapshot at an entry, each file in two pieces, or the missing parts of it.
+/// Receives the other node's snapshot at an entry. Sends whatever is missing of each file in two chunks.
 ///
 /// # Errors
 /// `Refused` when this node already has the snapshot.
@@ -155,9 +155,9 @@ fn runs_a_script() {
     let mut child = Child { run, ledger, script, node };
     let acts = child.script.acts.clone();
     for (before, act) in (0..).zip(&acts) {
-        child.note(0, before + 1);
+        child.record_progress(0, before + 1);
         child.act(before, act);
-        child.note(2, before + 1);
+        child.record_progress(2, before + 1);
     }
     let entries = child.node().log.read(0, u64::MAX, usize::MAX).unwrap();
     assert!(entries == child.script.log_after(u64::MAX).entries, "the model of the log is wrong");

@@ -1,20 +1,21 @@
-//! Crash tests: a node's log and state, killed at every [`Failpoint`], reopened and compared with a model.
+//! Crash tests: a process with a node's log and state is killed at every [`Failpoint`], and the stores are then reopened and
+//! compared with a model.
 //!
 //! ```text
-//! parent   makes a history and a script from the seed, snapshots of another node, and the state after each entry
-//!   child  runs the script on real stores, and records which act it began, which the log
-//!          acknowledged and which it completed; ends by SIGKILL at the N-th pass of the failpoint
-//! parent   reopens the folder, once as it is and once as after a power cut, and compares:
-//!          log      must equal the log after some act: at least the last acknowledged, at most the last begun
-//!          state    must equal the state after some entry, not ahead of the log and not before the purged part
-//!          snapshot must be the newest one made or installed
-//!          then continues to the history's end, and once more after a restart
+//! parent   derives from the seed a history, a script of actions, another node's snapshots, and the state after each entry
+//!   child  runs the script on real stores, and records which actions it began, which the log acknowledged,
+//!          and which it completed; dies by SIGKILL when it reaches the failpoint for the N-th time
+//! parent   reopens the directory, once as it is and once after a simulated power failure, and checks:
+//!          log      equals the log after some action, from the last one acknowledged to the last one begun
+//!          state    equals the state after some entry, neither ahead of the log nor behind the purge position
+//!          snapshot is the newest one created or installed
+//!          then applies the rest of the history, and checks once more after a restart
 //! ```
 //!
-//! A kill keeps the data in the system's page cache. The simulated power cut removes some of it: any part of the write-ahead
-//! log written since the last sync, and any part of files being received. It does not undo renames before their folder is
-//! synced, nor writes to `raft.mark` without a sync (`log::mark` tests those slot by slot). The chaos tests cover these on
-//! disks that lose power.
+//! A kill leaves the page cache intact. The simulated power failure drops some of it: any part of the write-ahead log written
+//! since the last sync, and any part of files being received. It does not undo renames whose directory was not synced, or
+//! unsynced writes to `raft.mark` (`log::mark` tests those slot by slot). The chaos tests cover these cases on disks that lose
+//! power.
 
 mod child;
 mod recovery;
@@ -36,17 +37,17 @@ use crate::storage::log::{LogObserver, LogOptions, LogStore};
 use crate::storage::state::tests::copy_folder;
 use crate::testing::failpoint::Failpoint;
 
-/// The folder of a run: the node's data in `data`, the other node's snapshots, and the files below.
+/// The directory of a run: the node's data in `data`, the other node's snapshots, and the files below.
 struct Run(PathBuf);
 
-/// The progress of a script, in acts.
+/// The progress of a script, counted in actions.
 #[derive(Clone, Copy, Debug)]
 struct Progress {
-    /// Number of acts begun.
+    /// The number of actions begun.
     begun: u64,
-    /// Number of acts acknowledged by the log, with all acts before them.
+    /// The number of actions up to and including the last one that the log acknowledged.
     acknowledged: u64,
-    /// Number of acts completed.
+    /// The number of actions completed.
     done: u64,
 }
 
@@ -70,7 +71,7 @@ impl Run {
         self.0.join("synced")
     }
 
-    /// The file with the number of passes of each failpoint; exists once the script has ended.
+    /// The file that records how often each failpoint was reached. It exists once the script has ended.
     fn passes(&self) -> PathBuf {
         self.0.join("passes")
     }
@@ -92,13 +93,13 @@ fn newest_wal(data: &Path) -> Option<(PathBuf, u64)> {
     Some((newest, length))
 }
 
-/// One act per write, so that a script passes each failpoint about equally often in every run.
+/// Opens the log with one operation per batch, so that a script reaches each failpoint about equally often in every run.
 fn open_log(data: &Path, observer: Arc<dyn LogObserver>) -> LogStore {
     let options = LogOptions { batch_ops: 1, ..LogOptions::default() };
     LogStore::open(data, &options, observer).expect("the log opens")
 }
 
-/// Where a run is killed: at the N-th pass of a failpoint, or after the last act.
+/// Where a run is killed: when it reaches a failpoint for the N-th time, or after the last action.
 #[derive(Clone, Copy)]
 struct Kill(Option<(Failpoint, u64)>);
 
@@ -112,7 +113,7 @@ impl std::fmt::Display for Kill {
 }
 
 /// The data shared by all runs of a seed.
-struct Walk {
+struct Scenario {
     seed: u64,
     script: Script,
     expected: Expected,
@@ -120,7 +121,7 @@ struct Walk {
     root: tempfile::TempDir,
 }
 
-impl Walk {
+impl Scenario {
     fn new(seed: u64) -> Self {
         let root = tempfile::tempdir_in(folder()).unwrap();
         let prepared = Run(root.path().join("prepared"));
@@ -129,7 +130,7 @@ impl Walk {
         Self { seed, script, expected, prepared, root }
     }
 
-    /// Starts a process that runs the script in a new folder until it is killed.
+    /// Starts a process that runs the script in a new directory until it is killed.
     fn run(&self, kill: Kill, number: usize) -> Run {
         let run = Run(self.root.path().join(number.to_string()));
         copy_folder(&self.prepared.0, &run.0);
@@ -145,7 +146,7 @@ impl Walk {
         run
     }
 
-    /// Kills a process, and compares the folder with the model, as it is and as after a power cut.
+    /// Kills a process and compares its directory with the model, both as it is and after a simulated power failure.
     fn crash(&self, kill: Kill, number: usize) {
         let run = self.run(kill, number);
         if let Some((point, 1)) = kill.0 {
@@ -158,7 +159,7 @@ impl Walk {
         if let Some((point, _)) = kill.0 {
             recovery::check_swap(&run, point);
         }
-        // The power cut may remove nothing, so the unchanged folder is not tested separately at later passes.
+        // The simulated power failure may remove nothing, so the unmodified directory is checked only for the first pass.
         let killed = (&run, "killed");
         let first = matches!(kill.0, None | Some((_, 1))).then_some(killed);
         for (run, how) in first.into_iter().chain([(&cut, "without power")]) {
@@ -168,7 +169,7 @@ impl Walk {
     }
 }
 
-/// The folder for runs: in memory if the system has such a place. No real power is cut, so syncs need not reach a disk.
+/// The directory for runs, in memory if possible. No real power failure occurs, so syncs do not need to reach a disk.
 fn folder() -> PathBuf {
     let memory = PathBuf::from("/dev/shm");
     if memory.is_dir() { memory } else { std::env::temp_dir() }
@@ -185,12 +186,12 @@ fn seed() -> u64 {
 fn node_killed_at_any_failpoint_keeps_its_promises() {
     let seed = seed();
     println!("repeat: DANCU_SEED={seed} cargo test --lib a_node_killed_at_any_failpoint -- --nocapture");
-    let walk = Walk::new(seed);
-    let whole = walk.run(Kill(None), 0);
+    let scenario = Scenario::new(seed);
+    let whole = scenario.run(Kill(None), 0);
     let passes: Vec<u64> = serde_json::from_slice(&fs::read(whole.passes()).unwrap()).unwrap();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut kills = vec![Kill(None)];
-    // The tests of backup cover its own failpoints.
+    // The backup tests cover the backup failpoints.
     let points = Failpoint::ALL.iter().zip(passes).filter(|(point, _)| !point.name().starts_with("backup."));
     for (point, passes) in points {
         assert!(passes > 0, "{} is never reached", point.name());
@@ -207,7 +208,7 @@ fn node_killed_at_any_failpoint_keeps_its_promises() {
                     let number = next.fetch_add(1, Ordering::SeqCst);
                     let Some(kill) = kills.get(number) else { break };
                     // Run 0 was the one without a kill.
-                    walk.crash(*kill, number + 1);
+                    scenario.crash(*kill, number + 1);
                 }
             });
         }

@@ -1,4 +1,4 @@
-//! The expected state after a crash, and the continuation from there.
+//! Checks the stores after a crash against the model, and then continues the history from there.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 
 use super::child::{identity, receive};
-use super::script::{Act, LogModel, Script, log_entry, vote};
+use super::script::{Action, LogModel, Script, log_entry, vote};
 use super::{Progress, Run, folder, newest_wal, open_log};
 use crate::storage::data_dir::DataDir;
 use crate::storage::log::LogStore;
@@ -22,7 +22,7 @@ use crate::testing::failpoint::Failpoint;
 pub(super) struct Expected(Vec<(Digest, Vec<u8>)>);
 
 impl Expected {
-    /// Applies the history, and leaves the snapshots that the script installs in the run's folder.
+    /// Applies the history, and leaves the snapshots that the script installs in the run's directory.
     pub(super) fn new(script: &Script, run: &Run) -> Self {
         let folder = tempfile::tempdir_in(folder()).unwrap();
         let store = open_state(folder.path()).unwrap();
@@ -40,7 +40,7 @@ impl Expected {
         Self(states)
     }
 
-    /// Opens the folder of a run and compares it with the model; then continues to the end of the history, and restarts.
+    /// Opens the directory of a run and compares it with the model; then continues to the end of the history, and restarts.
     pub(super) fn check(&self, script: &Script, run: &Run, at: &str) {
         let progress = run.progress();
         let node = DataDir::open(&run.data(), "node-1").unwrap();
@@ -66,7 +66,7 @@ impl Expected {
         assert!(newest >= built(script, progress.done), "{at}: the newest snapshot is that at {newest:?}");
 
         receive_again(script, run, &state, progress);
-        go_on(script, &log, &state);
+        finish_history(script, &log, &state);
         assert_eq!(Some(&fingerprint(&state)), self.0.last(), "{at}: it went on to another state");
         log.close();
         drop((log, state));
@@ -100,17 +100,19 @@ fn found(log: &LogStore) -> LogModel {
     LogModel { entries, purged: log.purged(), vote: log.vote() }
 }
 
-/// Index of the newest snapshot among the first acts.
+/// The index of the newest snapshot that the first `acts` actions create or install.
 fn built(script: &Script, acts: u64) -> Option<u64> {
     let acts = script.acts.iter().take(usize::try_from(acts).unwrap());
-    acts.filter_map(|act| if let Act::Snapshot(id) | Act::Install(id) = act { Some(id.index) } else { None })
-        .max()
+    acts.filter_map(
+        |act| if let Action::Snapshot(id) | Action::Install(id) = act { Some(id.index) } else { None },
+    )
+    .max()
 }
 
 /// Resumes the transfer of a snapshot, if one was in progress.
 fn receive_again(script: &Script, run: &Run, state: &StateStore, progress: Progress) {
-    let under_way = script.acts.get(usize::try_from(progress.done).unwrap());
-    if let Some(Act::Install(id)) = under_way.filter(|_| progress.begun > progress.done) {
+    let in_progress = script.acts.get(usize::try_from(progress.done).unwrap());
+    if let Some(Action::Install(id)) = in_progress.filter(|_| progress.begun > progress.done) {
         match receive(run, *id, state) {
             Ok(snapshot) => state.install(&snapshot).unwrap(),
             Err(ReceiveError::Refused(_)) => {}
@@ -120,9 +122,9 @@ fn receive_again(script: &Script, run: &Run, state: &StateStore, progress: Progr
     }
 }
 
-/// Like raft after a restart: a log behind the state continues after it, and entries that the cluster has not committed are
-/// replaced. Then it appends and applies the rest of the history, builds a snapshot and purges the log.
-fn go_on(script: &Script, log: &LogStore, state: &StateStore) {
+/// Does what `raft` does after a restart: moves a log that is behind the state up to the state's position, and replaces entries
+/// that the cluster has not committed. Then appends and applies the rest of the history, builds a snapshot and purges the log.
+fn finish_history(script: &Script, log: &LogStore, state: &StateStore) {
     let applied = state.last_applied();
     if let Some(id) = applied.filter(|id| log.last().is_none_or(|last| last.index < id.index)) {
         log.purge(id);
@@ -149,12 +151,12 @@ fn go_on(script: &Script, log: &LogStore, state: &StateStore) {
 }
 
 fn wait(call: impl FnOnce(crate::storage::log::Done)) {
-    let (sender, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     call(Box::new(move |outcome| sender.send(outcome).unwrap()));
-    told.recv().unwrap().unwrap();
+    receiver.recv().unwrap().unwrap();
 }
 
-/// Removes data that a power cut may remove: see the parent module.
+/// Removes data that a power failure may remove. See the parent module.
 pub(super) fn lose_power(run: &Run, rng: &mut ChaCha8Rng) {
     if let Some((wal, _)) = newest_wal(&run.data()) {
         let synced = fs::read_to_string(run.synced()).unwrap_or_default();
@@ -181,8 +183,8 @@ fn lose_some(path: &Path, synced: u64, rng: &mut ChaCha8Rng) {
     }
 }
 
-/// Simulates the state after a crash during an installation, without the snapshot: the old state until the swap, the new one
-/// afterwards. With the snapshot, the node would install it again, which would hide the difference.
+/// After a crash during an installation, opens the state without the snapshot, and checks that it is the old state before the
+/// swap and the new one after it. With the snapshot present, the node would install it again, which would hide the difference.
 pub(super) fn check_swap(run: &Run, point: Failpoint) {
     let swapped = matches!(point, Failpoint::InstallSwapped | Failpoint::InstallPublished);
     if !swapped && !point.name().starts_with("install.") {

@@ -1,4 +1,4 @@
-//! The acts of a node in a run, in a random order determined by the seed, over a history of entries.
+//! The script of a crash test: a seeded random sequence of actions that a node performs on a history of log entries.
 
 use bytes::Bytes;
 use dancu_proto::store::entry::Payload;
@@ -10,9 +10,9 @@ use rand_chacha::ChaCha8Rng;
 use crate::storage::log::LogEntry;
 use crate::storage::state::tests::{compacting, random_log};
 
-/// An act. Each changes the log at most once.
+/// An action. Each one changes the log at most once.
 #[derive(Clone, Debug)]
-pub(super) enum Act {
+pub(super) enum Action {
     /// Append entries and wait until they are acknowledged.
     Append(Vec<LogEntry>),
     /// Remove the entries after this one.
@@ -31,10 +31,10 @@ pub(super) enum Act {
     Restart,
 }
 
-/// The history committed by the cluster, and the acts of one node.
+/// The history that the cluster has committed, and the actions of one node.
 pub(super) struct Script {
     pub(super) history: Vec<Entry>,
-    pub(super) acts: Vec<Act>,
+    pub(super) acts: Vec<Action>,
 }
 
 /// The expected content of the log.
@@ -46,20 +46,20 @@ pub(super) struct LogModel {
 }
 
 impl LogModel {
-    /// The log after another act.
-    fn act(&mut self, act: &Act) {
+    /// Updates the model with the next action.
+    fn act(&mut self, act: &Action) {
         match act {
-            Act::Append(entries) => self.entries.extend(entries.iter().cloned()),
-            Act::Truncate(last) => {
+            Action::Append(entries) => self.entries.extend(entries.iter().cloned()),
+            Action::Truncate(last) => {
                 let keep = last.map(|id| id.index);
                 self.entries.retain(|entry| Some(entry.id.index) <= keep);
             }
-            Act::Vote(term) => self.vote = Some(vote(*term)),
-            Act::Snapshot(id) | Act::Install(id) => {
+            Action::Vote(term) => self.vote = Some(vote(*term)),
+            Action::Snapshot(id) | Action::Install(id) => {
                 self.entries.retain(|entry| entry.id.index > id.index);
                 self.purged = Some(*id);
             }
-            Act::Committed(_) | Act::Apply(_) | Act::Restart => {}
+            Action::Committed(_) | Action::Apply(_) | Action::Restart => {}
         }
     }
 }
@@ -84,17 +84,17 @@ impl Script {
             writer.apply();
             writer.snapshot();
             writer.some();
-            writer.acts.push(Act::Restart);
+            writer.acts.push(Action::Restart);
             writer.some();
             writer.install();
         }
         writer.some();
-        // The last entries are for the continuation after the restart.
+        // Leave some entries for the continuation after the restart.
         assert!(writer.next + 10 < writer.history.len(), "the history is too short");
         Self { history: writer.history, acts: writer.acts }
     }
 
-    /// The log after the first `acts` acts.
+    /// The log after the first `acts` actions.
     pub(super) fn log_after(&self, acts: u64) -> LogModel {
         let mut model = LogModel::default();
         for act in self.acts.iter().take(usize::try_from(acts).unwrap()) {
@@ -105,14 +105,14 @@ impl Script {
 
     /// The snapshots of the other node that the script installs.
     pub(super) fn installed(&self) -> impl Iterator<Item = LogId> {
-        self.acts.iter().filter_map(|act| if let Act::Install(id) = act { Some(*id) } else { None })
+        self.acts.iter().filter_map(|act| if let Action::Install(id) = act { Some(*id) } else { None })
     }
 }
 
 struct Writer {
     rng: ChaCha8Rng,
     history: Vec<Entry>,
-    acts: Vec<Act>,
+    acts: Vec<Action>,
     /// Index of the next entry to append.
     next: usize,
     /// Index of the last entry applied.
@@ -125,7 +125,7 @@ impl Writer {
         self.history[index].log_id.unwrap()
     }
 
-    /// A few acts, with at least one of each short kind.
+    /// Adds a few actions, including at least one append, one vote and one truncation.
     fn some(&mut self) {
         self.append();
         self.vote();
@@ -137,7 +137,7 @@ impl Writer {
                 4 => self.junk(),
                 _ => {
                     let committed = self.id(self.next - 1);
-                    self.acts.push(Act::Committed(committed));
+                    self.acts.push(Action::Committed(committed));
                 }
             }
         }
@@ -147,26 +147,26 @@ impl Writer {
         let count = self.rng.random_range(1..4);
         let entries = self.history[self.next..].iter().take(count).map(log_entry).collect();
         self.next += count;
-        self.acts.push(Act::Append(entries));
+        self.acts.push(Action::Append(entries));
     }
 
     fn vote(&mut self) {
         self.term += 1;
-        self.acts.push(Act::Vote(self.term));
+        self.acts.push(Action::Vote(self.term));
     }
 
-    /// Entries of a leader that lost its term: they are acknowledged, and truncated later.
+    /// Appends entries from a leader that then loses its term. They are acknowledged, and truncated later.
     fn junk(&mut self) {
         let id = |index: usize| LogId { term: 0, leader_id: 9, index: index as u64 };
         let entry = |index| Entry { log_id: Some(id(index)), payload: Some(Payload::Blank(Blank {})) };
         let entries =
             (self.next..self.next + self.rng.random_range(1..4)).map(|index| log_entry(&entry(index)));
-        self.acts.push(Act::Append(entries.collect()));
+        self.acts.push(Action::Append(entries.collect()));
         if self.rng.random() {
             self.vote();
         }
         let keep = self.next.checked_sub(1).map(|last| self.id(last));
-        self.acts.push(Act::Truncate(keep));
+        self.acts.push(Action::Truncate(keep));
     }
 
     fn apply(&mut self) {
@@ -174,14 +174,14 @@ impl Writer {
         if first < self.next {
             let upto = self.rng.random_range(first..self.next);
             self.applied = Some(upto);
-            self.acts.push(Act::Apply(upto as u64));
+            self.acts.push(Action::Apply(upto as u64));
         }
     }
 
     fn snapshot(&mut self) {
         if let Some(applied) = self.applied {
             let id = self.id(applied);
-            self.acts.push(Act::Snapshot(id));
+            self.acts.push(Action::Snapshot(id));
         }
     }
 
@@ -189,6 +189,6 @@ impl Writer {
         let index = self.next + self.rng.random_range(0..8);
         (self.next, self.applied) = (index + 1, Some(index));
         let id = self.id(index);
-        self.acts.push(Act::Install(id));
+        self.acts.push(Action::Install(id));
     }
 }

@@ -1,4 +1,4 @@
-//! The log's guarantees while nothing fails.
+//! Tests of the log's guarantees in the absence of failures.
 
 use super::*;
 
@@ -244,7 +244,7 @@ fn reader_never_mixes_old_and_new_entries() {
                 assert!(read.windows(2).all(|pair| pair[0].id.index + 1 == pair[1].id.index));
                 let term = read.last().map_or(0, |entry| entry.id.term);
                 if term > 1 {
-                    // Entries truncated before this term wrote no longer exist.
+                    // The entries that were truncated before this term's append must not appear.
                     let rest = read.iter().filter(|entry| entry.id.index > kept(term));
                     assert_eq!(
                         rest.map(|entry| entry.id.term).min(),

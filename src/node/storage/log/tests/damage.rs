@@ -1,4 +1,4 @@
-//! Damaged files: the log opens with all acknowledged entries, or not at all.
+//! Tests with damaged files. The log must either open with all acknowledged entries, or refuse to open.
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt;
@@ -9,7 +9,7 @@ use super::*;
 
 const COUNT: u64 = 300;
 
-/// A folder as after a crash: `COUNT` entries, each with its own fsync, and two votes among them.
+/// A directory as after a crash: `COUNT` entries, each with its own fsync, and two votes among them.
 fn crashed(dir: &Path) -> PathBuf {
     let data = dir.join("live");
     fs::create_dir(&data).unwrap();
@@ -44,7 +44,7 @@ fn cut(path: &Path, len: u64) {
     OpenOptions::new().write(true).open(path).unwrap().set_len(len).unwrap();
 }
 
-/// Opens the damaged folder. It must have everything, or be refused with an error that names the damage.
+/// Opens the damaged directory. It must have everything, or be refused with an error that names the damage.
 fn all_or_nothing(data: &Path, what: &str) -> Option<StorageError> {
     match open(data) {
         Ok(log) => {
@@ -112,7 +112,7 @@ fn mark_keeps_a_vote_that_the_database_lost() {
         save_vote(&log, vote(7));
         let before = copy(&data, &dir.path().join(format!("{name} before")));
         save_vote(&log, newer);
-        // A power cut keeps synced data: the mark, and the database as it was.
+        // A power failure preserves only synced data: the new watermark, and the database without the new vote.
         fs::copy(data.join("raft.mark"), before.join("raft.mark")).unwrap();
         let found = open(&before).unwrap();
         assert_eq!((found.vote(), read_all(&found)), (Some(newer), entries(1, 0..10)));
@@ -239,7 +239,7 @@ fn lost_truncation_does_not_look_like_damage() {
     let log = open(&live).unwrap();
     append(&log, entries(1, 0..20));
     let before = copy(&live, &dir.path().join("before"));
-    // The mark is lowered first, so that a power cut in between leaves the log before the truncation.
+    // The watermark is lowered before the truncation, so a power failure in between leaves the untruncated log.
     let mut mark = Mark::open(&before).unwrap().unwrap();
     let promise = mark.promise();
     mark.replace(Promise { last: Some(id(1, 9)), ..promise }).unwrap();

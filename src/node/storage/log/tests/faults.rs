@@ -1,4 +1,4 @@
-//! A failing disk, and folders that must not be opened.
+//! Tests with a failing disk, and with directories that the log must refuse to open.
 
 use super::*;
 use crate::storage::data_dir::{DataDir, Identity};

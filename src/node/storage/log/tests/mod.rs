@@ -1,4 +1,4 @@
-//! Tests of the whole log store; each part has its own tests.
+//! Tests of the log store as a whole, and their shared helpers. The individual parts have their own unit tests.
 
 mod basic;
 mod damage;
@@ -131,8 +131,8 @@ impl LogObserver for Counter {
     }
 }
 
-/// Copies the folder as a crash would leave it. The mark first, because it is written last. If RocksDB replaces files during
-/// the copy, the result would be a state that never existed; then it is copied again.
+/// Copies the directory as a crash would leave it. Copies the watermark first, because it is written last. Starts over if RocksDB
+/// replaces files during the copy, because the result would be a state that never existed.
 fn copy(data: &Path, to: &Path) -> PathBuf {
     let raft = data.join("raft");
     loop {
@@ -148,7 +148,7 @@ fn copy(data: &Path, to: &Path) -> PathBuf {
     }
 }
 
-/// The names of the files, and the sizes of those that list the files in use.
+/// The names of the files, with the sizes of RocksDB's MANIFEST files.
 fn listing(raft: &Path) -> Vec<(String, u64)> {
     let mut files: Vec<_> = fs::read_dir(raft)
         .unwrap()

@@ -1,5 +1,5 @@
-//! Power cuts: only a part of the last batch reaches the disk, and the log opens with all acknowledged entries. Damage to
-//! synced data is refused, even where the mark is too old to detect it.
+//! Tests of power failures. If only a part of the last batch reaches the disk, the log must open with all acknowledged entries.
+//! Corruption of synced data must be rejected, even if the durability watermark is too old to detect it.
 
 use rand::{Rng, RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -9,19 +9,20 @@ use super::*;
 
 /// Number of bytes that a disk writes atomically.
 const PAGE: usize = 4096;
-/// Number of entries acknowledged before the power cut.
+/// Number of entries acknowledged before the power failure.
 const COUNT: u64 = 60;
 
 /// A log before and after its last batch.
 struct Batch {
     dir: tempfile::TempDir,
-    /// The write-ahead log before the batch, all synced, and with the batch.
+    /// The write-ahead log before the batch (fully synced) and after it.
     before: Vec<u8>,
     after: Vec<u8>,
 }
 
 impl Batch {
-    /// `COUNT` entries of up to 5 kB, each with its own sync; then a batch of this many bytes and a small entry.
+    /// Writes `COUNT` entries of up to 5 kB, each with its own sync, and then one batch with an entry of `bytes` bytes and a
+    /// small one.
     fn new(bytes: usize) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let live = dir.path().join("live");
@@ -37,7 +38,7 @@ impl Batch {
         Self { dir, before, after }
     }
 
-    /// A folder with this write-ahead log and the mark of another folder.
+    /// A directory with this write-ahead log and the watermark of the directory `mark`.
     fn folder(&self, name: &str, bytes: &[u8], mark: &str) -> PathBuf {
         let data = copy(&self.dir.path().join("after"), &self.dir.path().join(name));
         fs::write(wal(&data), bytes).unwrap();
@@ -45,8 +46,8 @@ impl Batch {
         data
     }
 
-    /// The possible results of a power cut: any page that was not synced is new, zero, garbage or a block of an older log, and
-    /// the file has any length in between.
+    /// A random result of a power failure: each unsynced page holds the new data, zeros, garbage or a block of an older log, and
+    /// the file has any length between the old and the new one.
     fn torn(&self, random: &mut ChaCha8Rng) -> Vec<u8> {
         let mut left = self.after.clone();
         for page in self.before.len() / PAGE..=self.after.len() / PAGE {
@@ -77,7 +78,7 @@ fn wal(data: &Path) -> PathBuf {
     last_written(&data.join("raft")).unwrap().expect("something was written")
 }
 
-/// Opens the log twice, as after a second power cut. It must have all acknowledged entries, with or without the last batch.
+/// Opens the log twice, as after a second power failure. It must have all acknowledged entries, with or without the last batch.
 fn opens_whole(data: &Path, what: &str) {
     let mut found = Vec::new();
     for _time in 0..2 {
@@ -127,7 +128,7 @@ fn log_with_a_torn_last_batch_opens_with_all_other_entries() {
 #[test]
 fn damage_to_synced_entries_is_refused_even_with_an_old_mark() {
     let batch = Batch::new(50_000);
-    // The mark of a new log has an empty promise.
+    // The watermark of a new log covers nothing.
     let new = batch.dir.path().join("new");
     fs::create_dir(&new).unwrap();
     drop(open(&new).unwrap());

@@ -1,4 +1,4 @@
-//! Random histories compared with a vector as the model: appends, truncations, purges, votes, restarts and crashes.
+//! Checks random sequences of appends, truncations, purges, votes, restarts and crashes against a simple in-memory model.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -37,7 +37,7 @@ impl Model {
     }
 }
 
-/// The log comes first, because it must be closed before its folder is deleted.
+/// One test run. `log` is the first field, because it must be closed before its directory is deleted.
 struct Run {
     log: Option<LogStore>,
     root: tempfile::TempDir,
@@ -119,7 +119,7 @@ impl Run {
         assert_eq!(*self.log().durable().borrow(), self.model.last());
     }
 
-    /// Continues from a copy of the folder. Waits for the vote, and so for all earlier operations.
+    /// Continues from a copy of the directory. Waits for the vote, and so for all earlier operations.
     fn crash(&mut self) {
         self.model.term += 1;
         self.model.vote = Some(vote(self.model.term));

@@ -1,4 +1,4 @@
-//! A log with encrypted entries.
+//! Tests of a log that is encrypted at rest.
 
 use super::*;
 use crate::storage::sealing::Keyring;
@@ -12,7 +12,7 @@ fn with(data: &Path, keyring: Arc<Keyring>) -> Result<LogStore, StorageError> {
 #[test]
 fn entries_are_encrypted_on_disk_and_decrypted_when_read() {
     let dir = tempfile::tempdir().unwrap();
-    // The first entries are unencrypted, as in a folder from before encryption was turned on.
+    // The first entries are unencrypted, as in a directory from before encryption was turned on.
     let log = with(dir.path(), Arc::default()).unwrap();
     append(&log, entries(1, 1..5));
     drop(log);

@@ -1,4 +1,5 @@
-//! The agency that loads people, as recorded in their records, and the decision on each person.
+//! The author of a bulk load: the agency and the time that are recorded in every loaded record. Also runs the rules for adding
+//! each person.
 
 use dancu_domain::command::{self, Counters, Effect, View};
 use dancu_domain::level::HIGHEST;
@@ -14,7 +15,7 @@ pub struct Author {
 }
 
 impl Author {
-    /// The decision on adding a person with this uid: no effects when the same person already exists.
+    /// Decides on adding a person with this uid. There are no effects if the same person already exists.
     pub(super) fn add<V: View>(
         &self,
         view: &V,
@@ -24,7 +25,7 @@ impl Author {
         command::add(view, self.counters(uid - 1, 0), &self.context, person)
     }
 
-    /// The register's counters when `uid` was the last one assigned.
+    /// The registry's counters when `uid` was the last one assigned.
     pub(super) fn counters(&self, uid: u64, persons: u64) -> Counters {
         Counters {
             revision: uid,

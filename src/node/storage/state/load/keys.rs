@@ -1,4 +1,4 @@
-//! The sorted keys of the people of a part, to be merged into the alias table.
+//! The sorted alias keys of one part of a bulk load. `merge` combines the keys of all parts into the alias table.
 //!
 //! ```text
 //! entry   key length u16 | flags u8 | uid u64 | key        numbers are big endian
@@ -25,12 +25,12 @@ pub(super) const KINDS: [(u8, SharedKey); 5] = [
     (b'p', SharedKey::PersonalId),
 ];
 
-/// The personal id is cancelled.
+/// The personal id is canceled.
 const CANCELLED: u8 = 1;
 /// The person [claims](SharedKey::is_claimed_by) the key.
 const CLAIMED: u8 = 2;
 
-/// Length, flags and uid.
+/// The size of an entry's header: length, flags and uid.
 const HEAD: usize = 2 + 1 + 8;
 
 /// Number of bytes read at once.
@@ -41,7 +41,7 @@ const BLOCK: u64 = 64 << 10;
 pub(super) struct Keys {
     /// The encoded entries, in the order of the people.
     bytes: Vec<u8>,
-    /// For each entry the first bytes of its key, which decide most comparisons, and its position.
+    /// For each entry, the first 16 bytes of its key, which decide most comparisons, and its offset in `bytes`.
     places: Vec<(u128, u32)>,
 }
 
@@ -71,7 +71,8 @@ impl Keys {
         self.bytes.extend_from_slice(key);
     }
 
-    /// All entries sorted by key and then by person, and the offsets of each kind, with the end of the last one.
+    /// Returns all entries, sorted by key and then by person, and the offset at which each kind starts, followed by the end
+    /// offset.
     pub fn sorted(mut self) -> (Vec<u8>, [u64; KINDS.len() + 1]) {
         let bytes = &self.bytes;
         let head = |place: u32| place as usize + HEAD;
@@ -135,8 +136,8 @@ impl Entry {
     }
 }
 
-/// The entries of one kind in a part's file, read block by block. The file is open only during a read, because there may be
-/// thousands.
+/// A sorted run: the entries of one kind in a part's file, read block by block. The file is open only during a read, because
+/// there may be thousands of runs.
 pub(super) struct Run {
     path: PathBuf,
     at: u64,
@@ -161,11 +162,11 @@ impl Run {
             if self.at == self.end {
                 return if self.taken == self.block.len() { Ok(false) } else { Err(self.cut()) };
             }
-            self.read_on()?;
+            self.refill()?;
         }
     }
 
-    fn read_on(&mut self) -> Result<(), StorageError> {
+    fn refill(&mut self) -> Result<(), StorageError> {
         self.block.drain(..self.taken);
         self.taken = 0;
         let (begin, more) = (self.block.len(), BLOCK.min(self.end - self.at));
@@ -199,7 +200,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("keys");
         let mut keys = Keys::default();
-        // Longer than a block together; many begin with the same 16 bytes.
+        // Together, these keys exceed a block, and many of them begin with the same 16 bytes.
         let long = |uid: u64| format!("c{}{}", "1".repeat(3000), uid % 7).into_bytes();
         for uid in 0..100 {
             keys.add(&long(uid), uid, 0);

@@ -1,4 +1,4 @@
-//! Comparison of two registers in tests: all records and keys, with people identified by their position instead of their uids.
+//! Lets tests compare two registries. Lists all records and keys, and identifies people by their position instead of their uid.
 
 #![allow(clippy::unwrap_used, reason = "only tests call it")]
 
@@ -11,12 +11,12 @@ use rocksdb::ReadOptions;
 use crate::storage::state::StateStore;
 use crate::storage::state::tables::{Row as _, Table, id_of};
 
-/// The people of a register ordered by uid, and their keys.
+/// The people of a registry ordered by uid, and their keys.
 #[derive(Debug, PartialEq)]
 pub struct Listing {
     /// Without uids and revisions.
     pub people: Vec<Person>,
-    /// The key without the uid, the position of the person, and whether the number is cancelled.
+    /// The key without the uid, the position of the person, and whether the number is canceled.
     pub keys: Vec<(Vec<u8>, usize, bool)>,
 }
 

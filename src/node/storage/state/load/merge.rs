@@ -1,4 +1,5 @@
-//! Merges the keys of all parts into the alias table, and finds contested people.
+//! Merges the keys of all parts of a bulk load into the alias table. Also finds the *contested* people, who share a key that only
+//! one person may have.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -24,7 +25,7 @@ const FILE_BYTES: usize = 64 << 20;
 pub struct Merged {
     /// Its files, in any order.
     pub(super) files: Vec<PathBuf>,
-    /// People whom the rules must decide on one after the other.
+    /// The contested people, whom the rules must decide one at a time.
     pub(super) contested: Uids,
 }
 
@@ -69,7 +70,7 @@ impl Loader {
     pub fn merge(&self, parts: &[Done]) -> Result<Merged, StorageError> {
         let last = parts.last().map_or(0, |part| part.first + part.rows);
         let contested = Uids::up_to(last);
-        // The kinds with the longest keys first, so that the threads end at about the same time.
+        // Start with the kinds that have the longest keys, so that the threads finish at about the same time.
         let (next, order) = (AtomicUsize::new(0), [3, 1, 4, 2, 0]);
         let work = || {
             let mut files = Vec::new();
@@ -138,7 +139,7 @@ impl Loader {
     }
 }
 
-/// The people with the current key of the merge.
+/// The people who hold the key that the merge is currently at.
 struct Holders<'a> {
     shared: SharedKey,
     contested: &'a Uids,
@@ -166,7 +167,7 @@ impl<'a> Holders<'a> {
         is_first
     }
 
-    /// Completes the people of the last key.
+    /// Finishes the current key, and marks its holders if they conflict.
     fn close(&mut self) {
         if self.shared.is_contested(self.uids.len(), self.claims, HIGHEST) {
             self.uids.iter().for_each(|uid| self.contested.add(*uid));

@@ -1,29 +1,32 @@
-//! A register built from files, without a log: each row is written once, into table files that RocksDB ingests unchanged.
+//! Bulk load: builds a registry from input files without going through the Raft log. Each row is written once, into table files
+//! that RocksDB ingests unchanged.
 //!
 //! ```text
-//! part    a range of an input's rows, in order   any number at once, each on its own thread
+//! part    converts a contiguous range of input rows; any number of parts run at once, each on its own thread
 //!           000007.people  table file: uid -> record
-//!           000007.keys    the keys of these people, sorted
-//!           000007.lines   the line of each row in its input
+//!           000007.keys    the alias keys of these people, sorted
+//!           000007.lines   the input line of each row
 //!           000007.done    marks the part as complete
-//! merge   all *.keys -> table files of the alias table, and the contested people, who share a key that only one may have
-//! build   state/ from links to these files; the rules decide on contested people one after the other, in row order
+//! merge   turns all *.keys into the table files of the alias table, and finds the contested people
+//! build   creates state/ from links to these files; the rules decide on contested people one at a time, in input order
 //! ```
 //!
-//! **Uids** are the row numbers over all inputs, independent of the number of threads. A row without a person leaves a gap. A
-//! person's revision is the same number, so that revisions increase with uids as in any register.
+//! A person is *contested* if they share a key that only one person may have.
 //!
-//! **The rules are those of every write.** [`decide`](dancu_domain::command::decide) makes each record as if there were no
-//! other people. That is correct for all except contested people ([`SharedKey`](dancu_domain::command::SharedKey)). Their keys
-//! are removed before the first of them is decided on. Each decision then sees the contested people accepted before and all
-//! other people.
+//! **Uids** are the row numbers across all inputs, so they do not depend on the number of threads. A row without a person leaves
+//! a gap. A person's revision equals the uid, so revisions increase with uids, as in any registry.
 //!
-//! **The chain hash** of such a state covers all records in the order of their uids, and the decisions on contested people.
+//! **The rules are the same as for any write.** [`decide`](dancu_domain::command::decide) creates each record as if there were no
+//! other people. That is correct for everyone except contested people (see [`SharedKey`](dancu_domain::command::SharedKey)).
+//! Their keys are removed before the first of them is decided. Each decision then sees all uncontested people, and the contested
+//! people accepted so far.
 //!
-//! Deliberately absent: a history, replies to requests, and policies. They start with the cluster.
+//! **The chain hash** of such a state covers all records in uid order, and the decisions on contested people.
+//!
+//! Deliberately absent: history, stored replies to requests, and policies. These begin when the cluster starts.
 
 mod author;
-mod contest;
+mod conflicts;
 mod keys;
 #[cfg(any(test, feature = "test-util"))]
 mod listing;
@@ -40,13 +43,13 @@ use super::{StateOptions, options};
 use crate::storage::error::StorageError;
 
 pub use self::author::Author;
-pub use self::contest::{Building, Decided};
+pub use self::conflicts::{Building, Decided};
 #[cfg(any(test, feature = "test-util"))]
 pub use self::listing::{Listing, listing};
 pub use self::merge::Merged;
 pub use self::part::{Done, Note, Part};
 
-/// Builds a register in its own folder, next to the data folder's other content.
+/// Builds a registry in a working directory, next to the other content of the data directory.
 pub struct Loader {
     folder: PathBuf,
     author: Author,
@@ -56,12 +59,12 @@ pub struct Loader {
 }
 
 impl Loader {
-    /// A loader with its files in this existing folder. The options are those of the resulting state.
+    /// A loader with its files in this existing directory. The options are those of the resulting state.
     pub fn new(folder: &Path, author: Author, state: StateOptions) -> Self {
         let rocks = options::rocks(&state);
         let mut people = options::of_table(Table::Person, &rocks);
         if state.keyring.seals() {
-            // Encrypted values do not get smaller, and to try takes a tenth of the time.
+            // Encrypted values do not compress, and trying would take a tenth of the load time.
             people.set_bottommost_compression_type(DBCompressionType::None);
         }
         let keys = options::of_table(Table::Alias, &rocks);

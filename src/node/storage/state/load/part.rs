@@ -1,4 +1,4 @@
-//! A part of an input: the records of its people, and their keys.
+//! One *part* of a bulk load: a contiguous range of input rows, converted to a table file of records and a file of their keys.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -24,10 +24,10 @@ pub(super) const DONE: &str = "done";
 pub(super) const PEOPLE: &str = "people";
 /// The file with the sorted keys.
 pub(super) const KEYS: &str = "keys";
-/// The file with the line of each row: u64, little endian.
+/// The file with the line of each row: u64, little-endian.
 const LINES: &str = "lines";
 
-/// Information from the reader of the inputs about a part.
+/// What the reader of the input files records about a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
     /// The number of the input, from 0.
@@ -150,7 +150,7 @@ impl<'a> Part<'a> {
     /// Completes the part with this number of rows, durably.
     ///
     /// # Errors
-    /// Disk failures: the part does not exist then.
+    /// Disk failures, in which case the part does not count as complete.
     pub fn finish(mut self, rows: u64, note: Note) -> Result<Done, StorageError> {
         if let Some(people) = self.people.take() {
             people.finish()?;
@@ -177,13 +177,13 @@ impl<'a> Part<'a> {
 }
 
 impl Loader {
-    /// The part with a person, and the line of the person's row.
+    /// The part that contains a person, and the input line of the person's row.
     ///
     /// # Errors
     /// When the part's file cannot be read.
     pub fn place<'d>(&self, parts: &'d [Done], uid: u64) -> Result<(&'d Done, u64), StorageError> {
-        let behind = parts.partition_point(|part| part.first <= uid);
-        let part = behind.checked_sub(1).map(|place| &parts[place]);
+        let after = parts.partition_point(|part| part.first <= uid);
+        let part = after.checked_sub(1).map(|place| &parts[place]);
         let part = part.ok_or_else(|| StorageError::corrupt("a loaded person", "no row has this uid"))?;
         let path = self.file(part.number, LINES);
         let mut line = [0; 8];

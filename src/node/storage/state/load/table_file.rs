@@ -14,7 +14,7 @@ pub(super) struct TableFile<'a> {
 }
 
 impl<'a> TableFile<'a> {
-    /// Starts a file, replacing an existing one. It must get at least one row.
+    /// Starts a file, replacing any existing one. The caller must add at least one row.
     pub fn create(options: &'a Options, path: PathBuf) -> Result<Self, StorageError> {
         let writer = SstFileWriter::create(options);
         writer.open(&path).map_err(StorageError::rocks("write", &path))?;

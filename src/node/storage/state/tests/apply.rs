@@ -1,4 +1,4 @@
-//! Applying entries: determinism, crashes, and refused entries.
+//! Tests of applying entries: determinism, crashes, and invalid entries.
 
 use dancu_domain::command::Alias;
 use dancu_domain::text::folded;
@@ -196,7 +196,7 @@ fn failed_background_flush_surfaces() {
     let mut log = Log::default();
     let disk = Disk::new();
     apply_one(&disk.store, log.one(create(person(1, "An"))));
-    // Without its folder RocksDB can still write to memory, but cannot create a new file.
+    // Without its directory RocksDB can still write to memory, but cannot create a new file.
     fs::remove_dir_all(disk.folder.path().join("state/g000001")).unwrap();
     let mut outcome = Ok(Vec::new());
     for n in 2..200_000 {
@@ -221,7 +221,7 @@ fn errors_and_debug_hold_no_personal_data() {
     assert!(!printed.contains("Hiếm") && !printed.contains(&personal_id(1)), "{printed}");
 }
 
-/// Through the bloom filters of files as well as from memory, and for a name with any birth date.
+/// Lookups must work both in the memtables and through the Bloom filters of files, also for a name with any birth date.
 #[test]
 fn numbers_and_names_are_found_in_flushed_files() {
     let (disk, mut log) = (Disk::new(), Log::default());

@@ -1,4 +1,4 @@
-//! Compaction of the history: which versions are deleted, and that reads of the remaining revisions do not change.
+//! Tests of history compaction: which versions it deletes, and that it does not change reads of the remaining revisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -201,7 +201,7 @@ fn compaction_deletes_aliases_of_deleted_versions() {
     assert!(shed > 0, "this run tests nothing");
 }
 
-/// A log from `random_log` with merges; people have a licence and share CMND numbers.
+/// A log from `random_log` with merges; people have a license and share CMND numbers.
 fn with_merges(rng: &mut ChaCha8Rng, entries: usize) -> Log {
     let log = random_log(rng, entries);
     let (mut other, mut people) = (Log::default(), 0);
@@ -223,7 +223,7 @@ fn with_merges(rng: &mut ChaCha8Rng, entries: usize) -> Log {
     other
 }
 
-/// The same write with a licence for a new person, or a merge instead.
+/// The same write with a license for a new person, or a merge instead.
 fn varied(rng: &mut ChaCha8Rng, op: Option<Op>, people: &mut u64) -> Option<Op> {
     let Some(Op::Write(Write { write: Some(write) })) = op else { return op };
     Some(match write {
@@ -237,7 +237,7 @@ fn varied(rng: &mut ChaCha8Rng, op: Option<Op>, people: &mut u64) -> Option<Op> 
     })
 }
 
-/// Checks that both views give the same answers for every key and name, as of a revision or instant.
+/// Checks that both views give the same results for every key and name, as of a revision or a point in time.
 fn same_answers(whole: &StateView, compacted: &StateView, people: u64, at: AsOf) {
     let (whole, compacted) = (whole.clone().at(at).unwrap(), compacted.clone().at(at).unwrap());
     assert_eq!(whole.revision(), compacted.revision(), "{at:?}");

@@ -1,4 +1,5 @@
-//! Damaged table files: every bit is covered, and none enters a snapshot or another node.
+//! Tests with corrupt table files. Verification must cover every byte, and no corrupt file may enter a snapshot or reach another
+//! node.
 
 use std::os::unix::fs::FileExt as _;
 
@@ -34,7 +35,7 @@ fn largest(disk: &Disk) -> PathBuf {
     disk.store.table_files().unwrap().into_iter().max_by_key(|path| size(path)).unwrap()
 }
 
-/// Flushed files have lz4. Those of the last level have zstd, and records a dictionary.
+/// Flushed files use lz4. Files in the last level use zstd, with a dictionary for the tables of records.
 #[test]
 fn sound_files_of_every_table_and_level_pass() {
     let disk = filled(6000);
@@ -72,14 +73,14 @@ fn damaged_file_does_not_enter_a_snapshot() {
     let error = disk.store.freeze().unwrap().finish().unwrap_err();
     assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
     assert!(disk.store.snapshot().is_none());
-    // The next start checks that file, until it is sound.
+    // Every later start checks that file again, until it is intact.
     let at_start = || verify::check_remembered(disk.folder.path(), &disk.store.table_files().unwrap());
     assert!(at_start().is_err() && at_start().is_err());
     flip(&largest(&disk), 100);
     at_start().unwrap();
 }
 
-/// An earlier version took its checksums after the damage.
+/// An earlier release may have computed a file's checksum after the corruption occurred.
 #[test]
 fn damaged_file_with_a_matching_checksum_is_not_installed() {
     let (disk, other) = (filled(40), Disk::new());

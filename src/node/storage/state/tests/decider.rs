@@ -1,4 +1,4 @@
-//! Entries decided by a leader while others were in flight, compared with the same commands decided by every node.
+//! Checks entries that a leader decides while others are in flight against the same commands decided by every node.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,27 +16,27 @@ use super::*;
 const ALL: Making = Making { max_bytes: usize::MAX, with_account: false };
 
 /// A leader: its state, and the entries that it has decided but not applied.
-struct Leading {
+struct TestLeader {
     disk: Disk,
     decider: Option<Decider>,
-    under_way: VecDeque<(Entry, Vec<Reply>)>,
+    in_flight: VecDeque<(Entry, Vec<Reply>)>,
     /// All entries of its log.
     log: Vec<Entry>,
     replies: Vec<Vec<Reply>>,
 }
 
-impl Leading {
+impl TestLeader {
     fn new() -> Self {
-        let (disk, under_way) = (Disk::new(), VecDeque::new());
-        Self { disk, decider: None, under_way, log: Vec::new(), replies: Vec::new() }
+        let (disk, in_flight) = (Disk::new(), VecDeque::new());
+        Self { disk, decider: None, in_flight, log: Vec::new(), replies: Vec::new() }
     }
 
-    /// Decides the commands of an entry; returns other entries unchanged.
+    /// Decides the commands of an entry. Any other kind of entry is applied unchanged.
     fn take(&mut self, entry: &Entry, making: Making) {
         let Some(Payload::Batch(batch)) = &entry.payload else {
             self.apply(usize::MAX);
             self.decider = None;
-            self.under_way.push_back((entry.clone(), Vec::new()));
+            self.in_flight.push_back((entry.clone(), Vec::new()));
             return self.apply(1);
         };
         let commands = Commands::of(Batch::decode(batch.clone()).unwrap());
@@ -47,12 +47,12 @@ impl Leading {
         }
         let decided = self.decider.as_mut().unwrap().decide(&commands, making).unwrap().unwrap();
         assert_eq!(Some(decided.id), entry.log_id);
-        self.under_way.push_back((entry_of(&decided), decided.replies));
+        self.in_flight.push_back((entry_of(&decided), decided.replies));
     }
 
     /// Applies the first entries in flight.
     fn apply(&mut self, many: usize) {
-        for (entry, replies) in self.under_way.drain(..many.min(self.under_way.len())) {
+        for (entry, replies) in self.in_flight.drain(..many.min(self.in_flight.len())) {
             let outcomes = self.disk.store.apply(std::slice::from_ref(&entry)).unwrap();
             assert_eq!(outcomes, [Outcome { replies: Vec::new(), took_effect: true }]);
             self.log.push(entry);
@@ -76,7 +76,7 @@ fn entries_decided_ahead_match_their_commands() {
         if with_compaction {
             log = compacting(&mut rng, &log);
         }
-        let (each, mut leader) = (Disk::new(), Leading::new());
+        let (each, mut leader) = (Disk::new(), TestLeader::new());
         let mut expected = Vec::new();
         for entry in &log.entries {
             expected.push(each.store.apply(std::slice::from_ref(entry)).unwrap().remove(0).replies);
@@ -104,11 +104,11 @@ fn entry_decided_on_another_state_has_no_effect() {
     let mut log = Log::default();
     let formed = log.members(&[1, 2, 3]);
     let [first, second] = [(1, "An"), (2, "Bình")].map(|(n, name)| log.one(create(person(n, name))));
-    let mut leader = Leading::new();
+    let mut leader = TestLeader::new();
     leader.take(&formed, ALL);
     leader.take(&first, ALL);
     leader.take(&second, ALL);
-    let [first, second] = [0, 1].map(|n| leader.under_way[n].0.clone());
+    let [first, second] = [0, 1].map(|n| leader.in_flight[n].0.clone());
     let at = |index, entry: &Entry| Entry {
         log_id: Some(LogId { index, ..entry.log_id.unwrap() }),
         ..entry.clone()
@@ -133,7 +133,7 @@ fn entry_decided_on_another_state_has_no_effect() {
         assert_eq!(disk.store.applied().persons, with_effect.count() as u64, "{case}");
     }
     // The leader notices it and decides nothing more on that basis.
-    leader.under_way = [(members(1), Vec::new())].into();
+    leader.in_flight = [(members(1), Vec::new())].into();
     leader.apply(1);
     let commands = Commands::of(Batch::default());
     let decider = leader.decider.as_mut().unwrap();
@@ -143,7 +143,7 @@ fn entry_decided_on_another_state_has_no_effect() {
 
 /// An entry has only as many commands as fit, but at least one.
 #[test]
-fn commands_without_room_are_left_for_the_next_entry() {
+fn commands_that_do_not_fit_are_left_for_the_next_entry() {
     let mut log = Log::default();
     let commands = (1..=5).map(|n| log.command(create(person(n, "An")))).collect();
     let commands = Commands::of(Batch { commands, request_window_ms: WINDOW_MS, ..Batch::default() });
@@ -170,15 +170,15 @@ impl StateObserver for Differences {
     }
 }
 
-/// A wrong decision affects all nodes alike. The account reveals it, unless it comes from another build.
+/// A wrong decision affects all nodes alike. Deciding the entry's commands again reveals it, unless another build decided them.
 #[test]
 fn decision_that_cannot_be_repeated_is_reported() {
     let mut log = Log::default();
     let (formed, asked) = (log.members(&[1]), log.one(create(person(1, "An"))));
-    let mut leader = Leading::new();
+    let mut leader = TestLeader::new();
     leader.take(&formed, ALL);
     leader.take(&asked, Making { with_account: true, ..ALL });
-    let (entry, _) = leader.under_way.pop_back().unwrap();
+    let (entry, _) = leader.in_flight.pop_back().unwrap();
     let Some(Payload::Changes(bytes)) = &entry.payload else { panic!("it has changes") };
     for (other_build, wrong, reported) in [(false, false, 0), (false, true, 1), (true, true, 0)] {
         let mut changes = Changes::decode(bytes.clone()).unwrap();
@@ -205,14 +205,14 @@ fn marries(uid: u64) -> Op {
     Op::Write(Write { write: Some(write::Write::Event(event.into())) })
 }
 
-/// From [`CHANGES`] on, all nodes hold what the leader decided, whichever build leads.
+/// From [`CHANGES`] on, all nodes store what the leader decided, whichever build the leader runs.
 #[test]
 fn builds_with_different_rules_have_equal_states() {
     let mut last_replies = Vec::new();
     for other_leads in [false, true] {
         let mut log = Log { level: CHANGES, time_ms: 1_700_000_000_000, ..Log::default() };
         let entries = [log.members(&[1, 2]), log.one(create(person(1, "An"))), log.one(marries(1))];
-        let (mut leader, follower) = (Leading::new(), Disk::new());
+        let (mut leader, follower) = (TestLeader::new(), Disk::new());
         as_build(other_leads, || {
             entries.iter().for_each(|entry| leader.take(entry, ALL));
             leader.apply(usize::MAX);
@@ -225,9 +225,9 @@ fn builds_with_different_rules_have_equal_states() {
     assert_ne!(last_replies[0], last_replies[1], "the builds decide differently");
 }
 
-/// Until a leader has applied the entry that raises the level, it proposes commands, which all builds decide.
+/// Until a leader has applied the entry that raises the cluster version, it proposes commands, which all builds decide.
 #[test]
-fn commands_after_a_rise_have_the_same_result_in_all_builds() {
+fn commands_after_a_version_increase_have_the_same_result_in_all_builds() {
     let mut log = Log { time_ms: 1_700_000_000_000, ..Log::default() };
     let mut entries = vec![log.members(&[1]), log.one(create(person(1, "An")))];
     log.level = CHANGES;

@@ -1,4 +1,4 @@
-//! Scans for change feeds, compared with reads as of each revision.
+//! Checks the scans for change feeds against reads as of each revision.
 
 use dancu_domain::feed::PersonChange;
 use dancu_domain::fields::Fields;
@@ -18,7 +18,7 @@ fn revision_of(row: &PersonRow) -> u64 {
     row.person.as_ref().unwrap().record_revision
 }
 
-fn place_of(change: &PersonChange) -> (u64, u64) {
+fn sort_key(change: &PersonChange) -> (u64, u64) {
     (revision_of(&change.after), change.after.person.as_ref().unwrap().uid)
 }
 
@@ -44,7 +44,7 @@ fn scanned(view: &StateView, after: u64, rng: &mut ChaCha8Rng) -> Vec<PersonChan
         let limit = ScanLimit { people: rng.random_range(1..20), bytes: rng.random_range(1..20_000) };
         let scan = view.changes_after(through, limit).unwrap();
         assert!(scan.through > through && !scan.changes.is_empty(), "a scan makes progress");
-        assert!(scan.changes.iter().all(|change| (through + 1..=scan.through).contains(&place_of(change).0)));
+        assert!(scan.changes.iter().all(|change| (through + 1..=scan.through).contains(&sort_key(change).0)));
         through = scan.through;
         all.extend(scan.changes.iter().cloned());
     }
@@ -74,13 +74,13 @@ fn scans_return_every_change_once_in_order() {
     let first = applied.first_revision;
     assert!(first > 0 && first < view.revision(), "some of the history is deleted");
     let expected = changes_by_reads(&view, first, applied.persons);
-    assert!(expected.is_sorted_by_key(place_of));
+    assert!(expected.is_sorted_by_key(sort_key));
     assert!(
-        expected.windows(2).any(|pair| place_of(&pair[0]).0 == place_of(&pair[1]).0),
+        expected.windows(2).any(|pair| sort_key(&pair[0]).0 == sort_key(&pair[1]).0),
         "some events change several"
     );
     for after in first..=view.revision() {
-        let later: Vec<_> = expected.iter().filter(|change| place_of(change).0 > after).cloned().collect();
+        let later: Vec<_> = expected.iter().filter(|change| sort_key(change).0 > after).cloned().collect();
         let scan = view.changes_after(after, ALL).unwrap();
         assert!(*scan == ChangeScan { changes: later, through: view.revision() }, "after {after}");
     }
@@ -121,14 +121,14 @@ fn changes_during_a_scan_are_not_in_it() {
     apply_one(&disk.store, log.one(update(1, person(1, "Chi"))));
     apply_one(&disk.store, log.one(create(person(4, "An"))));
     let scan = view.changes_after(0, ALL).unwrap();
-    assert_eq!(scan.changes.iter().map(place_of).collect::<Vec<_>>(), [(1, 1), (2, 2), (3, 3)]);
+    assert_eq!(scan.changes.iter().map(sort_key).collect::<Vec<_>>(), [(1, 1), (2, 2), (3, 3)]);
     assert!(
         scan.changes
             .iter()
             .all(|change| change.before.is_none() && given(change.after.person.as_ref().unwrap()) == "An")
     );
     let rest = disk.store.view().changes_after(scan.through, ALL).unwrap();
-    assert_eq!(rest.changes.iter().map(place_of).collect::<Vec<_>>(), [(4, 1), (5, 4)]);
+    assert_eq!(rest.changes.iter().map(sort_key).collect::<Vec<_>>(), [(4, 1), (5, 4)]);
     assert_eq!(rest.changes[0].before, Some(scan.changes[0].after.clone()));
 }
 
@@ -147,11 +147,11 @@ fn scan_of_another_reader_ends_within_the_view() {
     assert_eq!(names(&later, 0), ("AnChi".to_owned(), 2));
     assert_eq!(names(&earlier, 0), ("An".to_owned(), 1), "not what was written after the view");
     assert_eq!(names(&later, 0), ("AnChi".to_owned(), 2), "the longest scan is used");
-    // One that another reader made earlier may end before this view; the next one goes on from there.
+    // A scan that was cached for another reader may end before this view. The next scan continues from there.
     apply_one(&disk.store, log.one(update(1, person(1, "Em"))));
     let newest = disk.store.view();
     assert_eq!((names(&newest, 0).1, names(&newest, 2)), (2, ("Em".to_owned(), 3)));
-    // A view of fewer fields has rows of its own.
+    // A view with fewer fields does not share cached scans with the others.
     let identities = newest.of_fields(Fields::IDENTITY).changes_after(2, ALL).unwrap();
     assert_eq!(identities.changes[0].after.person.as_ref().unwrap().birth_name, None);
 }

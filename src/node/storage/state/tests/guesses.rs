@@ -1,4 +1,4 @@
-//! The filter of used-up allowances is correct immediately after a write, and after a restart.
+//! Tests that the filter of exhausted guess budgets is correct immediately after a write, and after a restart.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use super::super::generation::GUESSES_AT_ONCE;
 use super::*;
 
 #[test]
-fn used_up_allowances_are_known_after_writes_and_restarts() {
+fn exhausted_budgets_are_known_after_writes_and_restarts() {
     let (disk, mut log) = (Disk::new(), Log::default());
     let policy = AccessPolicy {
         name: "p".into(),
@@ -29,7 +29,7 @@ fn used_up_allowances_are_known_after_writes_and_restarts() {
         let reply = apply_one(&disk.store, log.one(Op::PutPolicy(PutPolicyItem { item: Some(item) })));
         assert_eq!(reply.reply, Some(reply::Reply::PolicyChanged(true)));
     }
-    // More than are read before the state is used. The first and the last agency exceed their allowance for a person.
+    // Create more rows than are loaded before the state is used. The agency exceeds its budget for the first and the last person.
     let last = 2 * GUESSES_AT_ONCE as u64 + 10;
     let is_spent = |uid| uid == 1 || uid == last;
     let claims = |uid| if is_spent(uid) { vec![1, 2] } else { vec![1] };
@@ -37,14 +37,14 @@ fn used_up_allowances_are_known_after_writes_and_restarts() {
     apply_one(&disk.store, log.one(Op::ChargeGuesses(ChargeGuesses { people })));
 
     let may_have_spent = |store: &StateStore, uid| store.view().may_have_spent("G01", uid);
-    // A few pairs share a bit with one of the two: hardly one in half a million.
-    let in_vain = |store: &StateStore| (2..last).filter(|uid| may_have_spent(store, *uid)).count();
+    // A pair is a false positive if it shares a bit with one of those two, which happens about once in half a million.
+    let false_positives = |store: &StateStore| (2..last).filter(|uid| may_have_spent(store, *uid)).count();
     assert!(may_have_spent(&disk.store, 1) && may_have_spent(&disk.store, last));
-    assert!(in_vain(&disk.store) < 3);
+    assert!(false_positives(&disk.store) < 3);
 
     let disk = disk.reopen();
     let deadline = Instant::now() + Duration::from_secs(30);
-    while in_vain(&disk.store) >= 3 {
+    while false_positives(&disk.store) >= 3 {
         assert!(may_have_spent(&disk.store, 1) && may_have_spent(&disk.store, last));
         assert!(Instant::now() < deadline, "the rows were not read in time");
         std::thread::yield_now();

@@ -1,4 +1,4 @@
-//! Views of the present, of a revision and of an instant, and the versions of a record.
+//! Tests of views (of the present, of a revision and of a point in time), and of a record's version history.
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::store::PersonRow;

@@ -1,4 +1,4 @@
-//! Installing a snapshot: with concurrent readers, and refusal of a wrong one.
+//! Tests of installing a snapshot, with concurrent readers and with invalid snapshots.
 
 use super::*;
 use crate::storage::state::Snapshot;

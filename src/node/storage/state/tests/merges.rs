@@ -1,4 +1,4 @@
-//! Keys of merged records, before and after the merge, now and as of earlier revisions.
+//! Tests how the keys of merged records resolve, both now and as of revisions before and after the merge.
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::registry::event::Event as Life;
@@ -16,7 +16,7 @@ fn leads_to(view: &StateView, key: &PersonKey) -> Option<(u64, u64)> {
     }
 }
 
-/// Person `n` with a CMND number and a licence of their own.
+/// Person `n` with a CMND number and a license of their own.
 fn documented(n: u32) -> Person {
     let old_id_numbers = vec![old_id(n)];
     Person { old_id_numbers, credentials: vec![licence(&format!("L{n}"))], ..person(n, "An") }

@@ -1,4 +1,4 @@
-//! Tests of the whole state machine. Shared helpers: a growing log, people to put into it, and a power cut.
+//! Tests of the state machine as a whole, and their shared helpers: a log builder, test people, and simulated crashes.
 
 mod apply;
 mod compaction;
@@ -45,7 +45,7 @@ use crate::storage::error::StorageError;
 /// How long replies are kept in these tests, in milliseconds.
 const WINDOW_MS: u64 = 10_000;
 
-/// A store in its own folder.
+/// A store in its own directory.
 struct Disk {
     folder: TempDir,
     store: StateStore,
@@ -76,7 +76,7 @@ impl Disk {
         Self { folder, store }
     }
 
-    /// The generations that have a folder.
+    /// The generations that have a directory.
     fn generations(&self) -> Vec<String> {
         let mut names = crate::storage::files::names(&self.folder.path().join("state")).unwrap();
         names.retain(|name| name != "CURRENT");
@@ -106,7 +106,7 @@ pub(in crate::storage) fn copy_folder(from: &Path, to: &Path) {
 #[derive(Default)]
 pub(in crate::storage) struct Log {
     pub(in crate::storage) entries: Vec<Entry>,
-    /// For the following batches.
+    /// The cluster version of the following batches.
     level: u32,
     time_ms: u64,
     requests: u64,

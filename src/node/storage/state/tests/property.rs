@@ -1,4 +1,4 @@
-//! The store compared with a map as the model: after every revision, the people now and as of each earlier revision.
+//! Checks the store against an in-memory map as the model, for reads of the present and as of every earlier revision.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ fn facts(person: &Person) -> Facts {
     (given(person).to_owned(), person.old_id_numbers.clone())
 }
 
-/// The write of each command in an entry, by its person's key: `None` creates. Empty for a compaction.
+/// The writes in an entry, as (request id, uid, facts). A uid of `None` creates a person. Returns `None` for a compaction.
 fn wanted(entry: &Entry) -> Option<Vec<(String, Option<u64>, Facts)>> {
     let Some(Payload::Batch(bytes)) = &entry.payload else { return Some(Vec::new()) };
     let commands = Batch::decode(bytes.as_ref()).unwrap().commands.into_iter();

@@ -1,4 +1,4 @@
-//! Exactly-once writes: retries, reused keys, and expiry.
+//! Tests of exactly-once writes: retries, reused request ids, and expiry.
 
 use super::*;
 use crate::storage::state::requests::EXPIRE_MAX;

@@ -1,4 +1,5 @@
-//! Encrypted values: over restarts and changes of keys, in snapshots between nodes with different keys, and after tampering.
+//! Tests of encryption at rest: across restarts and key changes, in snapshots between nodes with different keys, and after
+//! tampering.
 
 use super::*;
 use crate::storage::sealing::Keyring;

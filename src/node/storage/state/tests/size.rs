@@ -1,4 +1,4 @@
-//! Disk space per record, measured on the synthetic population: printed, and checked against a limit.
+//! Measures the disk space per record on the synthetic population, prints it, and checks it against a limit.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ const PEOPLE: u64 = 50_000;
 const CHUNK: u64 = 500;
 /// Maximum mean size of a compressed record in the person table, in bytes.
 const RECORD_BYTES: u64 = 700;
-/// Maximum mean size of a move in a log entry, in bytes. A command takes 172.
+/// The maximum mean size in bytes of a change of residence in a log entry. As a command, it takes 172.
 const MOVE_BYTES: usize = 1500;
 
 /// A chunk of an import, with a typical context.
@@ -59,7 +59,7 @@ fn settled(store: &StateStore) -> BTreeMap<String, u64> {
     bytes
 }
 
-/// One in ten moves.
+/// A change of residence for one person in ten.
 fn moves(population: &Population) -> Vec<(u64, Op)> {
     let mut moves = Vec::new();
     for index in (0..PEOPLE).step_by(10) {
@@ -112,7 +112,7 @@ fn typical_record_takes_less_than_700_bytes() {
     println!("  table superseded        {:7.1}", version("superseded"));
 }
 
-/// Every node receives the entry, also over the line of a province.
+/// The size matters because every node receives the entry, including provincial nodes on slow links.
 #[test]
 fn move_takes_less_than_1500_bytes_of_the_log() {
     let folder = tempfile::tempdir().unwrap();

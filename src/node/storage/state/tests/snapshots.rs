@@ -1,4 +1,4 @@
-//! Snapshots: creation, retention, transfer in pieces, and damage in transit.
+//! Tests of snapshots: creation, retention, chunked transfer, and corruption in transit.
 
 use std::io::{Read, Seek, SeekFrom};
 

@@ -1,10 +1,11 @@
-//! Builds the state from table files, and decides on contested people.
+//! The last step of a bulk load: builds the state from table files and resolves conflicts. A person is *contested* if they share
+//! a key that only one person may have.
 //!
 //! ```text
-//! begin      files -> tables; the keys of contested people are removed from the alias table, their records stay
-//! contested  the next contested people, in the order of their rows
-//! decide     accepted: the keys are restored; otherwise the record is deleted
-//! finish     the state is complete: CURRENT names it
+//! build      ingests the files; removes the keys of contested people from the alias table, but keeps their records
+//! contested  returns the next contested people, in input order
+//! decide     restores the keys of an accepted person, and deletes the record of any other
+//! finish     completes the state by pointing CURRENT at it
 //! ```
 
 use std::fs;
@@ -28,10 +29,10 @@ use crate::storage::state::position::Position;
 use crate::storage::state::rows::Rows;
 use crate::storage::state::tables::{Table, holder_key, id_key, personal_id_key};
 use crate::storage::state::view::Tables;
-use crate::storage::state::{Patience, options};
+use crate::storage::state::{OnStall, options};
 
 /// Number of contested people per write.
-const AT_ONCE: usize = 1_000;
+const PEOPLE_PER_WRITE: usize = 1_000;
 
 /// The decision on a person who shares a key with others.
 #[derive(Debug, PartialEq)]
@@ -56,7 +57,7 @@ pub struct Building {
 }
 
 impl Loader {
-    /// Makes the state of a data folder, which must have none, from these files. The files are kept.
+    /// Builds the state of a data directory from these files. The directory must not have a state yet. The files are kept.
     ///
     /// # Errors
     /// Disk failures.
@@ -81,7 +82,7 @@ impl Loader {
     }
 }
 
-/// Adds files to a table, by hard links, because RocksDB renames the files that it ingests.
+/// Ingests files into a table. Passes hard links to them, because RocksDB moves the files that it ingests.
 fn ingest(
     generation: &Generation,
     table: Table,
@@ -137,7 +138,7 @@ impl Building {
             let row: Option<PersonRow> = self.generation.row(&id_key(uid))?;
             row.and_then(|row| row.person).ok_or_else(missing)
         };
-        self.contested.starting_at(from).take(AT_ONCE).map(record).collect()
+        self.contested.starting_at(from).take(PEOPLE_PER_WRITE).map(record).collect()
     }
 
     /// Decides on people from [`Building::contested`]. Each decision sees the people accepted before. `false` marks a person
@@ -151,14 +152,14 @@ impl Building {
         self.write(|generation, rows| {
             let tables = Tables::new(generation);
             let mut view = Overlay::new(&tables);
-            let mut gone = 0;
+            let mut deleted = 0;
             for (person, is_wanted) in people {
                 let decided =
                     if *is_wanted { author.add(&view, person.uid, person.clone())? } else { Ok(Vec::new()) };
                 let effects = decided.as_deref().unwrap_or_default();
                 if effects.is_empty() {
                     rows.delete(Table::Person, &id_key(person.uid));
-                    gone += 1;
+                    deleted += 1;
                 } else {
                     put_keys(effects, rows);
                     view.apply(effects);
@@ -169,7 +170,7 @@ impl Building {
                     Err(why) => Decided::Refused(why),
                 });
             }
-            Ok(gone)
+            Ok(deleted)
         })?;
         self.next = people.last().map_or(self.next, |(person, _)| person.uid + 1);
         Ok(outcomes)
@@ -186,10 +187,10 @@ impl Building {
         self.position.counters.persons -= change(&self.generation, &mut rows)?;
         self.position.chain_hash = rows.end();
         let changes = rows.finish(&self.generation, &before, &self.position);
-        self.generation.write(changes, Patience::Waits).map(drop)
+        self.generation.write(changes, OnStall::Wait).map(drop)
     }
 
-    /// The person with a personal id, and whether it is cancelled.
+    /// The person with a personal id, and whether it is canceled.
     ///
     /// # Errors
     /// Disk failures.
@@ -213,7 +214,7 @@ impl Building {
         Ok(people)
     }
 
-    /// Makes this the state of its data folder, durably.
+    /// Makes this the state of its data directory, durably.
     ///
     /// # Errors
     /// Disk failures.

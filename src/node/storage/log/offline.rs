@@ -1,5 +1,5 @@
-//! Read-only access to a log, for tools next to a stopped node. Nothing is written, and nothing is removed except a last batch
-//! torn by a power cut.
+//! Read-only access to the log of a stopped node, for offline tools. The only change that it may make on disk is to remove a last
+//! batch that a power failure has torn.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,51 +7,51 @@ use std::sync::Arc;
 use dancu_proto::store::LogId;
 
 use super::open::open_table;
-use super::read::Gathered;
+use super::read::ReadBuffer;
 use super::table::{Recovered, Table};
 use super::{LogEntry, Vote};
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
 
-/// The content of a log. It is not compared with the node's mark: see [`super::LogStore::open`].
+/// A read-only view of a log. Unlike [`super::LogStore::open`], it does not check the log against the durability watermark.
 pub struct LogView {
     table: Table,
-    found: Recovered,
+    recovered: Recovered,
 }
 
 impl LogView {
-    /// Opens the log in the data folder `data`.
+    /// Opens the log in the data directory `data`.
     ///
     /// # Errors
     /// `Corrupt` and `Format` for an unreadable log; `Rocks` if there is none.
     pub fn open(data: &Path, keyring: Arc<Keyring>) -> Result<Self, StorageError> {
         let (table, _) = open_table(data, || Table::open_to_read(data, keyring.clone()))?;
-        let found = table.recover()?;
-        Ok(Self { table, found })
+        let recovered = table.recover()?;
+        Ok(Self { table, recovered })
     }
 
     pub fn vote(&self) -> Option<Vote> {
-        self.found.vote
+        self.recovered.vote
     }
 
     /// The last known commit position. More entries may be committed.
     pub fn committed(&self) -> Option<LogId> {
-        self.found.committed
+        self.recovered.committed
     }
 
     /// The last entry; if the log is empty, the last one purged.
     pub fn last(&self) -> Option<LogId> {
-        self.found.last
+        self.recovered.last
     }
 
-    /// The entries from `from` on that are not purged: as [`super::LogStore::read`] to the end.
+    /// Reads the unpurged entries from `from` to the end of the log, like [`super::LogStore::read`].
     ///
     /// # Errors
     /// `Corrupt` if an entry is damaged or missing; `Rocks`.
     pub fn read_from(&self, from: u64, max_bytes: usize) -> Result<Vec<LogEntry>, StorageError> {
-        let mut gathered = Gathered::new(max_bytes);
-        let end = self.found.last.map_or(0, |last| last.index + 1);
-        self.table.read(from.max(self.found.first)..end, &mut gathered)?;
-        Ok(gathered.into_entries())
+        let mut buffer = ReadBuffer::new(max_bytes);
+        let end = self.recovered.last.map_or(0, |last| last.index + 1);
+        self.table.read(from.max(self.recovered.first)..end, &mut buffer)?;
+        Ok(buffer.into_entries())
     }
 }
