@@ -1,14 +1,17 @@
-//! Writes an archive: segments of the log, and bases. See `pruning` for what is taken away.
+//! Writes log segments and base backups to an *archive*, which is the backup of one cluster for one backup key. `pruning` deletes
+//! them again.
 //!
 //! ```text
-//! segment   log/..  ->  newest                       the entries are durable before `newest` names them
-//! base      refs/..  ->  files/.. that are missing  ->  base/..  ->  files/.. that another node deleted meanwhile
+//! object        order of writes
+//! log segment   log/..  ->  newest                   the entries are durable before `newest` refers to them
+//! base backup   refs/..  ->  missing files/..  ->  base/..  ->  files/.. that another node deleted in the meantime
 //! ```
 //!
-//! Killed between two steps, each leaves an archive from which everything can be restored that could be before.
+//! If the process is killed between two steps, everything that could be restored before can still be restored.
 //!
-//! A node cannot decrypt what it archived, so it cannot verify an old file. A base therefore writes all its files, which also repairs
-//! those that it shares with older bases. It keeps only files written since the last complete base, by an interrupted attempt.
+//! A node cannot decrypt what it has archived, so it cannot verify an old file. A base backup therefore uploads all of its files,
+//! which also repairs those that it shares with older base backups. It skips only the files that an interrupted attempt has
+//! uploaded since the last complete base backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -34,30 +37,30 @@ use crate::storage::log::{LogEntry, LogStore};
 use crate::storage::state::Snapshot;
 use crate::testing::failpoint::{Failpoint, reached};
 
-/// Bytes that are read at once: entries of the log, or a part of a file.
-const PIECE: usize = 1 << 20;
+/// The number of bytes read at once from the log or from a file.
+const READ_BYTES: usize = 1 << 20;
 
-/// The object that says how far the log was archived.
+/// The name of the object that records how far the log has been archived.
 const NEWEST: &str = "newest";
 
-/// A part of a file that fails is sent again for so long: a slow line may take days for all.
-const FILE: Duration = Duration::from_hours(24);
+/// How long a failed upload of a part of a snapshot file is retried. On a slow link, a whole base backup may take days.
+const FILE_RETRY_TIMEOUT: Duration = Duration::from_hours(24);
 
-/// The same for a part of a segment. After that the node says that its backup fails.
-const LOG: Duration = Duration::from_mins(4);
+/// How long a failed upload of a part of a log segment is retried. After that, the node reports that its backup is failing.
+const SEGMENT_RETRY_TIMEOUT: Duration = Duration::from_mins(4);
 
-/// Lists of files that are read at the same time.
-const LISTS: usize = 16;
+/// The number of file lists (`refs/`) that are read concurrently.
+const CONCURRENT_LIST_READS: usize = 16;
 
-/// By so much the time of the voters may differ between two nodes.
-pub(super) const CLOCKS_MS: u64 = 60_000;
+/// The maximum difference, in milliseconds, between the voters' time as seen by two nodes.
+pub(super) const MAX_CLOCK_SKEW_MS: u64 = 60_000;
 
 /// The log whose entries are archived.
 pub trait Entries: Clone + Send + Sync + 'static {
-    /// Some entries from `from` to before `to`, of about `bytes`.
+    /// Reads a prefix of the entries in `from..to`, about `bytes` in size.
     ///
     /// # Errors
-    /// Faults of this machine's disk.
+    /// Failures of the local disk.
     fn read(&self, from: u64, to: u64, bytes: usize) -> Result<Vec<LogEntry>, StorageError>;
 }
 
@@ -67,12 +70,12 @@ impl Entries for LogStore {
     }
 }
 
-/// A snapshot that is archived as a base. Its files stay while it is there.
+/// A snapshot to be archived as a base backup. Its files stay on disk as long as this value exists.
 pub trait Frozen: Send + Sync + 'static {
-    /// Its files, and the keys that open their values.
+    /// The manifest, which lists the files and includes the keys that decrypt their values.
     fn manifest(&self) -> SnapshotManifest;
 
-    /// Where they are.
+    /// The directory that contains the files.
     fn folder(&self) -> &Path;
 }
 
@@ -86,40 +89,41 @@ impl Frozen for Snapshot {
     }
 }
 
-/// The same, as it is there.
+/// The content of the `newest` object, which records how far the log has been archived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Newest {
-    /// The last entry.
+    /// The index of the last archived entry.
     pub index: u64,
     /// The revision after it.
     pub revision: u64,
-    /// The last instant at which the voters confirmed that this was all there was, by their clocks, in milliseconds since
+    /// The last time at which the voters confirmed that there were no later entries, by their clocks, in milliseconds since
     /// 1970-01-01T00:00:00Z.
     pub at_ms: u64,
     pub node: String,
 }
 
 impl Newest {
-    /// Whether another one that is there says as much. One of the future was written by a wrong clock.
+    /// Whether the stored record `there` is at least as recent as this one. A record from the future does not count, because a
+    /// wrong clock wrote it.
     pub fn is_told_by(&self, there: &Self, now_ms: u64) -> bool {
-        (self.at_ms..=now_ms.saturating_add(CLOCKS_MS)).contains(&there.at_ms)
+        (self.at_ms..=now_ms.saturating_add(MAX_CLOCK_SKEW_MS)).contains(&there.at_ms)
     }
 }
 
-/// What an archive holds, the files of its bases included.
+/// The content of an archive, after checking that the files of each base backup are present.
 #[derive(Clone, Debug, Default)]
 pub struct Survey {
-    /// What can be used.
+    /// The usable base backups and log segments.
     pub catalog: Catalog,
-    /// Bases that lack files.
+    /// The base backups that are missing files.
     pub incomplete: Vec<Base>,
 }
 
-/// How a segment is written.
+/// Options for writing a log segment.
 pub(super) struct SegmentOptions {
-    /// Urgent for new entries; merging old ones is optional work.
+    /// New entries are urgent, whereas merging old segments is optional work.
     pub pace: Pace,
-    /// Whether a majority of the voters had the state at its end.
+    /// Whether a quorum of voters has confirmed the state at the end of the segment.
     pub is_confirmed: bool,
 }
 
@@ -137,29 +141,29 @@ impl BaseFile {
     }
 }
 
-/// The backup of one cluster for one key.
+/// The backup of one cluster for one backup key.
 #[derive(Clone, Debug)]
 pub struct Archive {
     /// The cluster that writes it.
     pub cluster_id: String,
-    /// The id of the key.
+    /// The id of the backup key.
     pub key_id: String,
     place: Place,
 }
 
 impl Archive {
-    /// That of a cluster, where its nodes write it.
+    /// The archive that this cluster's nodes write in `place` for `key`.
     pub fn of(place: &Place, cluster_id: &str, key: &PublicKey) -> Self {
         let place = place.folder(&Self::name(cluster_id, key));
         Self { cluster_id: cluster_id.to_owned(), key_id: key.id(), place }
     }
 
-    /// The name of its folder.
+    /// The name of the archive's directory.
     pub fn name(cluster_id: &str, key: &PublicKey) -> String {
         format!("{cluster_id}.{}", key.id())
     }
 
-    /// Those in a place.
+    /// Lists the archives in a backup location.
     ///
     /// # Errors
     /// `Store`.
@@ -173,25 +177,25 @@ impl Archive {
         Ok(folders.iter().filter_map(archive).collect())
     }
 
-    /// Where its objects are.
+    /// The location of the archive's objects.
     pub fn place(&self) -> &Place {
         &self.place
     }
 
-    /// What it holds, by the names of its bases and segments.
+    /// Lists the base backups and log segments, going only by their names.
     ///
     /// # Errors
     /// `Store`.
     pub async fn catalog(&self) -> Result<Catalog, BackupError> {
-        // Before the segments: what it names must be among them.
+        // Read this before listing the segments, so that the entry it refers to is in a listed segment.
         let newest = self.readable_newest().await?.map(|newest| (newest.index, newest.at_ms));
         let bases = self.place.list("base").await?;
-        // A crash of the store's machine may leave empty files.
+        // A crash of the machine that holds the backup may leave empty files.
         let segments = self.place.sizes("log").await?.into_iter().filter(|(_, size)| *size > 0);
         Ok(Catalog::new(&bases, &segments.map(|(name, _)| name).collect::<Vec<_>>(), newest))
     }
 
-    /// What it holds, without the bases whose files have gone or were cut.
+    /// Like [`Archive::catalog`], but sets aside the base backups whose files are missing or truncated.
     ///
     /// # Errors
     /// `Store`.
@@ -200,11 +204,11 @@ impl Archive {
         let there = &self.place.sizes("files").await?;
         let checked = stream::iter(catalog.bases.clone())
             .map(|base| async move { Ok::<_, BackupError>((base, self.has_files(base, there).await?)) });
-        let checked: Vec<(Base, bool)> = checked.buffered(LISTS).try_collect().await?;
+        let checked: Vec<(Base, bool)> = checked.buffered(CONCURRENT_LIST_READS).try_collect().await?;
         let mut incomplete: Vec<Base> =
             checked.iter().filter(|(_, whole)| !whole).map(|(base, _)| *base).collect();
         if !incomplete.is_empty() {
-            // Some may have been deleted meanwhile, with their files.
+            // Some base backups may have been deleted in the meantime, along with their files.
             let bases = self.place.list("base").await?;
             incomplete.retain(|base| bases.contains(&base.to_string()));
         }
@@ -212,16 +216,16 @@ impl Archive {
         Ok(Survey { catalog, incomplete })
     }
 
-    /// Whether the files of a base are there, whole. Earlier versions did not note their sizes.
+    /// Whether all files of a base backup are present with their full size. Lists written by earlier releases have no sizes.
     async fn has_files(&self, base: Base, there: &BTreeMap<String, u64>) -> Result<bool, BackupError> {
         let list = self.place.get(&format!("refs/{base}")).await?.unwrap_or_default();
         let is_there = |(object, size): &(String, Option<u64>)| {
             there.get(object).is_some_and(|there| size.is_none_or(|size| size == *there))
         };
-        Ok(listed(&list).is_some_and(|files| files.iter().all(is_there)))
+        Ok(parse_file_list(&list).is_some_and(|files| files.iter().all(is_there)))
     }
 
-    /// How far the log was archived.
+    /// Reads how far the log has been archived.
     ///
     /// # Errors
     /// `Store`, and `Damaged`.
@@ -231,7 +235,7 @@ impl Archive {
         newest.map(Some).map_err(|error| BackupError::damaged(NEWEST, error.to_string()))
     }
 
-    /// The same, without one that was damaged: it is written again every few seconds.
+    /// Like [`Archive::newest`], but treats a corrupt record as absent, because it is rewritten every few seconds.
     async fn readable_newest(&self) -> Result<Option<Newest>, BackupError> {
         match self.newest().await {
             Err(BackupError::Damaged { .. }) => Ok(None),
@@ -239,7 +243,8 @@ impl Archive {
         }
     }
 
-    /// Says at `now_ms` that the log was archived up to an entry, unless another node has said as much.
+    /// Records how far the log has been archived, unless another node has already recorded the same time or a later one. `now_ms`
+    /// is the current time.
     ///
     /// # Errors
     /// `Store`.
@@ -250,7 +255,7 @@ impl Archive {
         }
     }
 
-    /// Says that the log was archived up to an entry.
+    /// Records how far the log has been archived, unconditionally.
     ///
     /// # Errors
     /// `Store`.
@@ -259,10 +264,11 @@ impl Archive {
         self.place.put(NEWEST, text).await
     }
 
-    /// Archives the entries from `first` to the last one applied, after which the state is `end`. Returns their bytes too.
+    /// Archives the entries from `first` up to the last one applied in the state `end`. Returns the segment and its size in
+    /// bytes.
     ///
     /// # Errors
-    /// `Store`, and `Storage` when the log no longer holds them: the segment is not there then.
+    /// `Store`, or `Storage` if the log no longer has the entries. No segment is created in either case.
     pub async fn write_segment(
         &self,
         key: &PublicKey,
@@ -280,7 +286,7 @@ impl Archive {
         .await
     }
 
-    /// The same with options.
+    /// Like [`Archive::write_segment`], but with options.
     pub(super) async fn write_segment_as(
         &self,
         key: &PublicKey,
@@ -296,17 +302,22 @@ impl Archive {
             end: Some(Applied { membership: None, ..end.clone() }),
             unconfirmed: !options.is_confirmed,
         };
-        let mut upload = self.place.upload(key, &format!("log/{segment}"))?.patient(LOG).paced(options.pace);
+        let mut upload = self
+            .place
+            .upload(key, &format!("log/{segment}"))?
+            .patient(SEGMENT_RETRY_TIMEOUT)
+            .paced(options.pace);
         let written = write_entries(&mut upload, &head, log, segment).await;
         let bytes = upload.end(written).await?;
         reached(Failpoint::SegmentArchived);
         Ok((segment, bytes))
     }
 
-    /// Archives a snapshot as a base. `sent` is told of the bytes that were written or found there, and of all.
+    /// Archives a snapshot as a base backup. Reports progress by calling `sent` with the bytes that are done (uploaded or already
+    /// present) and the total bytes.
     ///
     /// # Errors
-    /// `Store`, and `Storage` when a file of the snapshot is damaged: the base is not there then.
+    /// `Store`, or `Storage` if a file of the snapshot is corrupt. The base backup is then not created.
     pub async fn write_base(
         &self,
         key: &PublicKey,
@@ -323,7 +334,7 @@ impl Archive {
             files.push(BaseFile { object, path, size, crc32 });
         }
         let base = base(manifest.applied.as_ref().map(point).unwrap_or_default(), &files);
-        // First of all: retention spares what is named here.
+        // Write the file list first, because pruning spares the files that a list refers to.
         self.put_list(base, &files).await?;
         reached(Failpoint::BaseListed);
         let recent = self.place.sizes_since("files", "base").await?;
@@ -339,7 +350,8 @@ impl Archive {
         let written = upload.write(&manifest.encode_to_vec()).await;
         upload.end(written).await?;
         reached(Failpoint::BaseArchived);
-        // Another node may have deleted files that it took for unused before it saw the list, or a list that is weeks old.
+        // Another node may have deleted files that it considered unused before it saw the list, or the list itself if it is weeks
+        // old.
         self.write_missing(key, &files, &self.place.sizes("files").await?, &mut sent).await?;
         if !self.place.list("refs").await?.contains(&base.to_string()) {
             self.put_list(base, &files).await?;
@@ -347,14 +359,14 @@ impl Archive {
         Ok(base.point)
     }
 
-    /// Names the files of a base: see [`listed`].
+    /// Writes the file list of a base backup. See [`parse_file_list`] for the format.
     async fn put_list(&self, base: Base, files: &[BaseFile]) -> Result<(), BackupError> {
         let line = |file: &BaseFile| format!("{0}\n{0}={1}\n", file.object, sealed_len(file.size));
         let list = format!("={}\n", files.len()) + &files.iter().map(line).collect::<String>();
         self.place.put(&format!("refs/{base}"), list.into()).await
     }
 
-    /// Writes the files that `there` does not list with their full size.
+    /// Uploads the files that `there` does not list with their full size.
     async fn write_missing(
         &self,
         key: &PublicKey,
@@ -364,11 +376,12 @@ impl Archive {
     ) -> Result<(), BackupError> {
         let all = files.iter().map(|file| file.size).sum();
         let mut done = 0;
-        // Two files may be the same one.
+        // Two files may have the same content, and thus the same object.
         let mut written = BTreeSet::new();
         for file in files {
             if !file.is_among(there) && written.insert(&file.object) {
-                let mut upload = self.place.upload(key, &format!("files/{}", file.object))?.patient(FILE);
+                let mut upload =
+                    self.place.upload(key, &format!("files/{}", file.object))?.patient(FILE_RETRY_TIMEOUT);
                 let written = write_file(&mut upload, file).await;
                 upload.end(written).await?;
                 reached(Failpoint::BaseFileArchived);
@@ -380,18 +393,19 @@ impl Archive {
     }
 }
 
-/// The files that the list of a base names, and their sizes in the archive; `None` when the list was cut.
+/// Parses the file list of a base backup into object names and their sizes in the archive. Returns `None` if the list is
+/// truncated.
 ///
 /// ```text
 /// =2            the number of files
-/// 5f0c..        a file by itself, as earlier versions list it: they delete what no line names
-/// 5f0c..=4136   and with its size
+/// 5f0c..        the bare name, for earlier releases, which delete any file that has no such line
+/// 5f0c..=4136   the name with the size
 /// ```
-pub(super) fn listed(list: &[u8]) -> Option<Vec<(String, Option<u64>)>> {
+pub(super) fn parse_file_list(list: &[u8]) -> Option<Vec<(String, Option<u64>)>> {
     let list = std::str::from_utf8(list).ok()?;
-    let (many, lines) = match list.strip_prefix('=') {
+    let (count, lines) = match list.strip_prefix('=') {
         Some(list) => {
-            list.split_once('\n').and_then(|(many, lines)| Some((many.parse::<usize>().ok()?, lines)))?
+            list.split_once('\n').and_then(|(count, lines)| Some((count.parse::<usize>().ok()?, lines)))?
         }
         None => (0, list),
     };
@@ -401,10 +415,10 @@ pub(super) fn listed(list: &[u8]) -> Option<Vec<(String, Option<u64>)>> {
     };
     let files: Vec<_> = lines.lines().map(file).collect::<Option<_>>()?;
     let sizes = files.iter().filter(|(_, size)| size.is_some()).count();
-    (sizes == many && !files.is_empty()).then_some(files)
+    (sizes == count && !files.is_empty()).then_some(files)
 }
 
-/// The base of a state in these files.
+/// Identifies the base backup that stores the state at `point` in these files.
 fn base(point: Point, files: &[BaseFile]) -> Base {
     let mut hash = Sha256::new();
     files.iter().for_each(|file| hash.update(&file.object));
@@ -412,7 +426,7 @@ fn base(point: Point, files: &[BaseFile]) -> Base {
     Base { point, files: files.max(1) }
 }
 
-/// The point at which a state is.
+/// The point that a state has reached.
 pub(super) fn point(applied: &Applied) -> Point {
     let index = applied.log_id.map_or(0, |id| id.index);
     Point { index, revision: applied.revision, at_ms: applied.time_ms }
@@ -430,7 +444,7 @@ async fn write_entries(
     let mut next = segment.first;
     while next <= segment.end.index {
         let log = log.clone();
-        let entries = machine::blocking(move || log.read(next, segment.end.index + 1, PIECE)).await??;
+        let entries = machine::blocking(move || log.read(next, segment.end.index + 1, READ_BYTES)).await??;
         if entries.first().is_none_or(|entry| entry.id.index != next) {
             let detail = "it was purged before it was archived";
             return Err(StorageError::stopped(format!("entry {next} of the log is gone: {detail}")).into());
@@ -445,15 +459,15 @@ async fn write_entries(
     Ok(())
 }
 
-/// Copies a file, and checks it again: hours may have passed since its [`digest`].
+/// Uploads a file and verifies its checksum again, because hours may have passed since its [`digest`] was computed.
 async fn write_file(upload: &mut Upload, listed: &BaseFile) -> Result<(), BackupError> {
     let mut file = File::open(&listed.path).map_err(StorageError::io("open", &listed.path))?;
     let mut crc = crc32fast::Hasher::new();
     loop {
         let path = listed.path.clone();
         let read = machine::blocking(move || {
-            let mut piece = Vec::with_capacity(PIECE);
-            let read = file.by_ref().take(PIECE as u64).read_to_end(&mut piece);
+            let mut piece = Vec::with_capacity(READ_BYTES);
+            let read = file.by_ref().take(READ_BYTES as u64).read_to_end(&mut piece);
             read.map(|_| (file, piece)).map_err(StorageError::io("read", &path))
         });
         let (back, piece) = read.await??;
@@ -466,7 +480,7 @@ async fn write_file(upload: &mut Upload, listed: &BaseFile) -> Result<(), Backup
     }
 }
 
-/// A message behind its length.
+/// Appends a length-prefixed message.
 fn frame(message: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(
         &u32::try_from(message.len()).expect("a message is smaller than 4 GiB").to_be_bytes(),
@@ -474,13 +488,13 @@ fn frame(message: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(message);
 }
 
-/// The SHA-256 of a file, which must be what the manifest says: no damaged byte is archived.
+/// Computes the SHA-256 of a file. Fails if the file does not match the manifest, so that no corrupt byte is archived.
 ///
-/// RocksDB puts random ids into its files, so that the hash tells nothing of their content.
+/// RocksDB puts random ids into its files, so the hash reveals nothing about their content.
 fn digest(path: PathBuf, listed: &SnapshotFile) -> Result<String, StorageError> {
     let (mut hash, mut crc, mut size) = (Sha256::new(), crc32fast::Hasher::new(), 0);
     let mut file = File::open(&path).map_err(StorageError::io("open", &path))?;
-    let (mut piece, mut pace) = (vec![0; PIECE], Pace::default());
+    let (mut piece, mut pace) = (vec![0; READ_BYTES], Pace::default());
     loop {
         pace.rest_blocking();
         let read = pace.piece(|| {

@@ -1,9 +1,10 @@
-//! What an archive holds, by the names of its objects, and what follows from that. Pure: reads nothing.
+//! The catalog of an archive: its base backups and log segments, as derived from their object names. The catalog determines what
+//! can be restored, how to restore it, and what is outdated. This module is pure and does no I/O.
 //!
 //! ```text
 //! bases       B1 . . . . . . B2              B3
 //! log          [1..4][5..9][10..12]           [17..20]
-//!             |--------- range --------|     |- range -|       between them a gap: no instant of it can be restored
+//!             |--------- range --------|     |- range -|       no point in the gap between two ranges can be restored
 //! ```
 
 use std::collections::BTreeSet;
@@ -11,27 +12,27 @@ use std::fmt;
 
 use super::error::BackupError;
 
-/// A point in the life of a register: the state after a log entry.
+/// A point in the history of a registry: the state after one log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Point {
     /// Index of the entry.
     pub index: u64,
-    /// The revision then.
+    /// The revision after the entry.
     pub revision: u64,
-    /// The time then, as writes bear it, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The timestamp that writes carried at that point, in milliseconds since 1970-01-01T00:00:00Z.
     pub at_ms: u64,
 }
 
-/// Two points between which everything can be restored.
+/// A span of history in which every point can be restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Range {
-    /// The first.
+    /// The first point.
     pub from: Point,
-    /// The last.
+    /// The last point.
     pub to: Point,
 }
 
-/// Consecutive entries of the log.
+/// A log segment: consecutive log entries that are archived as one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Segment {
     /// Index of the first one.
@@ -40,14 +41,15 @@ pub struct Segment {
     pub end: Point,
 }
 
-/// What is to be restored.
+/// The recovery target: the state to restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// All that was archived.
+    /// The latest state that was archived.
     Newest,
-    /// The state at an instant, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The state at a point in time, in milliseconds since 1970-01-01T00:00:00Z.
     Instant(u64),
-    /// The state at a revision. Writes that shared a log entry stay together: it may be up to 255 revisions earlier.
+    /// The state at a revision. Writes that share a log entry are never separated, so the result may be up to 255 revisions
+    /// earlier.
     Revision(u64),
     /// The state after a log entry.
     Index(u64),
@@ -93,17 +95,17 @@ fn numbers<const N: usize>(name: &str) -> Option<[u64; N]> {
     numbers?.try_into().ok()
 }
 
-/// The state at a point, and the files that hold it. Nodes that archive the same state have different files, so that each base has its
-/// own name, and none is written over another one.
+/// A base backup: the state at a point, and the files that hold it. Two nodes that archive the same state have different files,
+/// so each base backup has a unique name and never overwrites another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Base {
     /// The state.
     pub point: Point,
-    /// A digest of the names of its files; 0 for a base that an earlier version wrote.
+    /// A digest of the names of its files; 0 for a base backup that an earlier release wrote.
     pub files: u64,
 }
 
-/// The name of a base: also that of its list of files.
+/// The object name of the base backup, which is also the name of its file list.
 impl fmt::Display for Base {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.files {
@@ -114,7 +116,7 @@ impl fmt::Display for Base {
 }
 
 impl Base {
-    /// The base of a name.
+    /// Parses the object name of a base backup.
     pub fn parse(name: &str) -> Option<Self> {
         let own = numbers(name)
             .or_else(|| numbers(name).map(|[index, revision, at_ms]| [index, revision, at_ms, 0]));
@@ -123,7 +125,7 @@ impl Base {
 }
 
 impl Segment {
-    /// The segment of a name.
+    /// Parses the object name of a log segment.
     pub fn parse(name: &str) -> Option<Self> {
         let [first, index, revision, at_ms] = numbers(name)?;
         Some(Self { first, end: Point { index, revision, at_ms } })
@@ -131,7 +133,7 @@ impl Segment {
     }
 }
 
-/// Where a restore begins, and the segments that lead from there to its target.
+/// A restore plan: the base backup to start from, and the log segments that lead from there to the target.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Plan {
     pub base: Base,
@@ -140,25 +142,26 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Where it ends at the latest.
+    /// The furthest point that the plan can reach.
     pub fn end(&self) -> Point {
         self.segments.last().map_or(self.base.point, |segment| segment.end)
     }
 }
 
-/// What an archive holds.
+/// The base backups and log segments in an archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Catalog {
-    /// The bases, in order.
+    /// The base backups, in order.
     pub bases: Vec<Base>,
     /// The segments, in order.
     pub segments: Vec<Segment>,
-    /// The last entry that was archived, and when, if that is known: an idle register has newer instants than its last entry.
+    /// The index of the last archived entry and the time at which it was last confirmed to be the newest, if known. An idle
+    /// registry can be restored to times after its last entry.
     pub newest: Option<(u64, u64)>,
 }
 
 impl Catalog {
-    /// By the names of the objects.
+    /// Builds a catalog from object names. Ignores names that it cannot parse.
     pub fn new(bases: &[String], segments: &[String], newest: Option<(u64, u64)>) -> Self {
         let mut bases: Vec<Base> = bases.iter().filter_map(|name| Base::parse(name)).collect();
         let mut segments: Vec<Segment> = segments.iter().filter_map(|name| Segment::parse(name)).collect();
@@ -167,7 +170,8 @@ impl Catalog {
         Self { bases, segments, newest }
     }
 
-    /// The segments that follow an entry without a gap: of several that do, the one that leads farthest.
+    /// The chain of segments that continues after entry `index` without a gap. Where segments overlap, it picks the one that
+    /// reaches furthest.
     fn following(&self, index: u64) -> Vec<Segment> {
         let (mut chain, mut last) = (Vec::new(), index);
         let mut farthest: Option<Segment> = None;
@@ -192,7 +196,8 @@ impl Catalog {
         Plan { base, segments: self.following(base.point.index) }
     }
 
-    /// The stretches of the log without a gap, in order: the first entry, and the state after the last one.
+    /// The contiguous stretches of the archived log, in order. Each is given by its first entry and the point after its last
+    /// entry.
     fn stretches(&self) -> Vec<(u64, Point)> {
         let mut all: Vec<(u64, Point)> = Vec::new();
         for segment in &self.segments {
@@ -204,12 +209,12 @@ impl Catalog {
         all
     }
 
-    /// What can be restored, in order; between two ranges there is a gap.
+    /// The restorable ranges, in order. Consecutive ranges are separated by a gap.
     pub fn ranges(&self) -> Vec<Range> {
         let (stretches, mut ranges) = (self.stretches(), Vec::<Range>::new());
         for base in self.bases.iter().map(|base| base.point) {
-            let behind = stretches.partition_point(|(first, _)| *first <= base.index + 1);
-            let to = behind.checked_sub(1).map_or(base, |last| stretches[last].1.max(base));
+            let after = stretches.partition_point(|(first, _)| *first <= base.index + 1);
+            let to = after.checked_sub(1).map_or(base, |last| stretches[last].1.max(base));
             match ranges.last_mut() {
                 Some(range) if range.to.index + 1 >= base.index => range.to = range.to.max(to),
                 _ => ranges.push(Range { from: base, to }),
@@ -234,10 +239,10 @@ impl Catalog {
         Tail { base: self.bases.last().map(|base| base.point), log }
     }
 
-    /// How to restore a target: from the last base before it.
+    /// Plans the restore of a target, starting from the latest base backup that leads to it.
     ///
     /// # Errors
-    /// `Input` for one that cannot be restored, with what can be.
+    /// `Input` if the target cannot be restored. The message says how to find out what can be.
     pub fn plan(&self, target: Target) -> Result<Plan, BackupError> {
         let refused = |detail: &str| Err(BackupError::Input(format!("{detail}. Nothing was changed")));
         let Some(newest) = self.ranges().last().copied() else {
@@ -258,7 +263,7 @@ impl Catalog {
         };
         match plans.find(reaches) {
             Some(mut plan) => {
-                // Those behind the first one that leads beyond the target are not needed.
+                // Drop the segments after the first one that goes beyond the target.
                 let needed = plan.segments.iter().position(|segment| target.excludes(segment.end));
                 plan.segments.truncate(needed.map_or(plan.segments.len(), |last| last + 1));
                 Ok(plan)
@@ -270,8 +275,8 @@ impl Catalog {
         }
     }
 
-    /// What no restore of an instant from `since_ms` on needs: bases, and segments. Also segments whose entries are all in another
-    /// one: they were merged.
+    /// The base backups and segments that are not needed to restore any time from `since_ms` on. Also includes segments that were
+    /// merged, that is, whose entries are all in another segment.
     pub fn outdated(&self, since_ms: u64) -> (Vec<Base>, Vec<Segment>) {
         let first = self.bases.iter().rfind(|base| base.point.at_ms <= since_ms).copied();
         let bases = self.bases.iter().filter(|base| Some(**base) < first).copied().collect();
@@ -286,7 +291,7 @@ impl Catalog {
         let (mut merged, mut longest) = (BTreeSet::new(), None::<Segment>);
         for segment in &self.segments {
             match longest {
-                // The longer of two with the same first entry comes later.
+                // Of two segments with the same first entry, the longer one sorts later.
                 Some(before) if before.first == segment.first => {
                     merged.insert(before);
                     longest = Some(*segment);
@@ -301,12 +306,12 @@ impl Catalog {
     }
 }
 
-/// The end of an archive: what its writer must know to go on.
+/// The end of an archive, which is all that its writer needs to know in order to continue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tail {
-    /// The newest base.
+    /// The newest base backup.
     base: Option<Point>,
-    /// The first and the last entry of the newest stretch of the log without a gap.
+    /// The first and the last entry of the newest contiguous stretch of the archived log.
     log: Option<(u64, u64)>,
 }
 
@@ -316,17 +321,17 @@ impl Tail {
         *self == Self::default()
     }
 
-    /// The first entry behind the log that was archived.
+    /// The index of the first entry after the archived log.
     pub fn next(&self) -> Option<u64> {
         self.log.map(|(_, last)| last + 1)
     }
 
-    /// The newest base.
+    /// The newest base backup.
     pub fn base(&self) -> Option<Point> {
         self.base
     }
 
-    /// Notes a new segment.
+    /// Records a new segment.
     pub fn add_segment(&mut self, segment: Segment) {
         self.log = match self.log {
             Some((first, last)) if segment.first <= last + 1 => Some((first, last.max(segment.end.index))),
@@ -334,18 +339,18 @@ impl Tail {
         };
     }
 
-    /// Notes a new base.
+    /// Records a new base backup.
     pub fn add_base(&mut self, base: Point) {
         self.base = self.base.max(Some(base));
     }
 
-    /// Whether the newest entries can be restored: there is no gap between a base and them.
+    /// Whether the newest entries can be restored, which requires a base backup with no gap between it and them.
     pub fn is_covered(&self) -> bool {
         self.base.is_some_and(|base| self.log.is_none_or(|(first, _)| base.index + 1 >= first))
     }
 
-    /// Whether a register in the state `end` needs a base: every `every_ms` of the register's own time, and at once when its newest
-    /// entries cannot be restored.
+    /// Whether a registry at the point `end` needs a new base backup. One is due every `every_ms` of the registry's own time, and
+    /// immediately if the newest entries cannot be restored.
     pub fn is_base_due(&self, end: Point, every_ms: u64) -> bool {
         let Some(base) = self.base else { return true };
         end.index > base.index && (!self.is_covered() || end.at_ms >= base.at_ms.saturating_add(every_ms))
@@ -356,7 +361,7 @@ impl Tail {
 mod tests {
     use super::*;
 
-    /// An entry a second, a revision for every second one.
+    /// One entry per second, and one revision per two entries.
     fn point(index: u64) -> Point {
         Point { index, revision: index / 2, at_ms: index * 1000 }
     }
@@ -377,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn names_sort_as_their_numbers_and_foreign_ones_are_left_out() {
+    fn names_sort_numerically_and_invalid_ones_are_ignored() {
         assert!(point(9).to_string() < point(10).to_string());
         let names = ["1-2", "x-1-1", "", "5-4-1-1-1"].map(str::to_owned);
         assert_eq!(Catalog::new(&names, &names, None), Catalog::default());
@@ -396,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn idle_register_has_newer_instants_than_its_last_entry() {
+    fn idle_registry_can_be_restored_to_times_after_its_last_entry() {
         let mut idle = catalog(&[4], &[(5, 9)]);
         let at = |catalog: &Catalog, at_ms| catalog.plan(Target::Instant(at_ms)).map(|plan| plan.end().index);
         assert!(at(&idle, 9001).is_err());
@@ -435,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn outdated_is_what_no_instant_needs_that_is_kept() {
+    fn objects_not_needed_within_the_retention_period_are_outdated() {
         let catalog = catalog(&[4, 20, 30], &[(5, 9), (10, 14), (15, 22), (23, 35)]);
         let outdated = |since_ms| {
             let (bases, segments) = catalog.outdated(since_ms);
@@ -464,14 +469,14 @@ mod tests {
         assert!(whole.tail().is_covered() && !due(&whole, 103) && due(&whole, 104));
         // Nothing was written since.
         assert!(!due(&catalog(&[4], &[(0, 4)]), 4));
-        // A gap while the base was on its way.
+        // A gap occurred while the base backup was being uploaded.
         let gap = catalog(&[4], &[(0, 6), (8, 9)]);
         assert!(!gap.tail().is_covered() && due(&gap, 9));
         assert!(catalog(&[4, 7], &[(0, 6), (8, 9)]).tail().is_covered());
     }
 
     #[test]
-    fn tail_goes_on_as_the_archive_does() {
+    fn tail_tracks_new_segments_and_bases() {
         let mut tail = Tail::default();
         let (mut bases, mut segments) = (Vec::new(), Vec::new());
         for (first, last) in [(3, 5), (6, 9), (12, 13), (14, 20), (10, 30)] {
@@ -482,7 +487,7 @@ mod tests {
                 tail.add_base(point(last));
             }
             let expected = catalog(&bases, &segments).tail();
-            // Another node's entries may close a gap: the next look at the archive finds out.
+            // Another node's segment may close a gap, which the writer only learns when it next lists the archive.
             assert!(tail == expected || last == 30, "{tail:?} {expected:?}");
             assert_eq!(tail.is_covered(), expected.is_covered());
         }

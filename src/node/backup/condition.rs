@@ -1,27 +1,29 @@
-//! What is wrong with an archive, by what it holds. Pure: reads nothing.
+//! Checks the health of an archive from its listing: gaps, missing files and staleness. This module is pure and does no I/O.
 
 use super::archive::Survey;
 use super::catalog::{Point, Range};
 
-/// Something that needs a person.
+/// A problem with an archive that needs an operator's attention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Complaint {
-    /// No base is complete: nothing can be restored.
+    /// There is no complete base backup, so nothing can be restored.
     Nothing,
-    /// No instant between two ranges can be restored.
+    /// No point in this gap between two ranges can be restored.
     Gap(Range),
-    /// Entries were archived after this point that cannot be restored: a base is missing, or a segment.
+    /// Entries after this point were archived but cannot be restored, because a base backup or a log segment is missing.
     EndMissing(Point),
-    /// A base has lost files. The log from the base before it leads there, if that is kept.
+    /// A base backup has lost files. Its state can still be reached by replaying the log from the previous base backup, if that
+    /// is retained.
     BaseIncomplete(Point),
-    /// Nothing newer than this was archived, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The archive is stale: it has nothing newer than this time, in milliseconds since 1970-01-01T00:00:00Z.
     Old(u64),
-    /// The newest instant is in the future: the clock of this machine is wrong, or that of the node that wrote it was.
+    /// The newest archived time is in the future. Either this machine's clock is wrong, or the clock of the node that wrote it
+    /// was.
     Future(u64),
 }
 
 impl Survey {
-    /// All that is wrong at the time `now_ms`. The archive is old when it has nothing of the last `late_ms` milliseconds.
+    /// All problems as of `now_ms`. The archive is stale if it has nothing from the last `late_ms` milliseconds.
     pub fn complaints(&self, now_ms: u64, late_ms: u64) -> Vec<Complaint> {
         let ranges = self.catalog.ranges();
         let mut all = Vec::new();
@@ -64,29 +66,29 @@ mod tests {
     }
 
     #[test]
-    fn only_a_whole_and_fresh_backup_is_well() {
-        let told = |survey: Survey| survey.complaints(10_000, LATE);
+    fn only_a_complete_and_fresh_backup_has_no_complaints() {
+        let complaints = |survey: Survey| survey.complaints(10_000, LATE);
         let newest = Some((9, 10_000));
-        assert_eq!(told(survey(&[4], &[(0, 4), (5, 9)], newest)), []);
-        assert_eq!(told(survey(&[], &[(0, 9)], newest)), [Complaint::Nothing]);
+        assert_eq!(complaints(survey(&[4], &[(0, 4), (5, 9)], newest)), []);
+        assert_eq!(complaints(survey(&[], &[(0, 9)], newest)), [Complaint::Nothing]);
         let gap = Complaint::Gap(Range { from: point(5), to: point(8) });
-        assert_eq!(told(survey(&[4, 8], &[(0, 5), (9, 9)], newest)), [gap]);
-        // A gap while a base was on its way, and a segment that has gone.
-        assert_eq!(told(survey(&[4], &[(0, 5), (8, 9)], newest)), [Complaint::EndMissing(point(5))]);
-        assert_eq!(told(survey(&[4], &[(0, 5)], newest)), [Complaint::EndMissing(point(5))]);
+        assert_eq!(complaints(survey(&[4, 8], &[(0, 5), (9, 9)], newest)), [gap]);
+        // A gap that occurred during the upload of a base backup, and a segment that has disappeared.
+        assert_eq!(complaints(survey(&[4], &[(0, 5), (8, 9)], newest)), [Complaint::EndMissing(point(5))]);
+        assert_eq!(complaints(survey(&[4], &[(0, 5)], newest)), [Complaint::EndMissing(point(5))]);
         let incomplete = Survey {
             incomplete: vec![Base { point: point(7), files: 1 }],
             ..survey(&[4], &[(0, 9)], newest)
         };
-        assert_eq!(told(incomplete), [Complaint::BaseIncomplete(point(7))]);
+        assert_eq!(complaints(incomplete), [Complaint::BaseIncomplete(point(7))]);
     }
 
     #[test]
     fn age_is_that_of_the_last_confirmation() {
-        let told = |newest, now_ms| survey(&[9], &[], newest).complaints(now_ms, LATE);
-        assert_eq!(told(Some((9, 10_000)), 10_000 + LATE), []);
-        assert_eq!(told(Some((9, 10_000)), 10_001 + LATE), [Complaint::Old(10_000)]);
-        assert_eq!(told(None, 10_001 + LATE), [Complaint::Old(0)]);
-        assert_eq!(told(Some((9, 10_001 + LATE)), 10_000), [Complaint::Future(10_001 + LATE)]);
+        let complaints = |newest, now_ms| survey(&[9], &[], newest).complaints(now_ms, LATE);
+        assert_eq!(complaints(Some((9, 10_000)), 10_000 + LATE), []);
+        assert_eq!(complaints(Some((9, 10_000)), 10_001 + LATE), [Complaint::Old(10_000)]);
+        assert_eq!(complaints(None, 10_001 + LATE), [Complaint::Old(0)]);
+        assert_eq!(complaints(Some((9, 10_001 + LATE)), 10_000), [Complaint::Future(10_001 + LATE)]);
     }
 }

@@ -1,8 +1,11 @@
-//! A drill: everything is restored for once, compared with what the running cluster has at the same log entry, and thrown away.
-//! The result stays in the archive, signed with the backup key, so that `dancu backup status` can show it and access to the
-//! store alone is not enough to forge one.
+//! Restore drills. A drill restores the backup into a scratch directory, compares the result with the running cluster's state at
+//! the same log entry, and discards it.
 //!
-//! The restored state is sealed under a key that no file has: what a killed drill leaves on the disk cannot be read.
+//! The result is stored in the archive, so that `dancu backup status` can show it. It is signed with the backup key, so access to
+//! the backup location alone is not enough to forge one.
+//!
+//! The restored state is encrypted with a master key that exists only in memory, so whatever a killed drill leaves on disk is
+//! unreadable.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,16 +24,16 @@ use super::source::Source;
 use crate::storage::sealing::{Keyring, MasterKey, Masters};
 use crate::storage::state::{Digest, StateOptions, StateStore};
 
-/// How often it is looked whether the archive has come to the entry that is to be compared.
+/// How often to check whether the archive has reached the entry that is to be compared.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long.
+/// How long to wait for the archive to reach that entry.
 const TIMEOUT: Duration = Duration::from_mins(5);
 
-/// What the running cluster has.
+/// The state of the running cluster, which the restored state must match.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expected {
-    /// After this log entry.
+    /// The index of the last log entry in the state.
     pub index: u64,
     /// SHA-256 of all rows, in hexadecimal: see [`Digest::sha256`].
     pub sha256: String,
@@ -38,39 +41,40 @@ pub struct Expected {
     pub chain_hash: String,
 }
 
-/// What came of a drill.
+/// The result of a drill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrillResult {
     /// When it ended, in milliseconds since 1970-01-01T00:00:00Z.
     pub at_ms: u64,
-    /// Whether the restored state was that of the cluster.
+    /// Whether the drill passed: the restored state matched the cluster's, and no object that it needed was damaged.
     pub passed: bool,
-    /// Why not.
+    /// Why the drill failed; empty if it passed.
     pub detail: String,
-    /// The log entry after which they were compared.
+    /// The log entry after which the states were compared.
     pub index: u64,
-    /// The revision then.
+    /// The revision after that entry.
     pub revision: u64,
-    /// People then.
+    /// The number of people after that entry.
     pub persons: u64,
     /// How long the restore took, in seconds.
     pub seconds: u64,
 }
 
-/// As it is in the archive.
+/// A drill result as stored in the archive.
 #[derive(Serialize, Deserialize)]
 struct Signed {
-    /// The result as text: what was signed.
+    /// The result as JSON. The signature covers these exact bytes.
     result: String,
     signature: String,
     key: String,
 }
 
-/// Restores what the cluster has into an empty folder, compares, and leaves the result in the archive.
+/// Restores the backup up to the expected entry into an empty directory, compares the state, and stores the result in the
+/// archive.
 ///
 /// # Errors
-/// `Input` when the archive does not come to the entry in time, `Store` when the result cannot be written. What is wrong with the
-/// backup is in the result.
+/// `Input` if the archive does not reach the entry in time, and `Store` if the result cannot be written. A problem with the
+/// backup itself is reported in the result, not as an error.
 pub async fn drill(
     source: &Source,
     folder: &Path,
@@ -78,7 +82,7 @@ pub async fn drill(
     progress: impl FnMut(Progress),
 ) -> Result<DrillResult, BackupError> {
     wait_for(source.archive(), expected.index).await?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let found = restored(source, folder, expected.index, progress).await;
     let (detail, digest) = match found {
         Ok(digest) => (faults(source, expected, &digest), Some(digest)),
@@ -91,19 +95,19 @@ pub async fn drill(
         index: expected.index,
         revision: digest.as_ref().map_or(0, |digest| digest.revision),
         persons: digest.as_ref().map_or(0, |digest| digest.persons),
-        seconds: begun.elapsed().as_secs(),
+        seconds: started.elapsed().as_secs(),
     };
     write(source, &result).await?;
     Ok(result)
 }
 
 async fn wait_for(archive: &Archive, index: u64) -> Result<(), BackupError> {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         if archive.newest().await?.is_some_and(|newest| newest.index >= index) {
             return Ok(());
         }
-        if begun.elapsed() > TIMEOUT {
+        if started.elapsed() > TIMEOUT {
             return Err(BackupError::Input(format!(
                 "entry {index} of the log, which the cluster has, is not in the backup after {} minutes: `dancu backup status` shows \
                  how far it is, and the log of the node that writes it why",
@@ -129,8 +133,8 @@ async fn restored(
     Ok(state.digest()?)
 }
 
-/// What is wrong, in words; empty when nothing is. A damaged object is a fault also when others cover it: the next one may not be
-/// covered.
+/// Describes why the drill failed; empty if it passed. A damaged object fails the drill even if other objects made up for it,
+/// because the next damaged object may have no substitute.
 fn faults(source: &Source, expected: &Expected, found: &Digest) -> String {
     let (differs, left_out) = (difference(expected, found), source.left_out());
     if !differs.is_empty() || left_out.is_empty() {
@@ -142,12 +146,12 @@ fn faults(source: &Source, expected: &Expected, found: &Digest) -> String {
     )
 }
 
-/// What differs, in words; empty when nothing does.
+/// Describes how the restored state differs from the expected one; empty if they match.
 fn difference(expected: &Expected, found: &Digest) -> String {
-    let is_alike = found.index == Some(expected.index)
+    let is_equal = found.index == Some(expected.index)
         && hex(&found.sha256) == expected.sha256
         && hex(&found.chain_hash) == expected.chain_hash;
-    if is_alike {
+    if is_equal {
         return String::new();
     }
     format!(
@@ -165,7 +169,7 @@ async fn write(source: &Source, result: &DrillResult) -> Result<(), BackupError>
 }
 
 impl Archive {
-    /// The result of the last drill whose signature is that of the archive's key.
+    /// The result of the latest drill that has a valid signature by the archive's key.
     ///
     /// # Errors
     /// `Store`.

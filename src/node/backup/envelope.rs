@@ -1,5 +1,5 @@
-//! How an object of a backup is encrypted: a new X25519 key for each object, and AES-256-GCM in chunks, so that an object of any
-//! size is written and read in little memory.
+//! Encrypts and decrypts backup objects. Each object gets an ephemeral X25519 key and is encrypted with AES-256-GCM in chunks, so
+//! an object of any size can be written and read with little memory.
 //!
 //! ```text
 //! [DANCUBK][version u8 = 1][public key 32]   then chunks of 64 KiB, each with a tag of 16 bytes; the last one may be shorter
@@ -8,7 +8,7 @@
 //! nonce   [number of the chunk u64 BE][0 0 0][1 for the last chunk, else 0]
 //! ```
 //!
-//! A chunk that is moved, left out or repeated does not open, nor does an object that was cut or renamed. This is the STREAM
+//! Decryption fails if a chunk was moved, dropped or repeated, or if the object was truncated or renamed. This is the STREAM
 //! construction (Hoang, Reyhanitabar, Rogaway, Vizár: "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance").
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -23,12 +23,12 @@ const HEAD_LEN: usize = MAGIC.len() + 1 + 32;
 const CHUNK: usize = 64 << 10;
 const TAG_LEN: usize = 16;
 
-/// The bytes of an object with so many bytes of content.
+/// The size in bytes of the encrypted object for `content` bytes of plaintext.
 pub fn sealed_len(content: u64) -> u64 {
     HEAD_LEN as u64 + content + TAG_LEN as u64 * content.div_ceil(CHUNK as u64).max(1)
 }
 
-/// The key of one object, and how many of its chunks are done.
+/// The key of one object, and the number of chunks processed so far.
 struct Chunks {
     key: LessSafeKey,
     done: u64,
@@ -54,15 +54,15 @@ impl Chunks {
 /// Encrypts one object.
 pub struct Sealer {
     chunks: Chunks,
-    /// What is not a whole chunk yet. The last chunk is known by the end alone.
+    /// Buffered plaintext. A chunk is held back until more data or the end shows whether it is the last one.
     rest: Vec<u8>,
 }
 
 impl Sealer {
-    /// For the object `name`, whose first bytes are appended to `out`.
+    /// Starts the object `name` and appends its header to `out`.
     ///
     /// # Errors
-    /// When the system gives no random bytes.
+    /// If the system provides no random bytes.
     pub fn new(key: &PublicKey, name: &str, out: &mut Vec<u8>) -> Result<Self, BackupError> {
         let (ephemeral, shared) = key.agree()?;
         out.extend_from_slice(MAGIC);
@@ -71,7 +71,7 @@ impl Sealer {
         Ok(Self { chunks: Chunks::new(shared, &ephemeral, name), rest: Vec::new() })
     }
 
-    /// Takes content, and appends the chunks that are whole.
+    /// Takes plaintext, and appends the chunks that it completes to `out`.
     pub fn push(&mut self, content: &[u8], out: &mut Vec<u8>) {
         self.rest.extend_from_slice(content);
         let mut begin = 0;
@@ -101,21 +101,21 @@ fn seal(chunks: &mut Chunks, chunk: &[u8], last: bool, out: &mut Vec<u8>) {
 pub struct Opener<'k> {
     key: &'k PrivateKey,
     name: String,
-    /// Once the head is there.
+    /// Set once the header has been read.
     chunks: Option<Chunks>,
     rest: Vec<u8>,
 }
 
 impl<'k> Opener<'k> {
-    /// For the object `name`.
+    /// Starts to decrypt the object `name`.
     pub fn new(key: &'k PrivateKey, name: &str) -> Self {
         Self { key, name: name.to_owned(), chunks: None, rest: Vec::new() }
     }
 
-    /// Takes bytes of the object, and appends the content of the chunks that are whole.
+    /// Takes ciphertext, and appends the plaintext of the chunks that it completes to `out`.
     ///
     /// # Errors
-    /// `Damaged` when they are not what was written; `Input` when a later version wrote them.
+    /// `Damaged` if the bytes are not what was written; `Input` if a later release wrote them in a newer format.
     pub fn push(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), BackupError> {
         self.rest.extend_from_slice(bytes);
         if self.chunks.is_none() {
@@ -125,7 +125,7 @@ impl<'k> Opener<'k> {
             self.begin()?;
         }
         let mut begin = 0;
-        // Whether a chunk is the last one is known once there is a byte behind it.
+        // A chunk is known not to be the last one only once at least one byte follows it.
         while self.rest.len() - begin > CHUNK + TAG_LEN {
             self.open(begin..begin + CHUNK + TAG_LEN, false, out)?;
             begin += CHUNK + TAG_LEN;
@@ -137,7 +137,7 @@ impl<'k> Opener<'k> {
     /// Appends the content of the last chunk.
     ///
     /// # Errors
-    /// `Damaged` when the object was cut.
+    /// `Damaged` if the object was truncated.
     pub fn finish(mut self, out: &mut Vec<u8>) -> Result<(), BackupError> {
         if self.chunks.is_none() {
             return Err(BackupError::damaged(&self.name, format!("only {} bytes are left", self.rest.len())));
@@ -228,7 +228,7 @@ mod tests {
         for length in [0, 3, HEAD_LEN, HEAD_LEN + CHUNK + TAG_LEN, bytes.len() - 1] {
             assert!(opened(&key, NAME, &bytes[..length], bytes.len()).is_err(), "cut to {length}");
         }
-        // Two chunks in each other's place.
+        // Swap two chunks.
         let mut swapped = bytes.clone();
         let (first, second) =
             swapped[HEAD_LEN..HEAD_LEN + 2 * (CHUNK + TAG_LEN)].split_at_mut(CHUNK + TAG_LEN);

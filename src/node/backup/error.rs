@@ -1,26 +1,26 @@
-//! Why a backup, or a restore from it, does not go on.
+//! The errors of backup and restore.
 
 use tokio::task::JoinError;
 
 use crate::storage::error::StorageError;
 use crate::storage::state::{ReadError, ReceiveError};
 
-/// Why a backup, or a restore from it, does not go on. The text says what to do.
+/// The reason why a backup or a restore failed. The message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// The folder or store refused.
+    /// An operation on the backup directory or object store failed.
     #[error("cannot {action} {object} in {place}: {source}")]
     Store {
-        /// A verb.
+        /// The failed action, as a verb.
         action: &'static str,
         object: String,
-        /// The folder or store.
+        /// The directory or object store.
         place: String,
-        /// What it said.
+        /// The underlying error.
         #[source]
         source: Box<object_store::Error>,
     },
-    /// A key, a place or an instant that cannot be used.
+    /// A key, a backup location or a recovery target is unusable.
     #[error("{0}")]
     Input(String),
     /// An object was damaged or changed after it was written.
@@ -30,16 +30,16 @@ pub enum BackupError {
     Damaged {
         /// Its name.
         object: String,
-        /// How that shows.
+        /// How the damage was detected.
         detail: String,
     },
-    /// A fault of this machine's disk, or of what it holds.
+    /// A failure of the local disk, or corrupt data on it.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The same, while a state was read.
+    /// A failure while reading the local state.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The files of a base cannot be taken over.
+    /// The files of a base backup cannot be imported into the local state store.
     #[error(transparent)]
     Receive(#[from] ReceiveError),
 }
@@ -51,7 +51,7 @@ impl From<JoinError> for BackupError {
 }
 
 impl BackupError {
-    /// An object was damaged or changed after it was written.
+    /// Reports that an object was damaged or changed after it was written.
     pub fn damaged(object: &str, detail: impl Into<String>) -> Self {
         Self::Damaged { object: object.to_owned(), detail: detail.into() }
     }

@@ -1,17 +1,20 @@
-//! Keeps an archive up to date: what a node does every few seconds. It reads no clock of this machine, because a wrong one would call an
-//! old backup fresh, or delete a good one.
+//! The archiver ([`Keeper`]), which a node runs every few seconds to keep its archive up to date. It uploads log segments and
+//! base backups, merges small segments, and deletes outdated objects.
+//!
+//! It never reads this machine's wall clock, because a wrong clock would make it report a stale backup as fresh, or delete a good
+//! one.
 //!
 //! ```text
-//! log    [..........................][.][.][.][.]  <- a segment every few seconds
-//!         merged, from the node's log              -> one segment from 360 small ones; those go when the next ones are merged
-//! base   due every week, and at once while the newest entries cannot be restored or after a failed drill
+//! log    [..........................][.][.][.][.]     a new segment every few seconds
+//!         merged from the node's log                  360 small segments become one; they are deleted at the next merge
+//! base   due every week, and immediately if the newest entries cannot be restored or a drill has failed
 //! ```
 //!
-//! | question | answered by |
+//! | decision | based on |
 //! |---|---|
-//! | is a base due? | `catalog::Tail` |
-//! | what may be deleted? | `Catalog::outdated`, `pruning` |
-//! | how fresh is the archive? | the last instant at which the voters confirmed the node |
+//! | whether a base backup is due | `catalog::Tail` |
+//! | what may be deleted | `Catalog::outdated`, `pruning` |
+//! | how fresh the archive is | the last time at which the voters confirmed that the node was up to date |
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,7 +25,7 @@ use dancu_runtime::background::Pace;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::archive::{Archive, CLOCKS_MS, Entries, Frozen, Newest, SegmentOptions, point};
+use super::archive::{Archive, Entries, Frozen, MAX_CLOCK_SKEW_MS, Newest, SegmentOptions, point};
 use super::catalog::{Point, Segment, Tail};
 use super::error::BackupError;
 use super::keys::PublicKey;
@@ -30,70 +33,70 @@ use super::place::Place;
 use super::pruning::Unused;
 
 /// How often the archive is checked for missing objects and for a failed drill.
-const SURVEY: Duration = Duration::from_mins(2);
+const SURVEY_INTERVAL: Duration = Duration::from_mins(2);
 
-/// The pause after a failed base, which doubles up to the second one.
-const AGAIN: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(1));
+/// The initial and the maximum delay before a failed base backup is retried. The delay doubles with each failure.
+const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(1));
 
-/// While writes fail, outdated objects are deleted at this interval of the register's time.
+/// While uploads fail, outdated objects are deleted at this interval, measured in the registry's time.
 const FREE_EVERY_MS: u64 = 60_000;
 
-/// So many segments become one, or so many bytes.
-const MERGED: (usize, u64) = (360, 64 << 20);
+/// Small segments are merged once there are this many of them, or once they total this many bytes.
+const MERGE_THRESHOLD: (usize, u64) = (360, 64 << 20);
 
-/// Larger ones are few enough as they are.
-const LARGE: u64 = 256 << 20;
+/// Segments that total more bytes than this are not merged, because they are large enough already.
+const MAX_MERGE_BYTES: u64 = 256 << 20;
 
-/// Whose archive it is, and how it is kept.
+/// The cluster and node that write an archive, and its backup settings.
 #[derive(Clone, Debug)]
 pub struct Owner {
     pub cluster_id: String,
     /// The name of the node.
     pub node: String,
-    /// Everything is encrypted for it.
+    /// The public backup key, for which all objects are encrypted.
     pub key: PublicKey,
-    /// How often the whole state is archived, in milliseconds.
+    /// The interval between base backups, in milliseconds.
     pub base_every_ms: u64,
-    /// How far back the register can be restored, in milliseconds; 0 keeps everything.
+    /// The retention period: how far back the registry can be restored, in milliseconds. 0 retains everything.
     pub keep_ms: u64,
 }
 
-/// What a majority of the voters confirmed, in milliseconds since 1970-01-01T00:00:00Z by their clocks.
+/// Times confirmed by a quorum of voters, by their clocks, in milliseconds since 1970-01-01T00:00:00Z.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Confirmed {
-    /// At this time the node had everything.
+    /// A time at which the node had all committed entries.
     pub at_ms: u64,
-    /// The time now.
+    /// The current time.
     pub now_ms: u64,
 }
 
-/// Small segments that follow each other.
+/// Consecutive small segments that wait to be merged.
 #[derive(Debug, Default)]
-struct Small {
+struct SmallSegments {
     segments: Vec<Segment>,
     bytes: u64,
 }
 
-/// A merge of small segments, which returns their names.
-type Merging = AbortOnDropHandle<Result<Vec<String>, BackupError>>;
+/// A task that merges small segments and returns their object names.
+type MergeTask = AbortOnDropHandle<Result<Vec<String>, BackupError>>;
 
-/// A base on its way.
-struct Writing {
+/// A base backup that is being uploaded.
+struct BaseUpload {
     task: AbortOnDropHandle<(Result<Point, BackupError>, Unused)>,
-    /// Bytes that are there, and all.
+    /// The bytes done and the total bytes.
     sent: Arc<[AtomicU64; 2]>,
 }
 
-/// Bases that failed in a row.
-struct Failed {
+/// Consecutive failures of base backups.
+struct BaseFailures {
     times: u32,
-    /// Why the last one did.
+    /// The error of the last attempt.
     error: String,
-    /// When the next one may begin.
-    again: Instant,
+    /// When the next attempt may start.
+    retry_at: Instant,
 }
 
-/// An archive as its writer knows it.
+/// The archiver: writes one archive and tracks its state.
 pub struct Keeper {
     archive: Archive,
     owner: Owner,
@@ -104,22 +107,23 @@ pub struct Keeper {
     /// The first entry not archived yet.
     next: u64,
     gaps: u64,
-    /// The instant up to which everything is archived, by the voters' clocks.
+    /// The time up to which everything is archived, by the voters' clocks.
     newest_ms: u64,
-    small: Small,
-    /// The first of the entries that are being merged. The task returns the names of the small segments.
-    merging: Option<(u64, Merging)>,
-    /// Small segments that were merged the last time: a restore that began before may still read them.
+    small: SmallSegments,
+    /// The merge in progress, with the index of its first entry.
+    merging: Option<(u64, MergeTask)>,
+    /// The small segments that the last merge replaced. They are kept until the next merge, because a restore that started
+    /// earlier may still read them.
     merged: Vec<String>,
-    writing: Option<Writing>,
-    failed: Failed,
+    writing: Option<BaseUpload>,
+    failed: BaseFailures,
     unused: Unused,
-    /// The register's time at which space was last freed after a failure.
+    /// The registry's time at which space was last freed after a failure.
     freed_ms: u64,
 }
 
 impl Keeper {
-    /// Opens the archive in a place, for a node whose log begins with the entry `first`.
+    /// Opens the archive in a backup location, for a node whose log begins at index `first`.
     ///
     /// # Errors
     /// `Store`.
@@ -136,11 +140,11 @@ impl Keeper {
             next: tail.next().unwrap_or(first),
             gaps: 0,
             newest_ms: catalog.newest.map_or(0, |(_, at_ms)| at_ms),
-            small: Small::default(),
+            small: SmallSegments::default(),
             merging: None,
             merged: Vec::new(),
             writing: None,
-            failed: Failed { times: 0, error: String::new(), again: now },
+            failed: BaseFailures { times: 0, error: String::new(), retry_at: now },
             unused: Unused::default(),
             freed_ms: 0,
         })
@@ -152,21 +156,22 @@ impl Keeper {
         (self.next, self.merging.as_ref().map_or(small, |(first, _)| *first))
     }
 
-    /// The gaps since the last call: entries that were purged before they were archived.
+    /// The number of gaps since the last call. A gap consists of entries that were purged before they were archived.
     pub fn take_gaps(&mut self) -> u64 {
         std::mem::take(&mut self.gaps)
     }
 
-    /// The instant up to which everything is archived, by the voters' clocks; 0 while that is unknown.
+    /// The time up to which everything is archived, by the voters' clocks; 0 while that is unknown.
     pub fn newest_ms(&self) -> u64 {
         self.newest_ms
     }
 
-    /// Archives the entries up to `end`, the applied state. `first` is the first one in the log. `confirmed` is `None` unless a
-    /// majority of the voters had that state. After a failure, and after one of a base, outdated objects are deleted: the disk may be full.
+    /// Archives the entries up to the applied state `end`. `first` is the index of the first entry in the log. `confirmed` is
+    /// `None` unless a quorum of voters has confirmed that state. If this call or the last base backup failed, also deletes
+    /// outdated objects, because the backup disk may be full.
     ///
     /// # Errors
-    /// `Store`, and `Storage` for this machine's disk: the next call goes on.
+    /// `Store`, or `Storage` for the local disk. The next call continues where this one stopped.
     pub async fn archive_log(
         &mut self,
         log: &impl Entries,
@@ -181,7 +186,7 @@ impl Keeper {
         archived
     }
 
-    /// Deletes what is outdated at the register's time `now_ms`, once a minute at most.
+    /// Deletes what is outdated at the registry's time `now_ms`, at most once a minute.
     async fn free_space(&mut self, now_ms: u64) {
         if self.owner.keep_ms == 0 || now_ms < self.freed_ms.saturating_add(FREE_EVERY_MS) {
             return;
@@ -200,7 +205,7 @@ impl Keeper {
         confirmed: Option<Confirmed>,
     ) -> Result<(), BackupError> {
         let Some(last) = end.log_id.map(|id| id.index) else { return Ok(()) };
-        if self.surveyed.elapsed() >= SURVEY {
+        if self.surveyed.elapsed() >= SURVEY_INTERVAL {
             self.survey().await?;
         }
         if self.next < first {
@@ -217,7 +222,8 @@ impl Keeper {
         }
         self.merge(log, first, end, confirmed.is_some()).await;
         let is_newer = |confirmed: &Confirmed| {
-            confirmed.at_ms > self.newest_ms || self.newest_ms > confirmed.now_ms.saturating_add(CLOCKS_MS)
+            confirmed.at_ms > self.newest_ms
+                || self.newest_ms > confirmed.now_ms.saturating_add(MAX_CLOCK_SKEW_MS)
         };
         if let Some(Confirmed { at_ms, now_ms }) = confirmed.filter(is_newer) {
             let node = self.owner.node.clone();
@@ -229,7 +235,7 @@ impl Keeper {
     }
 
     async fn survey(&mut self) -> Result<(), BackupError> {
-        // Without its disk the archive would look empty.
+        // If the backup disk is not mounted, the archive would look empty.
         self.archive.place().check_mounted().await?;
         self.tail = self.archive.survey().await?.catalog.tail();
         self.failed_drill = failed_drill(&self.archive).await?;
@@ -237,7 +243,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// The entries before `first` are gone from the log.
+    /// Continues at `first` because earlier entries were purged from the log. Reports a gap if they are not in the archive.
     async fn skip_to(&mut self, first: u64) -> Result<(), BackupError> {
         // Another node may have archived them.
         self.survey().await?;
@@ -258,7 +264,8 @@ impl Keeper {
         Ok(())
     }
 
-    /// Makes one segment of many small ones, from the node's log: the node cannot read what it archived.
+    /// Replaces many small segments with one. Reads the entries from the node's log, because the node cannot decrypt what it has
+    /// archived.
     async fn merge(&mut self, log: &impl Entries, first: u64, end: &Applied, is_confirmed: bool) {
         if let Some((_, task)) = self.merging.take_if(|(_, task)| task.is_finished()) {
             match task.await.unwrap_or_else(|error| Err(error.into())) {
@@ -268,21 +275,21 @@ impl Keeper {
                 }
             }
         }
-        let (many, bytes) = MERGED;
-        if self.merging.is_some() || (self.small.segments.len() < many && self.small.bytes < bytes) {
+        let (count, bytes) = MERGE_THRESHOLD;
+        if self.merging.is_some() || (self.small.segments.len() < count && self.small.bytes < bytes) {
             return;
         }
         let small = std::mem::take(&mut self.small);
         let begin = small.segments.first().map_or(0, |segment| segment.first);
-        if small.segments.len() == 1 || small.bytes > LARGE || begin < first {
+        if small.segments.len() == 1 || small.bytes > MAX_MERGE_BYTES || begin < first {
             return;
         }
         let (archive, owner, log, end) = (self.archive.clone(), self.owner.clone(), log.clone(), end.clone());
-        let passed = std::mem::take(&mut self.merged);
+        let replaced = std::mem::take(&mut self.merged);
         let task = tokio::spawn(async move {
             let options = SegmentOptions { pace: Pace::default(), is_confirmed };
             archive.write_segment_as(&owner.key, &log, begin, &end, options).await?;
-            if let Err(error) = archive.place().delete(&passed).await {
+            if let Err(error) = archive.place().delete(&replaced).await {
                 tracing::info!(%error, "merged segments of the backup cannot be deleted: they stay");
             }
             Ok(small.segments.iter().map(|segment| format!("log/{segment}")).collect())
@@ -290,46 +297,46 @@ impl Keeper {
         self.merging = Some((begin, AbortOnDropHandle::new(task)));
     }
 
-    /// Whether a base is due that has the state `end`, or a later one.
+    /// Whether a base backup of the state `end`, or of a later state, is due.
     pub fn is_base_due(&self, end: &Applied) -> bool {
-        let may_begin = self.writing.is_none() && Instant::now() >= self.failed.again;
-        // A drill that failed on the newest base makes the next one due at once.
+        let may_begin = self.writing.is_none() && Instant::now() >= self.failed.retry_at;
+        // If a drill failed on the newest base backup, the next one is due immediately.
         let is_suspect = self.failed_drill >= self.tail.base().map(|base| base.index);
         may_begin && self.tail.is_base_due(point(end), if is_suspect { 0 } else { self.owner.base_every_ms })
     }
 
-    /// Whether a snapshot after this entry would be a new base.
+    /// Whether a snapshot at this log index would be newer than the newest base backup.
     pub fn lacks(&self, index: u64) -> bool {
         self.tail.base().is_none_or(|base| index > base.index)
     }
 
-    /// Begins to write a base, and to delete what it makes superfluous.
+    /// Starts to upload a base backup in the background. Afterwards, the task deletes the objects that have become outdated.
     pub fn write_base(&mut self, lineage: Lineage, snapshot: impl Frozen) {
         let (archive, owner) = (self.archive.clone(), self.owner.clone());
         let (mut unused, sent) = (std::mem::take(&mut self.unused), Arc::<[AtomicU64; 2]>::default());
-        let noted = sent.clone();
+        let shared = sent.clone();
         let task = tokio::spawn(async move {
-            let note = |done, all| {
-                noted[0].store(done, Ordering::Relaxed);
-                noted[1].store(all, Ordering::Relaxed);
+            let report_progress = |done, all| {
+                shared[0].store(done, Ordering::Relaxed);
+                shared[1].store(all, Ordering::Relaxed);
             };
-            let base = archive.write_base(&owner.key, &lineage, &snapshot, note).await;
+            let base = archive.write_base(&owner.key, &lineage, &snapshot, report_progress).await;
             if let Ok(base) = &base {
                 tracing::info!(index = base.index, revision = base.revision, "the backup has a new base");
                 clean(&archive, owner.keep_ms, *base, &mut unused).await;
             }
             (base, unused)
         });
-        self.writing = Some(Writing { task: AbortOnDropHandle::new(task), sent });
+        self.writing = Some(BaseUpload { task: AbortOnDropHandle::new(task), sent });
     }
 
-    /// Bytes of the base being written that are there, and all; `None` while no base is written.
+    /// The progress of the base backup being uploaded, as (bytes done, total bytes); `None` if there is none.
     pub fn writing(&self) -> Option<(u64, u64)> {
         let [done, all] = self.writing.as_ref()?.sent.each_ref().map(|bytes| bytes.load(Ordering::Relaxed));
         Some((done, all))
     }
 
-    /// Whether a new base has been completed since the last call.
+    /// Whether a new base backup has been completed since the last call.
     pub async fn has_new_base(&mut self) -> bool {
         let Some(writing) = self.writing.take_if(|writing| writing.task.is_finished()) else { return false };
         let (base, unused) =
@@ -338,15 +345,16 @@ impl Keeper {
         match base {
             Ok(base) => {
                 self.tail.add_base(base);
-                self.failed = Failed { times: 0, error: String::new(), again: Instant::now() };
+                self.failed = BaseFailures { times: 0, error: String::new(), retry_at: Instant::now() };
                 true
             }
             Err(error) => {
                 tracing::warn!(%error, "writing the base of the backup failed; it will be retried");
-                let (first, longest) = AGAIN;
+                let (first, longest) = RETRY_BACKOFF;
                 let pause = longest.min(first * 2_u32.saturating_pow(self.failed.times.min(8)));
                 let times = self.failed.times + 1;
-                self.failed = Failed { times, error: error.to_string(), again: Instant::now() + pause };
+                self.failed =
+                    BaseFailures { times, error: error.to_string(), retry_at: Instant::now() + pause };
                 false
             }
         }
@@ -362,9 +370,9 @@ impl Keeper {
         self.failed_drill.is_some()
     }
 
-    /// What the archive lacks, in words; empty when there is nothing.
+    /// Describes what is wrong with the archive; empty if nothing is.
     pub fn problem(&self) -> String {
-        let Failed { times, error, .. } = &self.failed;
+        let BaseFailures { times, error, .. } = &self.failed;
         if *times > 0 {
             return format!(
                 "the whole state could not be written to the backup, {times} times in a row: {error}"
@@ -387,9 +395,10 @@ async fn failed_drill(archive: &Archive) -> Result<Option<u64>, BackupError> {
     Ok(archive.last_drill().await?.filter(|drill| !drill.passed).map(|drill| drill.index))
 }
 
-/// Deletes what nobody needs after a new base. A key that may not delete is a usual guard: the base is complete all the same.
+/// Deletes the objects that a new base backup has made outdated. Credentials without permission to delete are a common safeguard,
+/// so a failure here does not fail the base backup.
 async fn clean(archive: &Archive, keep_ms: u64, base: Point, unused: &mut Unused) {
-    // The time in the base is the register's.
+    // The base backup's timestamp is in the registry's time.
     let since_ms = if keep_ms == 0 { 0 } else { base.at_ms.saturating_sub(keep_ms) };
     let cleaned = async {
         archive.prune(since_ms).await?;

@@ -1,11 +1,12 @@
-//! The pair of keys of a backup. Nodes have the public half: they write and cannot read. The private half restores.
+//! The backup key pair. Nodes have only the public key, so they can write a backup but cannot read it. A restore needs the
+//! private key.
 //!
 //! ```text
-//! dancu-backup-private-<32 bytes><check>    seed; X25519 and Ed25519 keys are derived from it
-//! dancu-backup-public-<64 bytes><check>     X25519: objects are encrypted for it   Ed25519: checks results of drills
+//! dancu-backup-private-<32 bytes><check>    a seed, from which an X25519 key and an Ed25519 key are derived
+//! dancu-backup-public-<64 bytes><check>     the X25519 key encrypts objects; the Ed25519 key verifies drill results
 //! ```
 //!
-//! Both are hexadecimal, with a checksum behind: the private half may have been typed from paper.
+//! Both keys are written in hexadecimal and end with a checksum, because the private key may be typed in from paper.
 
 use std::fmt;
 
@@ -20,13 +21,13 @@ const PRIVATE: &str = "dancu-backup-private-";
 const PUBLIC: &str = "dancu-backup-public-";
 const CHECK_LEN: usize = 4;
 
-/// The half that restores.
+/// The private backup key, which a restore needs.
 pub struct PrivateKey {
     sealing: [u8; 32],
     signing: Ed25519KeyPair,
 }
 
-/// The half that nodes have.
+/// The public backup key, which nodes have.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct PublicKey {
     sealing: [u8; 32],
@@ -34,18 +35,18 @@ pub struct PublicKey {
 }
 
 impl PrivateKey {
-    /// A new key, as text.
+    /// Generates a key and returns its text form.
     ///
     /// # Errors
-    /// When the system gives no random bytes.
+    /// If the system provides no random bytes.
     pub fn generate() -> Result<String, BackupError> {
         Ok(encode(PRIVATE, &random::<32>()?))
     }
 
-    /// The key in a text: lines that begin with `#` are left out.
+    /// Parses a key. Ignores lines that begin with `#`.
     ///
     /// # Errors
-    /// `Input` when it is none, or was mistyped.
+    /// `Input` if the text is not a private key, or was mistyped.
     pub fn parse(text: &str) -> Result<Self, BackupError> {
         let seed: [u8; 32] = decode(PRIVATE, "the private half of a backup key", text)?;
         let derived = |purpose: &str| Sha256::new().chain_update(purpose).chain_update(seed).finalize();
@@ -56,7 +57,7 @@ impl PrivateKey {
         })
     }
 
-    /// The other half.
+    /// The corresponding public key.
     pub fn public(&self) -> PublicKey {
         let signing = self.signing.public_key().as_ref();
         PublicKey {
@@ -65,7 +66,7 @@ impl PrivateKey {
         }
     }
 
-    /// What this key and the sender of an object share.
+    /// The shared secret between this key and an object's ephemeral public key.
     pub(super) fn agree(&self, ephemeral: [u8; 32]) -> [u8; 32] {
         x25519(self.sealing, ephemeral)
     }
@@ -77,10 +78,10 @@ impl PrivateKey {
 }
 
 impl PublicKey {
-    /// The key in a text.
+    /// Parses a key.
     ///
     /// # Errors
-    /// `Input` when it is none.
+    /// `Input` if the text is not a public key.
     pub fn parse(text: &str) -> Result<Self, BackupError> {
         let bytes: [u8; 64] = decode(PUBLIC, "the public half of a backup key", text)?;
         let (sealing, signing) = bytes.split_at(32);
@@ -88,7 +89,7 @@ impl PublicKey {
         Ok(Self { sealing: half(sealing), signing: half(signing) })
     }
 
-    /// What names the key where it has to be short: 32 hexadecimal digits.
+    /// A short identifier of the key: 32 hexadecimal digits.
     pub fn id(&self) -> String {
         hex(&Sha256::digest(self.bytes())[..16])
     }
@@ -100,13 +101,14 @@ impl PublicKey {
         bytes
     }
 
-    /// A new key for one object: its public half, and what it shares with the holder of the private half of this one.
+    /// Generates an ephemeral key for one object. Returns its public key, and the secret shared with the holder of the private
+    /// backup key.
     pub(super) fn agree(&self) -> Result<([u8; 32], [u8; 32]), BackupError> {
         let ephemeral = random()?;
         Ok((x25519(ephemeral, X25519_BASEPOINT_BYTES), x25519(ephemeral, self.sealing)))
     }
 
-    /// Whether the private half signed a message.
+    /// Whether `signature` is a valid signature of `message` by the private key.
     pub fn signed(&self, message: &[u8], signature: &[u8]) -> bool {
         UnparsedPublicKey::new(&ED25519, self.signing).verify(message, signature).is_ok()
     }
@@ -124,7 +126,7 @@ impl fmt::Debug for PublicKey {
     }
 }
 
-/// Tells nothing secret.
+/// Prints only the key id.
 impl fmt::Debug for PrivateKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "PrivateKey({})", self.public().id())

@@ -1,43 +1,47 @@
-//! Backup: the state and the log in a folder or an S3-compatible store, from which any instant can be restored.
+//! Backup and point-in-time recovery. Nodes archive base backups and the Raft log to a directory or an S3-compatible object
+//! store, from which the state at any point in time can be restored.
 //!
 //! ```text
-//! TO/<cluster id>.<key id>/                          one archive for each cluster and backup key
-//!     base/<index>-<revision>-<time>                 a snapshot: manifest and the keys that open its values
-//!     files/<sha-256>                                a file of a snapshot; bases share those that did not change
-//!     refs/<index>-<revision>-<time>                 the names of a base's files, in the clear
-//!     log/<first>-<last>-<revision>-<time>           consecutive log entries, and the chain hash after the last
-//!     newest                                         how far the log was archived, and when; in the clear
-//!     drills/<time>                                  the signed result of a drill, in the clear
+//! TO/<cluster id>.<key id>/                  an archive: one for each cluster and backup key
+//!     base/<index>-<revision>-<time>         a base backup: a snapshot's manifest and the keys that decrypt its values
+//!     files/<sha-256>                        a snapshot file; base backups share the files that did not change
+//!     refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
+//!     log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the chain hash after the last one
+//!     newest                                 how far the log has been archived, and when; plaintext
+//!     drills/<time>                          the signed result of a restore drill; plaintext
 //! ```
 //!
-//! Replay proves itself. The state after an entry has a hash over all entries and rows before it (`storage::state`), and each
-//! segment names the hash that the cluster had: a restored state that differs is refused, unless no majority had
-//! confirmed that hash. So a base and the log behind it are enough, and there are no incremental backups.
+//! Replaying the log verifies itself. The state after each entry has a chain hash over all entries and rows up to that entry (see
+//! `storage::state`), and each segment records the hash that the cluster had. A restored state with a different hash is rejected,
+//! unless no quorum had confirmed the recorded hash. A base backup and the log after it are therefore sufficient, and there are
+//! no incremental backups.
 //!
-//! | file | what it is |
+//! | module | purpose |
 //! |---|---|
-//! | `keys` | the pair of keys: nodes have the public half and cannot read what they wrote |
-//! | `envelope` | how an object is encrypted |
-//! | `place`, `s3` | the folder or store |
-//! | `catalog` | what an archive holds, by the names of its objects: ranges, gaps, the plan of a restore, what is outdated |
-//! | `archive` | writes and reads bases and segments |
-//! | `source` | the archive that a restore reads, without its damaged objects; archives that belong together |
-//! | `pruning` | deletes what is outdated or unused |
-//! | `keeper` | what a node does every few seconds |
-//! | `condition` | what is wrong with an archive |
-//! | `restore` | makes the state of an instant from them |
-//! | `withdrawn` | what an earlier instant must not bring back |
-//! | `trial` | whether a node may write to its place |
-//! | `drill` | restores for once, and compares with the running cluster |
+//! | `keys` | the backup key pair; nodes have only the public key and cannot read what they wrote |
+//! | `envelope` | encrypts and decrypts objects |
+//! | `place`, `s3`, `new_file` | access the backup location: a directory or an object store |
+//! | `catalog` | derives restorable ranges, gaps, restore plans and outdated objects from object names |
+//! | `archive` | writes and lists base backups and log segments |
+//! | `source` | reads an archive for a restore, skips damaged objects, and finds related archives |
+//! | `pruning` | deletes outdated and unreferenced objects |
+//! | `keeper` | the archiver, which a node runs every few seconds |
+//! | `condition` | checks the health of an archive |
+//! | `restore` | rebuilds the state at a recovery target |
+//! | `withdrawn` | keeps a restore of an earlier state from reviving what was withdrawn since |
+//! | `trial` | checks at startup that the node can write to the backup location |
+//! | `drill` | performs a test restore and compares it with the running cluster |
 //!
-//! Everything about an object that is not secret is in its name, so that `dancu backup status` and retention need no private key
-//! and read no object. The name is bound to the content: a renamed object does not open.
+//! An object's name contains all of its non-secret metadata, so `dancu backup status` and pruning need no private key and read no
+//! encrypted object. The name is bound to the content: a renamed object cannot be decrypted.
 //!
 //! # Deliberately absent
-//! - Proof of who wrote an object. Anyone with write access to the store can encrypt for the public key; a drill compares with the
-//!   running cluster. Give nodes a store in which objects cannot be overwritten where that matters.
-//! - Audit logs: each central node holds those of all nodes (`crate::audit`), and `dancu audit export` copies them elsewhere.
-//! - Compression: the files of a base are compressed already.
+//! - Proof of who wrote an object. Anyone with write access to the backup location can encrypt for the public key. A drill
+//!   compares the backup with the running cluster. Where this matters, give the nodes a store in which objects cannot be
+//!   overwritten.
+//! - Audit logs. Each central node holds the audit logs of all nodes (`crate::audit`), and `dancu audit export` copies them
+//!   elsewhere.
+//! - Compression. The files of a base backup are already compressed.
 
 mod archive;
 mod catalog;

@@ -1,7 +1,8 @@
-//! A large file in a folder of this machine. It has its name once it is whole and durable.
+//! Writes a large backup object to a local directory. The file gets its final name only once it is complete and durable.
 //!
-//! Each megabyte is synced separately, so that callers of this node do not wait behind the whole file: see [`dancu_runtime::background`].
-//! An urgent file is synced only at its end: at 50 ms per sync, a disk would otherwise take no more than 20 MB of log a second.
+//! Each megabyte is synced separately, so that this node's requests do not have to wait for one large sync (see
+//! [`dancu_runtime::background`]). An urgent file is synced only at the end: at 50 ms per sync, a disk could otherwise take no
+//! more than 20 MB of log per second.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write};
@@ -16,26 +17,26 @@ use tempfile::{Builder, NamedTempFile};
 
 use crate::storage::files::fsync_dir;
 
-/// As for files that any program creates: the system takes away what its settings forbid.
+/// The usual mode for new files, which the umask then restricts.
 const MODE: u32 = 0o666;
 
-/// An unfinished file without a write for so long belongs to a node that was killed.
+/// An unfinished file that has not been written to for this long was left by a node that was killed.
 const ABANDONED: Duration = Duration::from_hours(24);
 
-/// A file that is being written. When dropped before its end, it is removed.
+/// A file that is being written. It is removed if it is dropped before it is complete.
 pub(super) struct NewFile {
     path: PathBuf,
-    /// Made with the first bytes.
+    /// Created by the first write.
     file: Option<NamedTempFile>,
 }
 
 impl NewFile {
-    /// Nothing is written yet.
+    /// Prepares to write the file at `path`, without creating anything yet.
     pub fn new(path: PathBuf) -> Self {
         Self { path, file: None }
     }
 
-    /// True before the first bytes: nothing was created yet.
+    /// True until the first write, that is, while nothing has been created.
     pub fn is_new(&self) -> bool {
         self.file.is_none()
     }
@@ -43,29 +44,29 @@ impl NewFile {
     /// Appends bytes.
     ///
     /// # Errors
-    /// Those of the disk: the file cannot be continued then.
+    /// Disk failures, after which the file cannot be continued.
     pub async fn put(&mut self, bytes: Vec<u8>, pace: &mut Pace) -> io::Result<()> {
-        let (path, file, mut turns) = (self.path.clone(), self.file.take(), mem::take(pace));
+        let (path, file, mut own_pace) = (self.path.clone(), self.file.take(), mem::take(pace));
         let written = machine::blocking(move || {
             let mut file = file.map_or_else(|| create(&path), Ok)?;
             for piece in bytes.chunks(SYNC_EVERY) {
-                turns.rest_blocking();
-                turns.piece(|| file.write_all(piece))?;
-                if !turns.is_urgent() {
+                own_pace.rest_blocking();
+                own_pace.piece(|| file.write_all(piece))?;
+                if !own_pace.is_urgent() {
                     file.as_file().sync_data()?;
                 }
             }
-            io::Result::Ok((file, turns))
+            io::Result::Ok((file, own_pace))
         });
-        let (file, turns) = written.await??;
-        (self.file, *pace) = (Some(file), turns);
+        let (file, own_pace) = written.await??;
+        (self.file, *pace) = (Some(file), own_pace);
         Ok(())
     }
 
-    /// Gives the file its name, and replaces another one with this name.
+    /// Syncs the file and renames it to its final name, replacing any existing file.
     ///
     /// # Errors
-    /// Those of the disk, also when nothing was written.
+    /// Disk failures. Also fails if nothing was written.
     pub async fn end(&mut self) -> io::Result<()> {
         let (path, file) = (self.path.clone(), self.file.take());
         machine::blocking(move || {
@@ -78,7 +79,8 @@ impl NewFile {
     }
 }
 
-/// Creates a file beside `path`. [`object_store::local::LocalFileSystem`] lists no names that end with `#` and digits.
+/// Creates a temporary file next to `path`. Its name ends with `#` and digits, so [`object_store::local::LocalFileSystem`] does
+/// not list it.
 fn create(path: &Path) -> io::Result<NamedTempFile> {
     let folder = parent(path)?;
     if !folder.is_dir() {
@@ -98,7 +100,7 @@ fn create(path: &Path) -> io::Result<NamedTempFile> {
     Builder::new().prefix(&name).rand_bytes(0).permissions(permissions).tempfile_in(folder)
 }
 
-/// The unfinished files of a folder that no node has written to for a day. Nodes that were killed leave them.
+/// The unfinished files in a directory that have not been written to for a day. Killed nodes leave such files behind.
 fn abandoned(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -108,7 +110,7 @@ fn abandoned(folder: &Path) -> io::Result<Vec<PathBuf>> {
             .to_string_lossy()
             .rsplit_once('#')
             .is_some_and(|(_, end)| !end.is_empty() && end.bytes().all(|digit| digit.is_ascii_digit()));
-        // Others are not asked for their time: there may be thousands, on a disk elsewhere.
+        // Read the modification time only of unfinished files: there may be thousands of others, on a remote disk.
         let written = || entry.metadata().and_then(|file| file.modified());
         if is_unfinished && written().is_ok_and(|at| at.elapsed().is_ok_and(|age| age > ABANDONED)) {
             found.push(entry.path());
@@ -133,7 +135,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn file_has_its_name_once_it_is_whole() {
+    async fn file_gets_its_name_once_it_is_complete() {
         let folder = tempfile::tempdir().unwrap();
         let store = LocalFileSystem::new_with_prefix(folder.path()).unwrap();
         let listed = async || {

@@ -1,13 +1,15 @@
-//! Where a backup is: a folder, or a bucket of an S3-compatible store. The only file besides `s3` that names the crate for both.
+//! The backup location ([`Place`]): a directory, or a bucket in an S3-compatible object store. Apart from `s3`, this is the only
+//! module that performs operations through the `object_store` crate.
 //!
-//! A disk that is not mounted looks like an empty folder. So a folder has a marker, and a node looks for it before each write:
+//! A disk that is not mounted looks like an empty directory. A backup directory therefore has a marker file, which a node checks
+//! before each write. When the node opens the directory:
 //!
-//! | marker | | |
+//! | marker | situation | result |
 //! |---|---|---|
-//! | is there | | the folder is used |
-//! | is missing | the folder has the archive already, from a version without markers | the marker is made |
-//! | is missing | the node never wrote to this location | the marker is made |
-//! | is missing | the node has written there before | refused: the disk is not mounted |
+//! | present | any | The directory is used. |
+//! | missing | The directory already has the archive, written by a release without markers. | The marker is created. |
+//! | missing | The node has never written to this location. | The marker is created. |
+//! | missing | The node has written there before. | The node reports that the disk is not mounted. |
 
 use std::collections::BTreeMap;
 use std::io;
@@ -32,47 +34,47 @@ use super::keys::PublicKey;
 use super::new_file::NewFile;
 use super::s3;
 
-/// Bytes of an object that are asked for first. Most segments of the log are smaller.
-const FIRST: u64 = 1 << 20;
+/// The size in bytes of the first range request for an object. Most log segments are smaller.
+const FIRST_READ_BYTES: u64 = 1 << 20;
 
-/// Bytes that are asked for at once after that.
-const PIECE: usize = 8 << 20;
+/// The size in bytes of each later range request.
+const READ_BYTES: usize = 8 << 20;
 
-/// Such pieces under way.
-const PIECES: usize = 4;
+/// The number of range requests in flight for one object.
+const CONCURRENT_READS: usize = 4;
 
-/// A larger object is written in parts of so many bytes, the fewest that S3 takes: what a broken line costs is one part.
-const PART: usize = 5 << 20;
+/// The part size of a multipart upload in bytes. It is the minimum that S3 accepts, because a broken connection costs one part.
+const PART_BYTES: usize = 5 << 20;
 
-/// Such parts under way: more would only share a slow line, and each would take longer.
-const PARTS: usize = 2;
+/// The number of parts in flight. More would only share a slow link, and each would take longer.
+const CONCURRENT_PARTS: usize = 2;
 
-/// The marker of a folder.
+/// The name of the marker file in a backup directory.
 const MARKER: &str = "dancu-backup";
 
 const MARKER_TEXT: &str = "Backups of dancu are in this folder. A node writes here only while this file is there: without it, the disk \
                            is not mounted.\n";
 
-/// A folder or store, or a folder within it. Clones share it.
+/// A backup location: a directory or an object store, or a subdirectory of one. Clones share the underlying store.
 #[derive(Clone, Debug)]
 pub struct Place {
     store: Arc<dyn ObjectStore>,
-    /// How messages name it.
+    /// The name of the location in messages.
     shown: String,
-    /// Whether it is a folder of this machine.
+    /// Whether this is a local directory.
     is_folder: bool,
-    /// Its path, to write large files steadily.
+    /// The path of a local directory, which is used to write large files at a steady pace.
     path: Option<PathBuf>,
-    /// The folder with the marker that is looked for before each write.
+    /// The directory whose marker is checked before each write.
     marked: Option<Arc<Place>>,
 }
 
 impl Place {
-    /// A folder that is there, or `s3://BUCKET/FOLDER`.
+    /// Opens an existing directory, or `s3://BUCKET/PREFIX`.
     ///
     /// # Errors
-    /// `Input` for a folder that is missing: an unmounted disk must not be taken for an empty one. For a store whose address or
-    /// keys are missing from the environment: see `s3`.
+    /// `Input` if the directory does not exist, because an unmounted disk must not be mistaken for an empty one. Also `Input` if
+    /// the environment lacks the settings or credentials for the object store (see `s3`).
     pub fn open(to: &str) -> Result<Self, BackupError> {
         let unusable =
             |detail: String| BackupError::Input(format!("the backup in {to} cannot be used: {detail}"));
@@ -97,21 +99,21 @@ impl Place {
         Ok(Self { path: Some(to.into()), ..place })
     }
 
-    /// A store that is open.
+    /// Wraps an open object store.
     pub fn new(store: Arc<dyn ObjectStore>, shown: &str) -> Self {
         Self { store, shown: shown.to_owned(), is_folder: false, path: None, marked: None }
     }
 
-    /// A folder of this machine that is open.
+    /// Wraps an open store that is backed by a local directory.
     pub(super) fn new_folder(store: Arc<dyn ObjectStore>, shown: &str) -> Self {
         Self { is_folder: true, ..Self::new(store, shown) }
     }
 
-    /// The same for a node that writes the folder `archive` in it: every write looks for the marker first. `was_written` is true
-    /// when the node has written there before.
+    /// Claims the location for a node that writes the subdirectory `archive` in it. From then on, every write first checks the
+    /// marker. `was_written` is true if the node has written to this location before.
     ///
     /// # Errors
-    /// `Input` when its disk is not mounted; `Store`.
+    /// `Input` if the disk is not mounted; `Store`.
     pub async fn claimed(self, archive: &str, was_written: bool) -> Result<Self, BackupError> {
         if !self.is_folder {
             return Ok(self);
@@ -133,7 +135,7 @@ impl Place {
         ))
     }
 
-    /// Looks for the marker of a folder that was claimed.
+    /// Checks that the marker exists, if this is a claimed directory.
     ///
     /// # Errors
     /// `Input` when it is missing; `Store`.
@@ -145,7 +147,7 @@ impl Place {
         }
     }
 
-    /// A folder in it; it need not be there.
+    /// A subdirectory of this location. It does not need to exist.
     pub fn folder(&self, name: &str) -> Self {
         let store = PrefixStore::new(self.store.clone(), name);
         let shown = format!("{}/{name}", self.shown.trim_end_matches('/'));
@@ -153,7 +155,7 @@ impl Place {
         Self { store: Arc::new(store), shown, path, ..self.clone() }
     }
 
-    /// How messages name it.
+    /// The name of the location in messages.
     pub fn shown(&self) -> &str {
         &self.shown
     }
@@ -167,7 +169,7 @@ impl Place {
         }
     }
 
-    /// The names of the folders in it.
+    /// Lists the names of the subdirectories.
     ///
     /// # Errors
     /// `Store`.
@@ -177,7 +179,7 @@ impl Place {
         Ok(listed.common_prefixes.iter().filter_map(|path| path.filename().map(str::to_owned)).collect())
     }
 
-    /// The names of the objects in a folder of it, in order.
+    /// Lists the names of the objects in a subdirectory, in order.
     ///
     /// # Errors
     /// `Store`.
@@ -185,7 +187,7 @@ impl Place {
         Ok(self.sizes(folder).await?.into_keys().collect())
     }
 
-    /// The same, with their sizes in bytes.
+    /// Like [`Place::list`], but with the size of each object in bytes.
     ///
     /// # Errors
     /// `Store`.
@@ -193,7 +195,8 @@ impl Place {
         Ok(by_name(self.objects(folder).await?))
     }
 
-    /// The same for the objects that were written after all those in the folder `after`, by the store's own clock.
+    /// Like [`Place::sizes`], but only for objects that were written after all objects in the subdirectory `after`, by the
+    /// store's clock.
     ///
     /// # Errors
     /// `Store`.
@@ -212,7 +215,7 @@ impl Place {
         self.store.list(Some(&Path::from(folder))).try_collect().await.map_err(self.failed("list", folder))
     }
 
-    /// The content of a small object; `None` when it is not there.
+    /// Reads a small object; `None` if it does not exist.
     ///
     /// # Errors
     /// `Store`.
@@ -226,8 +229,8 @@ impl Place {
         }
     }
 
-    /// The content of an object of any size, in pieces and in order. The first one is there on return, and tells how many there are: a
-    /// small object takes one request.
+    /// Streams an object of any size, in order. The first range is fetched before this returns and reveals the object's size, so
+    /// a small object takes one request.
     ///
     /// # Errors
     /// `Store`, also from the stream.
@@ -245,49 +248,51 @@ impl Place {
                 Ok::<_, BackupError>((size, got.bytes().await.map_err(place.failed("read", &name))?))
             }
         };
-        let (size, first) = get(0..FIRST).await?;
-        let rest = (FIRST..size).step_by(PIECE).map(move |from| from..size.min(from + PIECE as u64));
-        let rest = stream::iter(rest).map(get).buffered(PIECES).map_ok(|(_, piece)| piece);
+        let (size, first) = get(0..FIRST_READ_BYTES).await?;
+        let rest = (FIRST_READ_BYTES..size)
+            .step_by(READ_BYTES)
+            .map(move |from| from..size.min(from + READ_BYTES as u64));
+        let rest = stream::iter(rest).map(get).buffered(CONCURRENT_READS).map_ok(|(_, piece)| piece);
         Ok(stream::iter([Ok(first)]).chain(rest))
     }
 
-    /// Writes a small object in the clear: all of it or nothing.
+    /// Writes a small object atomically, in plaintext.
     ///
     /// # Errors
-    /// `Store`, and `Input` when its disk is not mounted.
+    /// `Store`, or `Input` if the disk is not mounted.
     pub async fn put(&self, name: &str, content: Vec<u8>) -> Result<(), BackupError> {
         self.check_mounted().await?;
         let put = self.store.put(&Path::from(name), content.into()).await;
         put.map(drop).map_err(self.failed("write", name))
     }
 
-    /// Begins to write an encrypted object of any size. It is there once [`Upload::end`] returns.
+    /// Starts to upload an encrypted object of any size. The object exists once [`Upload::end`] has returned.
     ///
     /// # Errors
-    /// When the system gives no random bytes.
+    /// If the system provides no random bytes.
     pub fn upload(&self, key: &PublicKey, name: &str) -> Result<Upload, BackupError> {
         let mut ready = Vec::new();
         let sealer = Sealer::new(key, name, &mut ready)?;
         let writer = match &self.path {
             Some(path) => Writer::File(NewFile::new(path.join(name))),
             None => {
-                let writer = BufWriter::with_capacity(self.store.clone(), Path::from(name), PART);
-                Writer::Parts(writer.with_max_concurrency(PARTS))
+                let writer = BufWriter::with_capacity(self.store.clone(), Path::from(name), PART_BYTES);
+                Writer::Parts(writer.with_max_concurrency(CONCURRENT_PARTS))
             }
         };
         let pace = Pace::default();
         Ok(Upload { place: self.clone(), name: name.to_owned(), sealer, ready, writer, pace, written: 0 })
     }
 
-    /// Removes objects; one that has gone is no fault.
+    /// Deletes objects. An object that no longer exists is not an error.
     ///
     /// # Errors
-    /// `Store`: some may have gone.
+    /// `Store`. Some of the objects may have been deleted.
     pub async fn delete(&self, names: &[String]) -> Result<(), BackupError> {
         let paths: Vec<object_store::Result<Path>> =
             names.iter().map(|name| Ok(Path::from(name.as_str()))).collect();
         let mut deleted = self.store.delete_stream(stream::iter(paths).boxed());
-        // In the order of the names. After a failure the stream may end early.
+        // Results arrive in the order of the names. After a failure, the stream may end early.
         for name in names {
             match deleted.next().await {
                 Some(Ok(_) | Err(Error::NotFound { .. })) => {}
@@ -306,7 +311,7 @@ fn by_name(objects: Vec<ObjectMeta>) -> BTreeMap<String, u64> {
         .collect()
 }
 
-/// What writes an object.
+/// The destination of an upload: a multipart upload or a local file.
 enum Writer {
     Parts(BufWriter),
     File(NewFile),
@@ -332,7 +337,7 @@ fn generic(error: io::Error) -> Error {
     Error::Generic { store: "backup", source: error.into() }
 }
 
-/// An encrypted object on its way to the store.
+/// An upload of an encrypted object that is in progress.
 pub struct Upload {
     place: Place,
     name: String,
@@ -340,21 +345,21 @@ pub struct Upload {
     ready: Vec<u8>,
     writer: Writer,
     pace: Pace,
-    /// Bytes of content.
+    /// The number of plaintext bytes written.
     written: u64,
 }
 
 impl Upload {
-    /// The same for a line that is slow or breaks: a part that fails is sent again, for so long.
+    /// Retries each failed part for up to `longest`, to cope with a slow or unreliable link.
     pub fn patient(self, longest: Duration) -> Self {
         let writer = match self.writer {
-            Writer::Parts(writer) => Writer::Parts(writer.with_extensions(s3::patience(longest))),
+            Writer::Parts(writer) => Writer::Parts(writer.with_extensions(s3::retry_for(longest))),
             file => file,
         };
         Self { writer, ..self }
     }
 
-    /// The same at another pace than that of optional work.
+    /// Sets the pace of the upload. The default is the pace of optional background work.
     pub(super) fn paced(self, pace: Pace) -> Self {
         Self { pace, ..self }
     }
@@ -372,17 +377,17 @@ impl Upload {
             return Ok(());
         }
         if matches!(&self.writer, Writer::File(file) if file.is_new()) {
-            // Not even a folder may be made where the disk is not mounted: it would look like an archive.
+            // Do not even create a directory on an unmounted disk's mount point, because it would look like an archive.
             self.place.check_mounted().await?;
         }
         self.writer.put(ready, &mut self.pace).await.map_err(self.place.failed("write", &self.name))
     }
 
-    /// Makes it an object of the store, durably, or takes back what there is of it when its content was not written. Returns the
-    /// bytes of its content.
+    /// Completes the upload durably and returns the number of plaintext bytes. `written` is the result of writing the content. If
+    /// it is an error, the upload is aborted instead.
     ///
     /// # Errors
-    /// Why the content was not written, `Store`, or `Input` when the disk is not mounted: it is not there then.
+    /// The error in `written`, `Store`, or `Input` if the disk is not mounted. The object is then not created.
     pub async fn end(mut self, written: Result<(), BackupError>) -> Result<u64, BackupError> {
         let written = match written {
             Ok(()) => self.place.check_mounted().await,
@@ -442,7 +447,7 @@ mod tests {
         fs::remove_dir(&mounted).unwrap();
         fs::rename(&disk, &mounted).unwrap();
         archive.put("newest", b"3".to_vec()).await.unwrap();
-        // A backup from a version without markers.
+        // A backup written by a release without markers.
         fs::remove_file(mounted.join(MARKER)).unwrap();
         open(true).await.unwrap();
         assert!(mounted.join(MARKER).exists());

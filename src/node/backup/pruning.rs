@@ -1,31 +1,32 @@
-//! Takes away from an archive what no restore needs any more.
+//! Retention: deletes the objects of an archive that no restore needs any more.
 //!
 //! ```text
-//! prune    base/..  ->  refs/..  ->  log/..          by the register's own time: no clock of a machine decides
-//! sweep    files/.. that no list names, and refs/.. without a base, when two sweeps in a row found them so
+//! prune    deletes outdated base/.., then refs/.., then log/..    by the registry's time, never by a machine's clock
+//! sweep    deletes files/.. that no list refers to, and refs/.. without a base backup, once two sweeps in a row agree
 //! ```
 //!
-//! Another node may write a base at the same time. It names its files before it writes any, and looks for them again in the end: see
-//! `archive`. So what it needs is spared, or comes back.
+//! Another node may be writing a base backup at the same time. That node writes its file list before any file, and checks at the
+//! end that all files are still there (see `archive`). The files that it needs are therefore either spared or uploaded again.
 
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::archive::{Archive, Survey, listed};
+use super::archive::{Archive, Survey, parse_file_list};
 use super::catalog::{Base, Segment};
 use super::error::BackupError;
 use crate::testing::failpoint::{Failpoint, reached};
 
-/// Objects that are deleted between two looks at the lists of other nodes.
-const PART: usize = 200;
+/// The number of objects deleted between two checks for new file lists from other nodes.
+const DELETE_BATCH: usize = 200;
 
-/// What the last sweep found unused.
+/// The objects that the last sweep found unreferenced.
 #[derive(Debug, Default)]
 pub struct Unused(BTreeSet<String>);
 
 impl Survey {
-    /// What no restore of an instant from `since_ms` on needs. The first base that is kept has all its files.
+    /// The base backups and segments that are not needed to restore any time from `since_ms` on. The oldest retained base backup
+    /// is one that has all its files.
     fn outdated(&self, since_ms: u64) -> (Vec<Base>, Vec<Segment>) {
         let (mut bases, segments) = self.catalog.outdated(since_ms);
         let kept = self.catalog.bases.iter().find(|base| !bases.contains(base));
@@ -38,10 +39,11 @@ impl Survey {
 }
 
 impl Archive {
-    /// Removes what no restore of an instant from `since_ms` on needs. Returns how many bases and segments went.
+    /// Deletes what is not needed to restore any time from `since_ms` on. Returns the numbers of deleted base backups and
+    /// segments.
     ///
     /// # Errors
-    /// `Store`: some may have gone.
+    /// `Store`. Some objects may have been deleted.
     pub async fn prune(&self, since_ms: u64) -> Result<(usize, usize), BackupError> {
         let (bases, segments) = self.survey().await?.outdated(since_ms);
         if let (Some(first), Some(last)) = (bases.first(), bases.last()) {
@@ -63,36 +65,39 @@ impl Archive {
         Ok((bases.len(), segments.len()))
     }
 
-    /// Prunes, and at once removes the files that only the pruned bases named. It writes nothing, so it works on a full disk.
+    /// Prunes, and immediately deletes the files that only the pruned base backups referred to. Writes nothing, so it works on a
+    /// full disk.
     ///
     /// # Errors
-    /// `Store`: some may have gone.
+    /// `Store`. Some objects may have been deleted.
     pub(super) async fn free_space(&self, since_ms: u64) -> Result<(), BackupError> {
-        // Without its disk the archive would look empty.
+        // If the backup disk is not mounted, the archive would look empty.
         self.place().check_mounted().await?;
         let mut unused = Unused::default();
         for base in self.survey().await?.outdated(since_ms).0 {
             let list = self.place().get(&format!("refs/{base}")).await?.unwrap_or_default();
-            unused.0.extend(listed(&list).into_iter().flatten().map(|(file, _)| format!("files/{file}")));
+            unused.0.extend(
+                parse_file_list(&list).into_iter().flatten().map(|(file, _)| format!("files/{file}")),
+            );
         }
         self.prune(since_ms).await?;
         self.sweep(&mut unused).await.map(drop)
     }
 
-    /// Removes the files that no base names, and the lists of bases that were never completed, if the last sweep found them unused
-    /// too. Returns how many objects went.
+    /// Deletes unreferenced files, and the file lists of base backups that were never completed, provided that the previous sweep
+    /// also found them unused. Returns the number of deleted objects.
     ///
     /// # Errors
-    /// `Store`: some may have gone.
+    /// `Store`. Some objects may have been deleted.
     pub async fn sweep(&self, unused: &mut Unused) -> Result<usize, BackupError> {
         let place = self.place();
-        // Before the lists: a file that comes with a new base is not among these.
+        // List the files before the file lists, so that the files of a base backup that starts in between are not candidates.
         let mut found: BTreeSet<String> =
             place.list("files").await?.iter().map(|file| format!("files/{file}")).collect();
         let lists: BTreeSet<String> = place.list("refs").await?.into_iter().collect();
         let bases: BTreeSet<String> = place.list("base").await?.into_iter().collect();
         if !bases.is_subset(&lists) {
-            // Some lists have gone, so that needed files look unused.
+            // Some file lists are missing, so files that are needed would look unused.
             unused.0.clear();
             return Ok(0);
         }
@@ -102,14 +107,14 @@ impl Archive {
                 found.insert(name);
                 continue;
             }
-            match listed(&place.get(&name).await?.unwrap_or_default()) {
+            match parse_file_list(&place.get(&name).await?.unwrap_or_default()) {
                 Some(files) => {
                     for (file, _) in files {
                         found.remove(&format!("files/{file}"));
                     }
                 }
                 None if bases.contains(list) => {
-                    // It was cut: the same.
+                    // The list is truncated, so files that are needed would look unused.
                     unused.0.clear();
                     return Ok(0);
                 }
@@ -121,8 +126,8 @@ impl Archive {
         }
         let doomed: Vec<String> = found.intersection(&unused.0).cloned().collect();
         unused.0 = found;
-        for part in doomed.chunks(PART) {
-            // A base that has come since may name them.
+        for part in doomed.chunks(DELETE_BATCH) {
+            // A base backup that has started since may refer to these files.
             if !place.list("refs").await?.iter().all(|list| lists.contains(list)) {
                 return Ok(0);
             }
@@ -132,7 +137,7 @@ impl Archive {
     }
 }
 
-/// An instant as text.
+/// Formats a timestamp for the log.
 fn time(at_ms: u64) -> String {
     let at = i64::try_from(at_ms).ok().and_then(|at_ms| Timestamp::from_millisecond(at_ms).ok());
     at.map(|at| at.to_string()).unwrap_or_default()

@@ -1,14 +1,14 @@
-//! Makes the state of an instant from an archive: a base, installed as a snapshot from another node would be, and the log behind
-//! it, applied as a node applies it.
+//! Point-in-time recovery: rebuilds the state at a recovery target from an archive. A base backup is installed like a snapshot
+//! from another node, and the log after it is applied as a node would apply it.
 //!
 //! ```text
-//! base ----------> StateStore::receive, install
-//! log segments --> StateStore::apply ..          after each one: is the chain hash the one that the cluster had?
+//! base backup ---> StateStore::receive, install
+//! log segments --> StateStore::apply ..          after each segment, compare the chain hash with the cluster's
 //!                                     | target
 //! ```
 //!
-//! The next segments arrive while one is applied. May be called again with the same store when it broke off: it goes on with what is
-//! there.
+//! Later segments are downloaded while one is applied. An interrupted restore can be rerun on the same state store, and resumes
+//! where it stopped.
 
 use bytes::{Buf, Bytes, BytesMut};
 use dancu_proto::store::{BackupBase, BackupSegment, Entry, Lineage};
@@ -21,15 +21,15 @@ use super::error::BackupError;
 use super::source::{Content, Source};
 use crate::storage::state::{ReceiveError, StateStore};
 
-/// Bytes of entries that are applied at once.
-const APPLIED: usize = 2 << 20;
+/// The number of bytes of entries that are applied at once.
+const APPLY_BATCH_BYTES: usize = 2 << 20;
 
-/// How far a restore is.
+/// The progress of a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// Bytes of the base that are here, of all.
+    /// The downloaded and the total bytes of the base backup.
     Base(u64, u64),
-    /// Entries of the log behind the base that are applied, of all.
+    /// The applied and the total number of log entries after the base backup.
     Log(u64, u64),
 }
 
@@ -38,19 +38,20 @@ pub enum Progress {
 pub struct Restored {
     /// The cluster that wrote the backup.
     pub cluster_id: String,
-    /// The clusters that it went on from.
+    /// The predecessors of that cluster.
     pub lineage: Lineage,
-    /// The state that the store is in.
+    /// The point that the state store has reached.
     pub point: Point,
 }
 
-/// Brings a store to the target. It is empty, or was left by an earlier attempt from the same archive.
+/// Restores the target into a state store, which must be empty or left over from an earlier attempt with the same archive.
 ///
-/// An object that is damaged or missing is left out when others cover it: [`Source::left_out`] names it afterwards.
+/// A damaged or missing object is skipped if other objects can substitute for it. [`Source::left_out`] lists such objects
+/// afterwards.
 ///
 /// # Errors
-/// `Input` for a target that cannot be restored, `Damaged` for objects that are not what was written, `Store`, and `Storage` for
-/// this machine's disk.
+/// `Input` if the target cannot be restored, `Damaged` if objects differ from what was written, `Store`, and `Storage` for the
+/// local disk.
 pub async fn restore(
     source: &Source,
     state: &StateStore,
@@ -65,13 +66,13 @@ pub async fn restore(
     }
     loop {
         let plan = source.plan(target).await?;
-        match follow(source, &plan, state, target, &mut progress).await {
-            Ok(Followed::ToTheTarget(base)) => {
+        match execute(source, &plan, state, target, &mut progress).await {
+            Ok(PlanOutcome::Reached(base)) => {
                 let lineage = base.lineage.unwrap_or_default();
                 return Ok(Restored { cluster_id: base.cluster_id, lineage, point: point(&state.applied()) });
             }
-            // No other object mends the state.
-            Ok(Followed::Astray(segment)) => {
+            // The wrong state is already applied, so retrying with other objects cannot repair it.
+            Ok(PlanOutcome::Diverged(segment)) => {
                 return Err(BackupError::damaged(
                     &format!("log/{segment}"),
                     "the state after it is not the one that the cluster had: the backup was changed, or this version of dancu decides \
@@ -83,31 +84,31 @@ pub async fn restore(
     }
 }
 
-/// Where a plan led.
-enum Followed {
-    /// To its end, from this base.
-    ToTheTarget(Box<BackupBase>),
-    /// To a state that the cluster did not have after this segment.
-    Astray(Segment),
+/// The outcome of executing a restore plan.
+enum PlanOutcome {
+    /// The target was reached, starting from this base backup.
+    Reached(Box<BackupBase>),
+    /// After this segment, the state differs from the one that the cluster had.
+    Diverged(Segment),
 }
 
-/// Carries out a plan, from where the state is.
-async fn follow(
+/// Executes a plan, resuming from the current position of the state.
+async fn execute(
     source: &Source,
     plan: &Plan,
     state: &StateStore,
     target: Target,
     progress: &mut impl FnMut(Progress),
-) -> Result<Followed, BackupError> {
+) -> Result<PlanOutcome, BackupError> {
     let base = source.base(plan.base).await?;
     if state.last_applied().is_none_or(|id| id.index < plan.base.point.index) {
         install(source, plan.base, &base, state, progress).await?;
     }
-    let held = state.last_applied().map_or(0, |id| id.index);
+    let last_applied = state.last_applied().map_or(0, |id| id.index);
     let all = plan.end().index - plan.base.point.index;
-    // The one that ends where the state is may not have been compared yet.
-    let missing = plan.segments.iter().filter(|segment| segment.end.index >= held).copied().collect();
-    let mut arriving = source.ahead(missing);
+    // Include the segment that ends at the current position, because its chain hash may not have been compared yet.
+    let missing = plan.segments.iter().filter(|segment| segment.end.index >= last_applied).copied().collect();
+    let mut arriving = source.prefetch(missing);
     while let Some((segment, pieces)) = arriving.next().await {
         let name = format!("log/{segment}");
         let frames = Frames { content: source.opened(&name, pieces?), rest: BytesMut::new(), name };
@@ -118,7 +119,7 @@ async fn follow(
             .is_some_and(|(id, hash)| id.index == segment.end.index && hash.chain[..] != expected)
         {
             if !head.unconfirmed {
-                return Ok(Followed::Astray(segment));
+                return Ok(PlanOutcome::Diverged(segment));
             }
             tracing::warn!(
                 %segment,
@@ -128,10 +129,10 @@ async fn follow(
         }
         progress(Progress::Log(segment.end.index.saturating_sub(plan.base.point.index), all));
     }
-    Ok(Followed::ToTheTarget(base.into()))
+    Ok(PlanOutcome::Reached(base.into()))
 }
 
-/// Puts the snapshot of a base into the store.
+/// Downloads the snapshot of a base backup and installs it in the state store.
 async fn install(
     source: &Source,
     at: Base,
@@ -151,11 +152,11 @@ async fn install(
         let mut content = source.content(&format!("files/{object}")).await?;
         let mut offset = 0;
         while let Some(piece) = content.next().await? {
-            // What arrived before the last attempt broke off.
-            let known = usize::try_from(have.saturating_sub(offset)).unwrap_or(usize::MAX).min(piece.len());
+            // Skip the bytes that arrived before the last attempt was interrupted.
+            let skip = usize::try_from(have.saturating_sub(offset)).unwrap_or(usize::MAX).min(piece.len());
             offset += piece.len() as u64;
-            if known < piece.len() {
-                incoming.write(number, offset - (piece.len() - known) as u64, &piece[known..])?;
+            if skip < piece.len() {
+                incoming.write(number, offset - (piece.len() - skip) as u64, &piece[skip..])?;
             }
             progress(Progress::Base(incoming.have().iter().sum(), all));
         }
@@ -170,8 +171,8 @@ async fn install(
     Ok(state.install(&snapshot)?)
 }
 
-/// Applies the entries of a segment that the state lacks, up to the target. Returns its head, which has the chain hash after
-/// it; `None` when the target was reached before its end.
+/// Applies the entries of a segment that the state lacks, up to the target. Returns the segment's header, which has the chain
+/// hash at its end, or `None` if the target was reached before the end.
 async fn replay(
     mut frames: Frames<'_>,
     segment: Segment,
@@ -182,14 +183,14 @@ async fn replay(
     let damaged = |detail: &str| BackupError::damaged(&name, detail);
     let head = frames.next().await?.ok_or_else(|| damaged("it is empty"))?;
     let head = BackupSegment::decode(head).map_err(|_| damaged("its head cannot be decoded"))?;
-    let held = state.last_applied().map(|id| id.index);
+    let last_applied = state.last_applied().map(|id| id.index);
     let ends_within = target.excludes(segment.end);
     let (mut entries, mut bytes) = (Vec::new(), 0);
     while let Some(frame) = frames.next().await? {
         let length = frame.len();
         let entry = Entry::decode(frame).map_err(|_| damaged("an entry cannot be decoded"))?;
         let index = entry.log_id.map(|id| id.index);
-        if index <= held {
+        if index <= last_applied {
             continue;
         }
         if ends_within {
@@ -202,7 +203,7 @@ async fn replay(
         }
         entries.push(entry);
         bytes += length;
-        if bytes >= APPLIED {
+        if bytes >= APPLY_BATCH_BYTES {
             state.apply(&std::mem::take(&mut entries))?;
             bytes = 0;
         }
@@ -214,7 +215,7 @@ async fn replay(
     Ok(Some(head))
 }
 
-/// The messages of a segment.
+/// Splits a segment into its length-prefixed messages.
 struct Frames<'k> {
     content: Content<'k>,
     rest: BytesMut,

@@ -1,17 +1,18 @@
-//! S3-compatible stores: the address and who this machine is, from the environment, and the way of a request.
+//! Access to S3-compatible object stores: the endpoint and credentials, which come from the environment, and the HTTP transport.
 //!
-//! | variable | |
+//! | variable | meaning |
 //! |---|---|
-//! | `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` | required, unless there is a file |
-//! | `AWS_SESSION_TOKEN` | where the key has one |
-//! | `AWS_SHARED_CREDENTIALS_FILE`, `AWS_PROFILE` | a file with all three, for keys that expire: it is read again for each request |
-//! | `AWS_REGION` | `us-east-1` when absent |
-//! | `AWS_ENDPOINT_URL` | of a store that is not Amazon's |
+//! | `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` | Required, unless a credentials file is specified. |
+//! | `AWS_SESSION_TOKEN` | The session token, if the credentials have one. |
+//! | `AWS_SHARED_CREDENTIALS_FILE`, `AWS_PROFILE` | A file with those three values. It is reread for each request, so they may expire. |
+//! | `AWS_REGION` | Defaults to `us-east-1`. |
+//! | `AWS_ENDPOINT_URL` | The endpoint of a store other than Amazon's. |
 //!
-//! Nothing else is asked for credentials: neither the usual places of such a file nor the metadata service of a cloud.
+//! No other source of credentials is consulted: neither the default locations of a credentials file nor a cloud's metadata
+//! service.
 //!
-//! Objects are written with a SHA-256, which buckets with Object Lock require, and deleted one by one, because some stores know no
-//! other way.
+//! Objects are written with a SHA-256 checksum, which buckets with Object Lock require. They are deleted one by one, because some
+//! stores do not support bulk deletes.
 
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -40,19 +41,19 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-/// How long a connection may take.
-const CONNECT: Duration = Duration::from_secs(10);
+/// The timeout for establishing a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A request fails when no byte moved for so long. While bytes move it may take any time: a line may be slow.
-const SILENCE: Duration = Duration::from_secs(90);
+/// A request fails if no byte is transferred for this long. There is no overall timeout, because the link may be slow.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The longest pause before a part of a large object is sent again.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// The maximum delay before a part of a large object is retried.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// The bucket, which may have a slash and more behind it.
+/// Opens a bucket with the settings in the environment.
 ///
 /// # Errors
-/// In words, when the environment lacks something.
+/// A message that says what is missing from the environment.
 pub fn open(bucket: &str) -> Result<AmazonS3, String> {
     open_with(bucket, |name| env::var(name).ok().filter(|value| !value.is_empty()))
 }
@@ -62,7 +63,7 @@ fn open_with(bucket: &str, given: impl Fn(&str) -> Option<String>) -> Result<Ama
     builder.with_http_connector(transport).build().map_err(|error| error.to_string())
 }
 
-/// The store of these variables, and the way there.
+/// Configures the store and its transport from the variables that `given` looks up.
 pub(super) fn configured(
     bucket: &str,
     given: impl Fn(&str) -> Option<String>,
@@ -96,7 +97,7 @@ pub(super) fn configured(
     Ok((builder, Transport { tls }))
 }
 
-/// Keys that expire: something else renews the file.
+/// A file with credentials that expire. Another program renews it.
 #[derive(Debug)]
 struct CredentialsFile {
     path: PathBuf,
@@ -129,7 +130,7 @@ impl CredentialProvider for CredentialsFile {
     }
 }
 
-/// The keys in a section of a credentials file, or the name of the missing one.
+/// Parses the credentials in one section of a credentials file. The error is the name of the missing setting.
 fn credentials(text: &str, profile: &str) -> Result<AwsCredential, &'static str> {
     let mut lines = text.lines().map(str::trim);
     let is_section = |line: &str| {
@@ -149,41 +150,43 @@ fn credentials(text: &str, profile: &str) -> Result<AwsCredential, &'static str>
     })
 }
 
-/// For uploads of large objects: a part that failed is sent again for so long, signed anew, while the others stay where they are.
-pub fn patience(longest: Duration) -> Extensions {
-    PutMultipartOptions::default().with_retry_policy(Arc::new(Patient(longest))).extensions
+/// The retry policy for multipart uploads: a failed part is signed and sent again for up to `longest`, and the other parts are
+/// kept.
+pub fn retry_for(longest: Duration) -> Extensions {
+    PutMultipartOptions::default().with_retry_policy(Arc::new(RetryFor(longest))).extensions
 }
 
 #[derive(Debug)]
-struct Patient(Duration);
+struct RetryFor(Duration);
 
-impl RetryPolicy for Patient {
+impl RetryPolicy for RetryFor {
     fn retry<'life0, 'async_trait>(&'life0 self, context: RetryContext) -> BoxFuture<'async_trait, bool>
     where
         'life0: 'async_trait,
         Self: 'async_trait,
     {
         Box::pin(async move {
-            // Another status is an answer: the key may not write, or the upload has ended.
-            let may_pass = match context.failure {
+            // Any other status is a definite answer, for example that the credentials may not write or that the upload no longer
+            // exists.
+            let is_transient = match context.failure {
                 RetryFailure::Status(status) => {
                     status.is_success() || status.is_server_error() || matches!(status.as_u16(), 408 | 429)
                 }
                 _ => true,
             };
-            if !may_pass || context.elapsed > self.0 {
+            if !is_transient || context.elapsed > self.0 {
                 return false;
             }
-            tokio::time::sleep(LONGEST_PAUSE.min(Duration::from_secs(context.attempt as u64))).await;
+            tokio::time::sleep(MAX_RETRY_DELAY.min(Duration::from_secs(context.attempt as u64))).await;
             true
         })
     }
 }
 
-/// Sends each request over a connection of its own: they are large or seldom.
+/// Sends each request over its own connection, because requests are either large or infrequent.
 #[derive(Clone)]
 pub(super) struct Transport {
-    /// Absent for a store in the clear: what is sent there is encrypted by itself.
+    /// `None` for a plain HTTP endpoint. Backup data is already encrypted before it is sent.
     tls: Option<PublicTls>,
 }
 
@@ -210,7 +213,7 @@ impl HttpService for Transport {
     {
         Box::pin(async move {
             let uri = request.uri().clone();
-            let connected = timeout(CONNECT, self.connect(&uri)).await;
+            let connected = timeout(CONNECT_TIMEOUT, self.connect(&uri)).await;
             let stream = connected
                 .map_err(io::Error::from)
                 .flatten()
@@ -220,7 +223,7 @@ impl HttpService for Transport {
     }
 }
 
-/// A connection, in the clear or not.
+/// A connection, with or without TLS.
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
@@ -242,29 +245,29 @@ impl Transport {
     }
 }
 
-/// When a byte last moved over a connection.
-struct Moved {
-    begun: Instant,
-    /// Milliseconds after it.
+/// Tracks when a byte was last transferred over a connection.
+struct IdleTimer {
+    started: Instant,
+    /// The time of the last transfer, in milliseconds after `started`.
     last: AtomicU64,
 }
 
-impl Default for Moved {
+impl Default for IdleTimer {
     fn default() -> Self {
-        Self { begun: Instant::now(), last: AtomicU64::new(0) }
+        Self { started: Instant::now(), last: AtomicU64::new(0) }
     }
 }
 
-impl Moved {
-    fn note(&self) {
-        let now = u64::try_from(self.begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+impl IdleTimer {
+    fn reset(&self) {
+        let now = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.last.store(now, Ordering::Relaxed);
     }
 
-    /// Returns once nothing has moved for [`SILENCE`].
-    async fn silence(&self) {
+    /// Returns once nothing has been transferred for [`IDLE_TIMEOUT`].
+    async fn expired(&self) {
         loop {
-            let ends = self.begun + Duration::from_millis(self.last.load(Ordering::Relaxed)) + SILENCE;
+            let ends = self.started + Duration::from_millis(self.last.load(Ordering::Relaxed)) + IDLE_TIMEOUT;
             if Instant::now() >= ends {
                 return;
             }
@@ -273,10 +276,10 @@ impl Moved {
     }
 }
 
-/// A connection that notes when a byte moves.
+/// A connection that records each transfer in an [`IdleTimer`].
 struct Watched<S> {
     stream: S,
-    moved: Arc<Moved>,
+    idle: Arc<IdleTimer>,
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
@@ -286,7 +289,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buffer));
-        self.moved.note();
+        self.idle.reset();
         Poll::Ready(read)
     }
 }
@@ -294,7 +297,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
 impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
-        self.moved.note();
+        self.idle.reset();
         Poll::Ready(written)
     }
 
@@ -307,16 +310,16 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
     }
 }
 
-/// Sends a request over a connection of its own, for as long as bytes move.
+/// Sends a request over a dedicated connection. Fails if the connection is idle for [`IDLE_TIMEOUT`].
 pub(super) async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
-    let moved = Arc::new(Moved::default());
+    let idle = Arc::new(IdleTimer::default());
     tokio::select! {
-        sent = send(Watched { stream, moved: moved.clone() }, request) => sent,
-        () = moved.silence() => {
-            let text = format!("no byte moved for {} s", SILENCE.as_secs());
+        sent = send(Watched { stream, idle: idle.clone() }, request) => sent,
+        () = idle.expired() => {
+            let text = format!("no byte moved for {} s", IDLE_TIMEOUT.as_secs());
             Err(HttpError::new(HttpErrorKind::Timeout, io::Error::new(io::ErrorKind::TimedOut, text)))
         }
     }
@@ -328,16 +331,16 @@ async fn send(
 ) -> Result<HttpResponse, HttpError> {
     let failed = |error: hyper::Error| HttpError::new(HttpErrorKind::Interrupted, error);
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(failed)?;
-    // Ends with this request, also when that is given up.
+    // The connection task ends with this request, even if the request is canceled.
     let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
-    let response = sender.send_request(of_origin(request)?).await.map_err(failed)?;
+    let response = sender.send_request(to_origin_form(request)?).await.map_err(failed)?;
     let (parts, body) = response.into_parts();
     let content = body.collect().await.map_err(failed)?.to_bytes();
     Ok(HttpResponse::from_parts(parts, content.into()))
 }
 
-/// The request as HTTP/1 has it on the wire: the host in a header, the path alone in the first line.
-fn of_origin(request: HttpRequest) -> Result<HttpRequest, HttpError> {
+/// Converts a request to HTTP/1 origin form: the host goes into a header, and the request line has only the path.
+fn to_origin_form(request: HttpRequest) -> Result<HttpRequest, HttpError> {
     let (mut parts, body) = request.into_parts();
     let malformed = |error: hyper::http::Error| HttpError::new(HttpErrorKind::Request, error);
     let host = parts.uri.authority().map_or("", |authority| authority.as_str());
@@ -357,10 +360,10 @@ mod tests {
 
     use super::*;
 
-    /// Answers requests with success, and returns the head of each.
-    async fn heads(listener: TcpListener, many: usize) -> Vec<String> {
+    /// Responds to `count` requests with success, and returns the head of each.
+    async fn heads(listener: TcpListener, count: usize) -> Vec<String> {
         let mut heads = Vec::new();
-        for _ in 0..many {
+        for _ in 0..count {
             let mut stream = BufReader::new(listener.accept().await.unwrap().0);
             let mut head = String::new();
             while !head.ends_with("\r\n\r\n") {
@@ -376,7 +379,7 @@ mod tests {
         heads
     }
 
-    /// Buckets with Object Lock refuse objects without a checksum, and some stores know no other way to delete.
+    /// Buckets with Object Lock reject objects without a checksum, and some stores do not support bulk deletes.
     #[tokio::test]
     async fn objects_are_written_with_a_checksum_and_deleted_one_by_one() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -420,16 +423,16 @@ mod tests {
         }
     }
 
-    /// A line that is slow does not fail, whatever it takes; one that stands still does.
+    /// A request on a slow link does not fail, however long it takes. A request on a stalled link does.
     #[tokio::test(start_paused = true)]
-    async fn only_silence_ends_a_request() {
+    async fn only_an_idle_connection_times_out() {
         let (near, mut far) = tokio::io::duplex(1);
-        let moved = Arc::new(Moved::default());
-        let mut watched = Watched { stream: near, moved: moved.clone() };
-        let begun = Instant::now();
+        let idle = Arc::new(IdleTimer::default());
+        let mut watched = Watched { stream: near, idle: idle.clone() };
+        let started = Instant::now();
         let slow = async {
             for _ in 0..20 {
-                tokio::time::sleep(SILENCE - Duration::from_secs(1)).await;
+                tokio::time::sleep(IDLE_TIMEOUT - Duration::from_secs(1)).await;
                 far.read_u8().await.unwrap();
             }
             std::future::pending::<()>().await;
@@ -439,11 +442,11 @@ mod tests {
             std::future::pending::<()>().await;
         };
         tokio::select! {
-            () = moved.silence() => {}
+            () = idle.expired() => {}
             () = slow => {}
             () = sent => {}
         }
-        let took = begun.elapsed();
-        assert!(took > SILENCE * 19 && took < SILENCE * 22, "{took:?}");
+        let took = started.elapsed();
+        assert!(took > IDLE_TIMEOUT * 19 && took < IDLE_TIMEOUT * 22, "{took:?}");
     }
 }

@@ -1,10 +1,11 @@
-//! What a restore reads: the archive of one cluster, the key that opens it, and which of its objects turned out to be unusable.
+//! The source of a restore: the archive of one cluster, the private key that decrypts it, and the objects found to be unusable.
 //!
-//! Objects cover each other: the log leads from an older base to where a damaged one is, and two nodes may have archived the same
-//! entries. An object that cannot be read or decrypted is left out, and the plan of the restore is made again from the others.
+//! Objects can substitute for each other. The log leads from an older base backup to the state of a damaged one, and two nodes
+//! may have archived the same entries. So if an object cannot be read or decrypted, it is excluded and the restore is planned
+//! again with the remaining objects.
 //!
-//! Archives in one place may belong together: a cluster that was restored or recovered has an archive of its own, which goes on
-//! from that of the earlier cluster.
+//! Several archives in one backup location may be related. A cluster that was restored or recovered writes its own archive, which
+//! continues that of its predecessor.
 
 use std::sync::Arc;
 
@@ -23,20 +24,20 @@ use super::error::BackupError;
 use super::keys::PrivateKey;
 use super::place::Place;
 
-/// Segments that are under way at the same time. At 20 ms a request, a week of them arrives in less than a minute.
-const AHEAD: usize = 32;
+/// The number of segments downloaded concurrently. At 20 ms per request, a week of segments arrives in less than a minute.
+const PREFETCH_SEGMENTS: usize = 32;
 
-/// The bytes of an object as they arrive.
+/// The bytes of an object, as they are downloaded.
 type Pieces = BoxStream<'static, Result<Bytes, BackupError>>;
 
-/// An archive, and the key that opens it.
+/// An archive, and the private key that decrypts it.
 #[derive(Debug)]
 pub struct Source {
-    /// Where the archive is, with others.
+    /// The backup location that contains this archive, and possibly others.
     place: Place,
     archive: Archive,
     key: Arc<PrivateKey>,
-    /// The objects that are left out, in the order in which that was found out.
+    /// The excluded objects, in the order in which they were found to be unusable.
     unusable: Mutex<Vec<Unusable>>,
 }
 
@@ -48,7 +49,7 @@ struct Unusable {
 }
 
 impl Source {
-    /// The archives in a place that this key opens, at least one.
+    /// All archives in a backup location that this key decrypts. The result is never empty.
     ///
     /// # Errors
     /// `Input` when there is none; `Store`.
@@ -73,7 +74,7 @@ impl Source {
         Self { place: place.clone(), archive, key: key.clone(), unusable: Mutex::default() }
     }
 
-    /// The one of `cluster`, or the only one.
+    /// Selects the archive of `cluster`, or the only archive if no cluster is specified.
     ///
     /// # Errors
     /// `Input` when there is none, or more than one.
@@ -91,7 +92,7 @@ impl Source {
         }
     }
 
-    /// The archive in a place that this key opens; of `cluster`, where there are those of several.
+    /// Finds the archive in a backup location that this key decrypts. If there are several, `cluster` selects one.
     ///
     /// # Errors
     /// As [`Source::all`] and [`Source::one`].
@@ -107,15 +108,15 @@ impl Source {
         &self.key
     }
 
-    /// The objects that were left out, each with its fault.
+    /// The excluded objects, each with the reason.
     pub fn left_out(&self) -> Vec<String> {
         self.unusable.lock().iter().map(|Unusable { name, why }| format!("{name} ({why})")).collect()
     }
 
-    /// Leaves out the object that an error is about, and the base that needs it.
+    /// Excludes the object that `error` refers to. If it is a snapshot file, also excludes `base`, which needs it.
     ///
     /// # Errors
-    /// The same one, when it is about no object.
+    /// Returns `error` itself if it is not about an unreadable or damaged object.
     pub(super) fn leave_out(&self, error: BackupError, base: Base) -> Result<(), BackupError> {
         let (name, why) = match error {
             BackupError::Damaged { object, detail } => (object, detail),
@@ -139,10 +140,10 @@ impl Source {
         catalog
     }
 
-    /// How to restore a target from the objects that are usable.
+    /// Plans the restore of a target from the usable objects.
     ///
     /// # Errors
-    /// `Input` for one that cannot be restored; `Damaged` when the reason is an object that was left out.
+    /// `Input` if the target cannot be restored; `Damaged` if the reason is an excluded object.
     pub async fn plan(&self, target: Target) -> Result<Plan, BackupError> {
         let whole = self.archive.catalog().await?;
         let usable = self.without_unusable(whole.clone());
@@ -151,7 +152,7 @@ impl Source {
             return planned;
         }
         whole.plan(target)?;
-        // The last one is what made it impossible.
+        // The most recently excluded object is the one that made the restore impossible.
         let Some(Unusable { name, why }) = self.unusable.lock().last().cloned() else { return planned };
         let before = usable.ranges().into_iter().rev().find(|range| !target.excludes(range.to));
         let before = before.map_or_else(String::new, |range| {
@@ -160,10 +161,10 @@ impl Source {
         Err(BackupError::damaged(&name, format!("{why}, and nothing else covers it{before}")))
     }
 
-    /// A base.
+    /// Reads and decodes the manifest of a base backup.
     ///
     /// # Errors
-    /// `Damaged`, also when it needs a file that was left out, and `Store`.
+    /// `Damaged`, also if the base backup needs an excluded file, and `Store`.
     pub(super) async fn base(&self, base: Base) -> Result<BackupBase, BackupError> {
         let name = format!("base/{base}");
         let (mut content, mut bytes) = (self.content(&name).await?, Vec::new());
@@ -185,18 +186,19 @@ impl Source {
         }
     }
 
-    /// An object, decrypted as it arrives.
+    /// Downloads an object and decrypts it as it arrives.
     pub(super) async fn content(&self, name: &str) -> Result<Content<'_>, BackupError> {
         Ok(self.opened(name, self.archive.place().read(name).await?.boxed()))
     }
 
-    /// The same for bytes that are on their way.
+    /// Decrypts an object whose download has already started.
     pub(super) fn opened(&self, name: &str, pieces: Pieces) -> Content<'_> {
         Content { pieces, opener: Some(Opener::new(&self.key, name)) }
     }
 
-    /// Segments in their order, several of them under way at the same time. Of each the first piece is kept until it is asked for.
-    pub(super) fn ahead(
+    /// Prefetches segments concurrently and yields them in order. Only the first range of each segment is buffered until the
+    /// caller reads it.
+    pub(super) fn prefetch(
         &self,
         segments: Vec<Segment>,
     ) -> BoxStream<'static, (Segment, Result<Pieces, BackupError>)> {
@@ -204,17 +206,18 @@ impl Source {
         let fetch = move |segment: Segment| {
             let place = place.clone();
             let read = async move { place.read(&format!("log/{segment}")).await.map(StreamExt::boxed) };
-            // A task of its own goes on while entries are applied.
+            // A separate task keeps downloading while the caller applies entries.
             let reading = AbortOnDropHandle::new(tokio::spawn(read));
             async move { (segment, reading.await.unwrap_or_else(|error| Err(error.into()))) }
         };
-        stream::iter(segments).map(fetch).buffered(AHEAD).boxed()
+        stream::iter(segments).map(fetch).buffered(PREFETCH_SEGMENTS).boxed()
     }
 
-    /// The clusters that this one went on from, by its newest base that can be read; `None` when there is none.
+    /// The predecessors of the archive's cluster, according to its newest readable base backup; `None` if no base backup is
+    /// readable.
     ///
     /// # Errors
-    /// `Store` when the store does not answer.
+    /// `Store` if the store does not respond.
     pub async fn lineage(&self) -> Result<Option<Lineage>, BackupError> {
         let catalog = self.archive.catalog().await?;
         for base in self.without_unusable(catalog).bases.into_iter().rev() {
@@ -235,8 +238,8 @@ impl Source {
         Ok(catalog.ranges().last().map(|range| range.to))
     }
 
-    /// The newest archive of the same register, when it is not this one: that of a cluster which went on from this one, or from the same
-    /// one. Also why others, which may be newer, are unknown.
+    /// Finds the newest archive of the same registry, unless that is this archive. It belongs to a successor of this cluster, or
+    /// to a cluster with the same origin. Also returns the reasons why other archives, which may be newer, could not be examined.
     ///
     /// # Errors
     /// `Store`.
@@ -247,7 +250,7 @@ impl Source {
         for archive in Archive::all(&self.place).await? {
             let (is_own, opens) =
                 (archive.cluster_id == self.archive.cluster_id, archive.key_id == self.archive.key_id);
-            // This archive itself, or one of which nothing is known.
+            // Skip this archive itself, and archives of other clusters for other keys, about which nothing can be learned.
             if is_own == opens {
                 continue;
             }
@@ -276,10 +279,10 @@ fn refused<T>(detail: String) -> Result<T, BackupError> {
     Err(BackupError::Input(format!("{detail}. Nothing was changed")))
 }
 
-/// An object as it was before it was encrypted.
+/// The decrypted content of an object, as a stream.
 pub(super) struct Content<'k> {
     pieces: Pieces,
-    /// Until the end was read.
+    /// `None` once the end has been read.
     opener: Option<Opener<'k>>,
 }
 

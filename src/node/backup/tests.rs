@@ -1,5 +1,5 @@
-//! A register whose log is archived as it grows: any instant restores to what it was; an archive that is written by a process that
-//! is killed.
+//! Tests with a registry whose log is archived as it grows. Any point in time must restore to the state that the registry had
+//! then, even if the process that wrote the archive was killed.
 
 mod gray;
 mod judge;
@@ -30,7 +30,7 @@ use crate::storage::sealing::{Keyring, Masters};
 use crate::storage::state::{Digest, StateOptions, StateStore};
 use crate::testing::failpoint::{Failpoint, ends_before};
 
-/// The variable that names the folder of a process that is killed.
+/// The environment variable that passes the directory to the child process that gets killed.
 const FOLDER: &str = "DANCU_BACKUP_FOLDER";
 
 const CLUSTER: &str = "5f0c2f9e";
@@ -46,7 +46,7 @@ fn open_state(folder: &Path) -> StateStore {
     StateStore::open(folder, &options, Arc::new(())).unwrap()
 }
 
-/// A node's stores, and its log as it grows.
+/// A node's log and state stores, with a generator of random entries.
 struct Register {
     folder: PathBuf,
     log: LogStore,
@@ -140,7 +140,7 @@ fn fingerprint(state: &StateStore) -> (Digest, Vec<u8>) {
     (state.digest().unwrap(), state.applied().chain_hash.to_vec())
 }
 
-/// A backup of 200 entries with three bases, in memory, and what the state was after each entry.
+/// Archives 200 entries with three base backups, and returns the state after each entry.
 async fn archived(seed: u64, place: &Place, key: &PublicKey) -> (TempDir, Vec<(Point, (Digest, Vec<u8>))>) {
     let folder = tempfile::tempdir().unwrap();
     let mut register = Register::open(folder.path(), seed);
@@ -165,13 +165,13 @@ fn in_memory() -> Place {
 }
 
 #[tokio::test]
-async fn any_instant_restores_to_the_digest_that_was_noted_then() {
+async fn any_instant_restores_to_the_digest_recorded_at_that_time() {
     let seed = seed("any_instant_restores");
     let (place, key, mut rng) = (in_memory(), key(), ChaCha8Rng::seed_from_u64(seed));
     let (_folder, states) = archived(seed, &place, &key.public()).await;
     let source = Source::find(&place, key, None).await.unwrap();
     let (first, last) = (states[9].0, states[199].0);
-    // Ten restores, each of which goes on to nine later instants.
+    // Ten restores, each of which then continues to nine later points in time.
     for _ in 0..10 {
         let folder = tempfile::tempdir().unwrap();
         let state = open_state(folder.path());
@@ -224,7 +224,7 @@ async fn retention_keeps_what_later_instants_need() {
 }
 
 #[tokio::test]
-async fn drill_finds_out_whether_the_backup_is_what_the_cluster_has() {
+async fn drill_detects_whether_the_backup_matches_the_cluster() {
     let (place, key) = (in_memory(), key());
     let (_folder, states) = archived(13, &place, &key.public()).await;
     let source = Source::find(&place, key, None).await.unwrap();
@@ -246,7 +246,7 @@ async fn drill_finds_out_whether_the_backup_is_what_the_cluster_has() {
     assert!(!source.archive().last_drill().await.unwrap().unwrap().passed);
 }
 
-/// Archives what a folder holds, as a node does after a start.
+/// Writes 30 entries in a directory and archives them, as a node does after it starts.
 async fn archive_all(folder: &Path) {
     let key = PublicKey::parse(&fs::read_to_string(folder.join("key.pub")).unwrap()).unwrap();
     let place = Place::open(folder.join("backup").to_str().unwrap()).unwrap();
@@ -263,7 +263,7 @@ async fn archive_all(folder: &Path) {
     fs::write(register.folder.join("done"), b"").unwrap();
 }
 
-/// Does nothing unless the test started it that kills it.
+/// The body of the child process. Does nothing unless it was started by the test that kills it.
 #[tokio::test]
 async fn archives_a_folder() {
     if let Ok(folder) = std::env::var(FOLDER) {
@@ -272,7 +272,7 @@ async fn archives_a_folder() {
 }
 
 #[tokio::test]
-async fn backup_that_is_killed_anywhere_can_be_restored_and_goes_on() {
+async fn backup_killed_at_any_step_resumes_and_can_be_restored() {
     let points = [
         Failpoint::SegmentArchived,
         Failpoint::BaseListed,
@@ -289,7 +289,7 @@ async fn backup_that_is_killed_anywhere_can_be_restored_and_goes_on() {
         fs::write(folder.path().join("key.pub"), key.public().to_string()).unwrap();
         let whole = ends_before("backup::tests::archives_a_folder", (FOLDER, folder.path()), point, 2);
         assert!(!whole, "{point:?} was not passed twice");
-        // The same node again, from the same log.
+        // Run the same node again, with the same log.
         fs::remove_dir_all(&data).unwrap();
         fs::create_dir(&data).unwrap();
         archive_all(folder.path()).await;

@@ -1,13 +1,14 @@
-//! Whether a node may write to the folder of its backup, found out at its start and not by the backup that is missing one day.
+//! Checks at startup that a node can write to its backup directory, so that a problem does not first show up as a missing backup.
 
 use std::io::{Error, ErrorKind};
 
 use super::place::Place;
 
-/// Tries the place of a backup without leaving anything there. Nothing is asked of an object store, which may be away for a moment.
+/// Checks the backup location without leaving anything there. Sends no request to an object store, which may be temporarily
+/// unavailable.
 ///
 /// # Errors
-/// What is wrong, and what to do about it.
+/// A message that says what is wrong and how to fix it.
 pub fn try_place(to: &str) -> Result<(), String> {
     Place::open(to).map_err(|error| error.to_string())?;
     if to.contains("://") {
@@ -35,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trial_leaves_nothing_behind_and_names_what_helps() {
+    fn check_leaves_nothing_behind_and_suggests_a_fix() {
         let folder = tempfile::tempdir().unwrap();
         let to = folder.path().to_str().unwrap();
         try_place(to).unwrap();

@@ -1,14 +1,16 @@
-//! What a restore of an earlier instant must not bring back: it is taken from the newest state, whatever is restored.
+//! Keeps a point-in-time recovery from reviving what was withdrawn after the recovery target. The following is taken from the
+//! newest archived state, whichever state is restored.
 //!
-//! | | |
-//! |---|---|
-//! | node ids, receipt keys | are known again: no id is given out twice, and receipts stay valid |
-//! | keys of tokens | are those of the newest state: agencies keep the tokens that they have, and void ones stay void |
-//! | agencies suspended; consents, procedures and an agency's policies withdrawn; policies and feeds deleted | are so again |
-//! | papers suspended or revoked; agencies, procedures, policies and feeds changed | are listed: what was a mistake, and what not, only people know |
+//! - Node ids and receipt keys are registered again, so no id is assigned twice and receipts stay valid.
+//! - Token keys are copied, so agencies keep their tokens and invalidated tokens stay invalid.
+//! - Agencies are suspended again; consents, procedures and an agency's policies are withdrawn again; and policies and feeds are
+//!   deleted again.
+//! - Suspended or revoked credentials, and changed agencies, procedures, policies and feeds, are only reported, because only an
+//!   operator can tell which changes were mistakes.
 //!
-//! All but the last kind become entries of the log behind the restored state, decided by the same rules as all others. The newest state
-//! may be that of a cluster that went on from the restored one: it may lack rows altogether, which counts as withdrawn.
+//! All but the last kind are applied as log entries on top of the restored state, and commands are decided by the usual rules.
+//! The newest state may belong to a successor of the restored cluster and may lack some rows altogether. A missing row counts as
+//! withdrawn.
 
 #[cfg(test)]
 mod tests;
@@ -38,7 +40,7 @@ use super::catalog::Point;
 use crate::storage::error::StorageError;
 use crate::storage::state::{ReadError, StateStore};
 
-/// What the newest state says about it.
+/// The facts from the newest state that must be carried into an earlier one.
 pub struct Since {
     time_ms: u64,
     policies: Arc<Policies>,
@@ -48,25 +50,26 @@ pub struct Since {
     nodes: Vec<(u64, NodeRow)>,
 }
 
-/// What a restore kept from coming back, and what people have to look at.
+/// The report of a restore: what it withdrew again, and what an operator has to review.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Withdrawn {
     /// Agencies that are suspended again.
     pub suspended_agencies: Vec<String>,
     /// Consents that are withdrawn again.
     pub withdrawn_consents: Vec<String>,
-    /// Policies, also those of single agencies, procedures and feeds that are withdrawn again.
+    /// Policies, policy assignments of single agencies, procedures and feeds that are withdrawn again.
     #[serde(default)]
     pub withdrawn_policies: Vec<String>,
-    /// Agencies, procedures, policies and feeds that were changed since: as they were at the instant, now.
+    /// Agencies, procedures, policies and feeds that changed after the recovery target, and are now back to their earlier
+    /// content.
     pub changed_policies: Vec<String>,
-    /// Papers that were suspended or revoked since, and are in force now.
+    /// Credentials that were suspended or revoked after the recovery target, and are now valid again.
     pub papers_in_force: Vec<Paper>,
-    /// Why there may be more; empty when everything is known.
+    /// Why this report may be incomplete; empty if it is complete.
     pub unknown: String,
 }
 
-/// A paper: its kind, and whose it is. Its number is in the record.
+/// A credential, identified by its kind and its holder. Its number is in the holder's record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Paper {
     pub person_uid: u64,
@@ -74,10 +77,10 @@ pub struct Paper {
 }
 
 impl Since {
-    /// From the newest state: of what changed after a point.
+    /// Collects from the newest state what changed after the point `after`.
     ///
     /// # Errors
-    /// Faults of this machine's disk.
+    /// Failures of the local disk.
     pub fn of(state: &StateStore, after: Point) -> Result<Self, ReadError> {
         let applied = state.applied();
         let node = |id| Ok::<_, StorageError>(state.node(id)?.map(|row| (id, row)));
@@ -92,10 +95,10 @@ impl Since {
         })
     }
 
-    /// Keeps it from coming back in an earlier state.
+    /// Applies the withdrawals to an earlier state, and reports what was done and what needs review.
     ///
     /// # Errors
-    /// Faults of this machine's disk.
+    /// Failures of the local disk.
     pub fn carry_into(&self, state: &StateStore) -> Result<Withdrawn, ReadError> {
         let (view, policies) = (state.view(), state.view().policies().clone());
         let mut withdrawn =
@@ -127,7 +130,7 @@ impl Since {
         Ok(withdrawn)
     }
 
-    /// Why an agency may do nothing; `None` when it may.
+    /// The reason why an agency must be suspended; `None` if it is active in the newest state.
     fn suspended_because(&self, agency_id: &str) -> Option<String> {
         match self.policies.agency(agency_id) {
             Some(agency) => agency.suspended.then(|| agency.suspended_because.clone()),
@@ -135,7 +138,7 @@ impl Since {
         }
     }
 
-    /// The papers that are out of force in the newest state, and in force in this one.
+    /// The credentials that are suspended or revoked in the newest state, but have another status in `state`.
     fn papers_in_force(&self, state: &StateStore) -> Result<Vec<Paper>, ReadError> {
         let (view, mut papers) = (state.view(), Vec::new());
         for (uid, paper) in &self.papers {
@@ -149,7 +152,7 @@ impl Since {
         Ok(papers)
     }
 
-    /// Receipt keys since, and the end of the ids that the state does not know.
+    /// Commands that add the receipt keys that `state` lacks, and retire the node ids that were assigned later.
     fn node_commands(&self, state: &StateStore) -> Result<Vec<Command>, StorageError> {
         let (known, next) = (state.receipt_keys()?, state.applied().next_node_id);
         let mut commands = Vec::new();
@@ -176,8 +179,8 @@ impl Since {
         state.apply(&[Entry { log_id, payload }]).map(drop)
     }
 
-    /// Applies the commands behind the state, after an entry that makes the nodes known that they are about. Returns which were
-    /// rejected, and why.
+    /// Applies the commands on top of the state, preceded by a membership entry that registers the nodes they refer to. Returns
+    /// the rejected commands with the reasons.
     fn apply(&self, state: &StateStore, named: Vec<(String, Command)>) -> Result<Vec<String>, StorageError> {
         let applied = state.applied();
         let last = applied.log_id.unwrap_or_default();
@@ -194,7 +197,7 @@ impl Since {
             proposed_at_ms: self.time_ms,
             request_window_ms: 0,
             commands,
-            // That of the cluster that begins with this state: see `raft::recovery`.
+            // The cluster version of the new cluster that starts from this state. See `raft::recovery`.
             level: HIGHEST,
             raised_by: env!("CARGO_PKG_VERSION").to_owned(),
         };
@@ -214,13 +217,14 @@ impl Since {
     }
 }
 
-/// A command of the cluster itself, or of an agency.
+/// A command on behalf of an agency, or an internal command if `agency_id` is empty.
 fn command(agency_id: &str, op: Op) -> Command {
     let context = RequestContext { agency_id: agency_id.to_owned(), ..RequestContext::default() };
     Command { context: Some(context), op: Some(op), ..Command::default() }
 }
 
-/// What is withdrawn or deleted in the newest policies and not in the earlier ones, with the commands that do it again.
+/// What is withdrawn or deleted in the newest policies but not in the earlier ones, each with the command that repeats the
+/// withdrawal.
 fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
     let mut all = Vec::new();
     let put = |item| Op::PutPolicy(PutPolicyItem { item: Some(item) });
@@ -248,7 +252,7 @@ fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
             all.push((name, put(Item::Agency(Agency { policies: kept, ..agency.clone() }))));
         }
     }
-    // After the agencies: a policy that one of them has cannot be deleted.
+    // Do this after the agencies, because a policy that is assigned to an agency cannot be deleted.
     for policy in earlier.policies().filter(|policy| !newest.has_policy(&policy.name)) {
         let deleted_policies = vec![policy.name.clone()];
         let delete = ApplyPoliciesRequest { deleted_policies, ..ApplyPoliciesRequest::default() };
@@ -257,7 +261,7 @@ fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
     all
 }
 
-/// The names of the rows that differ, suspension aside.
+/// The names of the rows that differ, ignoring suspensions.
 fn changed(earlier: &Policies, newest: &Policies) -> Vec<String> {
     let (earlier, newest) = (described(earlier), described(newest));
     let names: BTreeSet<&String> = earlier.symmetric_difference(&newest).map(|(name, _)| name).collect();

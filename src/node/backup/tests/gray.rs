@@ -1,4 +1,4 @@
-//! A backup outlives a damaged file, a writer with a wrong state, and a full disk.
+//! Tests that a backup survives gray failures: a corrupt file, a writer whose state has diverged, and a full disk.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Restores from archives whose objects are damaged or missing, and from slow stores.
+//! Tests of restores from archives with damaged or missing objects, and from slow stores.
 
 use std::process::Command as Process;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use object_store::throttle::{ThrottleConfig, ThrottledStore};
 
 use super::*;
 
-/// What happens to objects: one bit, half of the object, all of it.
+/// Ways to damage an object: flip one bit, truncate it by half, or delete it.
 const FAULTS: [fn(&Path, &[u8]); 3] = [
     |path, whole| {
         fs::write(path, [&whole[..whole.len() - 1], &[whole[whole.len() - 1] ^ 1]].concat()).unwrap();
@@ -59,7 +59,7 @@ async fn is_covered(source: &Source, name: &str, target: Target) -> bool {
 }
 
 #[tokio::test]
-async fn damaged_object_costs_nothing_that_others_have() {
+async fn damaged_object_costs_nothing_if_others_can_replace_it() {
     let seed = seed("damaged_object_costs_nothing");
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (folder, text) = (tempfile::tempdir().unwrap(), PrivateKey::generate().unwrap());
@@ -103,7 +103,7 @@ async fn damaged_object_costs_nothing_that_others_have() {
 }
 
 #[tokio::test]
-async fn fault_that_nothing_covers_is_named_with_the_last_state_before_it() {
+async fn unrecoverable_damage_is_reported_with_the_last_restorable_revision() {
     let (folder, text) = (tempfile::tempdir().unwrap(), PrivateKey::generate().unwrap());
     let key = || PrivateKey::parse(&text).unwrap();
     let place = Place::open(folder.path().to_str().unwrap()).unwrap();
@@ -136,8 +136,8 @@ async fn key_of_another_backup_and_a_missing_folder_are_refused() {
     assert!(missing.to_string().contains("there is no such folder"), "{missing}");
 }
 
-/// `backup_format_1.tar.gz` has a backup that version 0.2.0 wrote, with its key: a base with 20 people, and 10 more in the log. Made by a node
-/// that ran alone, with the policies of cluster/policy.toml:
+/// `backup_format_1.tar.gz` contains a backup written by release 0.2.0, and its key: a base backup with 20 people, and 10 more in
+/// the log. It was created on a single node with the policies of cluster/policy.toml:
 ///
 /// ```text
 /// dancu generate --seed 7 --count 20, then 30; dancu import of the first; a restart with [backup]; dancu import of the second;
@@ -166,7 +166,7 @@ async fn backup_of_an_earlier_version_is_restored() {
     assert!(source.archive().last_drill().await.unwrap().unwrap().passed);
 }
 
-/// In simulated time: the clock only moves while everything waits for the store.
+/// Runs in simulated time, so the clock advances only while everything waits for the store.
 #[tokio::test(start_paused = true)]
 async fn slow_store_is_asked_for_many_segments_at_once() {
     let wait = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! A backup to an S3 store behind a line that is slow and breaks, in simulated time.
+//! Tests a backup to an S3 store over a slow link that keeps breaking, in simulated time.
 
 use std::io::{Error, ErrorKind};
 use std::time::Duration;
@@ -19,29 +19,29 @@ use crate::backup::archive::{Entries, Frozen};
 use crate::storage::error::StorageError;
 use crate::testing::simulated;
 
-/// Bytes a second, of all connections together: 2 Mbit/s.
+/// The bandwidth in bytes per second, shared by all connections: 2 Mbit/s.
 const RATE: u64 = 250_000;
 
-/// After so many bytes all connections break, about once a minute, and for so long there are no new ones.
+/// All connections break after every `SPAN` bytes, about once a minute. New connections then fail for `AWAY`.
 const SPAN: u64 = 16 << 20;
 const AWAY: Duration = Duration::from_mins(3);
 
-/// Bytes that are under way at once.
+/// The number of bytes in flight at once.
 const PIECE: usize = 64 << 10;
 
 const MIB: usize = 1 << 20;
 
-/// The line, and the store behind it. Clones share it.
+/// The link, and the store behind it. Clones share it.
 #[derive(Clone, Debug)]
-struct Line {
+struct Link {
     store: Store,
-    /// Bytes that were sent. Who holds it sends.
+    /// The number of bytes sent. A connection holds this lock while it sends.
     sent: Arc<Mutex<u64>>,
-    /// When it last broke.
+    /// When the link last broke.
     broken: watch::Sender<Option<Instant>>,
 }
 
-impl Line {
+impl Link {
     async fn carry(self, near: DuplexStream, far: DuplexStream) {
         let ((mut near_in, mut near_out), (mut far_in, mut far_out)) = (split(near), split(far));
         let mut broken = self.broken.subscribe();
@@ -73,14 +73,14 @@ impl Line {
     }
 }
 
-impl HttpConnector for Line {
+impl HttpConnector for Link {
     fn connect(&self, _options: &ClientOptions) -> object_store::Result<HttpClient> {
         Ok(HttpClient::new(self.clone()))
     }
 }
 
 #[tonic::async_trait]
-impl HttpService for Line {
+impl HttpService for Link {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         if self.broken.borrow().is_some_and(|at| at.elapsed() < AWAY) {
             return Err(HttpError::new(HttpErrorKind::Connect, Error::from(ErrorKind::ConnectionRefused)));
@@ -124,20 +124,20 @@ impl Frozen for OneFile {
 }
 
 #[tokio::test(start_paused = true)]
-async fn base_and_segment_arrive_over_a_slow_line_that_breaks_and_each_part_once() {
+async fn upload_over_a_slow_link_that_breaks_delivers_each_part_once() {
     let _inline = simulated::Inline::begin();
     // The pauses between attempts are random.
     simulated::seed(1);
     let objects = Arc::new(InMemory::new());
     let store = Store::new(objects.clone(), Duration::ZERO);
-    let line = Line { store, sent: Arc::default(), broken: watch::Sender::new(None) };
+    let link = Link { store, sent: Arc::default(), broken: watch::Sender::new(None) };
     let (builder, _) = s3::configured("bucket", |name| match name {
         "AWS_ENDPOINT_URL" => Some("http://far.example".to_owned()),
         "AWS_ACCESS_KEY_ID" | "AWS_SECRET_ACCESS_KEY" => Some("key".to_owned()),
         _ => None,
     })
     .unwrap();
-    let far = builder.with_http_connector(line.clone()).build().unwrap();
+    let far = builder.with_http_connector(link.clone()).build().unwrap();
     let key = key();
     let archive = Archive::of(&Place::new(Arc::new(far), "far away"), CLUSTER, &key.public());
     let last = Applied { log_id: Some(LogId { term: 1, leader_id: 1, index: 7 }), ..Applied::default() };
@@ -147,8 +147,8 @@ async fn base_and_segment_arrive_over_a_slow_line_that_breaks_and_each_part_once
         archive.write_segment(&key.public(), &Large, 0, &last).await.unwrap();
     };
     let in_time = timeout(Duration::from_hours(1), written).await;
-    let sent = *line.sent.lock().await;
-    let parts: Vec<_> = line.store.uploads().iter().map(store::Upload::parts).collect();
+    let sent = *link.sent.lock().await;
+    let parts: Vec<_> = link.store.uploads().iter().map(store::Upload::parts).collect();
     assert!(in_time.is_ok(), "of {sent} bytes only these parts arrived: {parts:?}");
     assert_eq!(parts, [(6, 6), (2, 2)], "the parts of each object, and those that arrived");
     let size = (8 + 29) * MIB as u64;

@@ -1,4 +1,4 @@
-//! Changes after an instant, carried into the state of that instant.
+//! Tests that withdrawals made after the recovery target are carried into the restored state.
 
 use std::path::Path;
 
@@ -22,14 +22,14 @@ fn open(folder: &Path) -> StateStore {
 
 const LICENCE: &str = "790123456789";
 
-/// A person with a driving licence.
+/// A person with a driving license.
 fn driver() -> Option<Person> {
     let (kind, number) = (CredentialType::DrivingLicence.into(), LICENCE.to_owned());
     let credentials = vec![Credential { r#type: kind, number, ..Credential::default() }];
     Some(Person { credentials, ..plain_person("An", "001090000001") })
 }
 
-/// The revocation of the licence.
+/// The revocation of the license.
 fn revocation() -> ChangeCredential {
     let credential =
         CredentialKey { r#type: CredentialType::DrivingLicence.into(), number: LICENCE.to_owned() };
@@ -88,7 +88,7 @@ fn receipt_key(node_id: u64, byte: u8) -> Op {
     Op::ReceiptKey(NewReceiptKey { node_id, public_key: vec![byte; 32].into(), since_ms: byte.into() })
 }
 
-/// The register at the instant, and the changes after it.
+/// The operations up to the recovery target, and those after it.
 fn changes() -> [Vec<Op>; 2] {
     let by_uid = Some(PersonKey { key: Some(Key::PersonUid(1)) });
     let create = CreatePerson { person: driver(), accept_existing: false };
@@ -219,7 +219,7 @@ fn changes_after_the_restored_instant_are_applied_again_or_listed() {
     assert_eq!(keys(&earlier), keys(&newest));
     assert!(earlier.node(2).unwrap().unwrap().retired, "its id is not given out again");
     assert_eq!(earlier.applied().next_node_id, 3);
-    // Done again there is nothing left to do.
+    // A second run has nothing left to do.
     let again = since.carry_into(&earlier).unwrap();
     assert_eq!((again.suspended_agencies.len(), again.withdrawn_consents.len()), (0, 0));
     assert_eq!((again.withdrawn_policies.len(), again.unknown.as_str()), (0, ""));

@@ -1,4 +1,4 @@
-//! Single cases, on the judge's store and node.
+//! Specific scenarios that use the simulated store and node of the backup checker.
 
 use std::time::Duration;
 
@@ -6,20 +6,20 @@ use dancu_proto::store::{BackupBase, Lineage};
 use futures::FutureExt as _;
 use prost::Message as _;
 
-use super::{DAY_MS, KEEP_MS, Node, Sabotage, World, ranges};
+use super::{DAY_MS, InjectedBug, KEEP_MS, Node, World, ranges};
 use crate::backup::Complaint;
-use crate::backup::archive::listed;
+use crate::backup::archive::parse_file_list;
 use crate::backup::pruning::Unused;
 use crate::testing::simulated;
 
-/// Lets the nodes take steps at these distances, with some entries before each.
+/// Runs `many` steps on all nodes at the interval `every`, and commits some entries before each step.
 async fn steps(world: &mut World, many: usize, every: Duration) {
     let owner = world.owner();
     for _ in 0..many {
         tokio::time::sleep(every).await;
         world.cluster.commit(3);
         for node in &mut world.nodes {
-            node.step(&world.store, owner.clone(), Sabotage::None).await;
+            node.step(&world.store, owner.clone(), InjectedBug::None).await;
         }
     }
 }
@@ -31,9 +31,9 @@ async fn complaints(world: &World) -> Vec<Complaint> {
 const SECONDS: Duration = Duration::from_secs(10);
 
 #[tokio::test(start_paused = true)]
-async fn node_that_is_cut_off_does_not_call_its_backup_fresh() {
+async fn partitioned_node_does_not_report_its_backup_as_fresh() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(1, Sabotage::None);
+    let mut world = World::new(1, InjectedBug::None);
     steps(&mut world, 10, SECONDS).await;
     assert_eq!(complaints(&world).await, []);
     let last_ms = world.cluster.now_ms();
@@ -48,18 +48,18 @@ async fn node_that_is_cut_off_does_not_call_its_backup_fresh() {
 #[tokio::test(start_paused = true)]
 async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(2, Sabotage::None);
+    let mut world = World::new(2, InjectedBug::None);
     steps(&mut world, 10, SECONDS).await;
     steps(&mut world, 1, Duration::from_millis(7 * DAY_MS)).await;
-    // The weekly base is on its way, slowly, when entries are purged that were never archived.
+    // While the weekly base backup is being uploaded slowly, entries that were never archived are purged.
     world.store.faults.lock().latency = Duration::from_secs(600);
     steps(&mut world, 2, SECONDS).await;
     world.store.faults.lock().full = true;
-    world.nodes[0].is_short_of_room = true;
+    world.nodes[0].is_low_on_disk = true;
     steps(&mut world, 40, SECONDS).await;
     *world.store.faults.lock() = super::Faults::default();
-    world.nodes[0].is_short_of_room = false;
-    // A failed base pauses for a minute or two.
+    world.nodes[0].is_low_on_disk = false;
+    // A failed base backup is retried only after a minute or two.
     steps(&mut world, 60, SECONDS).await;
     let complaints = complaints(&world).await;
     assert!(matches!(complaints[..], [Complaint::Gap(_)]), "{complaints:?}");
@@ -68,8 +68,8 @@ async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
 #[tokio::test(start_paused = true)]
 async fn key_that_may_not_delete_gets_one_base_a_week() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(3, Sabotage::None);
-    world.store.faults.lock().keeps = true;
+    let mut world = World::new(3, InjectedBug::None);
+    world.store.faults.lock().denies_deletes = true;
     steps(&mut world, 70 * 4, Duration::from_secs(6 * 3600)).await;
     assert_eq!(world.nodes[0].problem(), "", "a key that may not delete writes a whole backup");
     let survey = world.archive().survey().await.unwrap();
@@ -80,8 +80,8 @@ async fn key_that_may_not_delete_gets_one_base_a_week() {
 #[tokio::test(start_paused = true)]
 async fn history_is_deleted_by_the_time_of_the_register() {
     let _inline = simulated::Inline::begin();
-    // This machine's clock is decades ahead of the register's.
-    let mut world = World::new(6, Sabotage::None);
+    // This machine's clock is decades ahead of the registry's.
+    let mut world = World::new(6, InjectedBug::None);
     steps(&mut world, 70 * 4, Duration::from_secs(6 * 3600)).await;
     let survey = world.archive().survey().await.unwrap();
     let since_ms = world.cluster.now_ms() - KEEP_MS;
@@ -91,16 +91,16 @@ async fn history_is_deleted_by_the_time_of_the_register() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn small_segments_become_few() {
+async fn small_segments_are_merged() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(4, Sabotage::None);
+    let mut world = World::new(4, InjectedBug::None);
     steps(&mut world, 8, SECONDS).await;
     for _ in 0..4 {
         steps(&mut world, 360, SECONDS).await;
-        world.judge().await.unwrap();
+        world.check().await.unwrap();
     }
     let survey = world.archive().survey().await.unwrap();
-    // Those of the last hour, of the hour before, which a restore may be reading, and one for each hour.
+    // The segments of the last hour, those of the hour before (which a restore may be reading), and one merged segment per hour.
     assert!(survey.catalog.segments.len() < 2 * 360 + 10, "{}", survey.catalog.segments.len());
     assert_eq!(complaints(&world).await, []);
 }
@@ -108,7 +108,7 @@ async fn small_segments_become_few() {
 #[tokio::test(start_paused = true)]
 async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(5, Sabotage::None);
+    let mut world = World::new(5, InjectedBug::None);
     steps(&mut world, 10, SECONDS).await;
     let archive = world.archive();
     let list = archive.place().list("refs").await.unwrap().remove(0);
@@ -120,7 +120,7 @@ async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
     }
     assert_eq!(deleted, [0, 1, 1, 0], "the list, then what it alone named");
     assert_eq!(complaints(&world).await, []);
-    // Without its list a base would lose its files.
+    // If a base backup's file list is missing, a sweep must not delete its files.
     let files = archive.place().list("files").await.unwrap();
     archive.place().delete(&[format!("refs/{list}")]).await.unwrap();
     for _ in 0..4 {
@@ -129,11 +129,11 @@ async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
     assert_eq!(archive.place().list("files").await.unwrap(), files);
 }
 
-/// Another node takes the files for unused, because it has not seen the list that names them.
+/// Another node considers the files unused, because it has not seen the list that refers to them.
 #[tokio::test(start_paused = true)]
 async fn files_deleted_while_a_base_is_written_are_written_again() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(7, Sabotage::None);
+    let mut world = World::new(7, InjectedBug::None);
     steps(&mut world, 10, SECONDS).await;
     let (archive, snapshot) = (world.archive(), world.nodes[0].snapshot());
     let files = archive.place().list("files").await.unwrap();
@@ -154,7 +154,7 @@ async fn files_deleted_while_a_base_is_written_are_written_again() {
 #[tokio::test(start_paused = true)]
 async fn bases_of_the_same_state_have_their_own_files() {
     let _inline = simulated::Inline::begin();
-    let mut world = World::new(6, Sabotage::None);
+    let mut world = World::new(6, InjectedBug::None);
     world.nodes.push(Node::new(&world.cluster, "second", world.folder.path(), 7));
     steps(&mut world, 10, SECONDS).await;
     let bases = world.archive().survey().await.unwrap().catalog.bases;
@@ -162,19 +162,19 @@ async fn bases_of_the_same_state_have_their_own_files() {
     for base in bases {
         let content = BackupBase::decode(&world.open(&format!("base/{base}")).await.unwrap()[..]).unwrap();
         let list = world.archive().place().get(&format!("refs/{base}")).await.unwrap().unwrap();
-        let files = listed(&list).unwrap();
+        let files = parse_file_list(&list).unwrap();
         assert!(content.objects.iter().all(|object| files.iter().any(|(file, _)| file == object)));
     }
 }
 
 #[test]
-fn cut_list_of_a_base_is_noticed() {
+fn truncated_file_list_is_detected() {
     let list = b"=2\nab\nab=40\ncd\ncd=41\n";
     let files = [("ab", None), ("ab", Some(40)), ("cd", None), ("cd", Some(41))];
-    assert_eq!(listed(list).unwrap(), files.map(|(file, size)| (file.to_owned(), size)));
+    assert_eq!(parse_file_list(list).unwrap(), files.map(|(file, size)| (file.to_owned(), size)));
     // Without the last digit the size differs from that of the file.
     for length in 0..list.len() - 3 {
-        assert_eq!(listed(&list[..length]), None, "{length} bytes");
+        assert_eq!(parse_file_list(&list[..length]), None, "{length} bytes");
     }
-    assert_eq!(listed(b"ab\ncd").unwrap().len(), 2, "from an earlier version");
+    assert_eq!(parse_file_list(b"ab\ncd").unwrap().len(), 2, "from an earlier version");
 }

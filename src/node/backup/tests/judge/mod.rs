@@ -1,18 +1,20 @@
-//! A judge for backups: months in simulated time, in which everything happens to the store and to the nodes that write there.
+//! A randomized checker for backups. It simulates months of operation, and injects faults into the object store and into the
+//! nodes that write to it.
 //!
-//! | happens to | |
-//! |---|---|
-//! | the store | is away, full, slow or flaky, lists late, refuses to delete, is not mounted; loses, cuts or changes an object |
-//! | a node | is cut off, killed, out of room for its log, replaced, or its disk by an old image; a second one writes there too |
+//! - The store may be unreachable, full, slow, flaky or not mounted. It may list objects late, deny deletes, and lose, truncate
+//!   or corrupt an object.
+//! - A node may be partitioned, killed, low on disk space for its log, replaced, or rolled back to an old disk image. A second
+//!   node may write to the same archive.
 //!
-//! Three rules hold at each step, whatever happened:
+//! Three invariants must hold at every step, whatever the faults:
 //!
-//! 1. What `dancu backup status` calls restorable is what a restore gives: each entry up to the target, and no other.
-//! 2. Nothing goes that `keep_days` covers, unless the store lost it.
-//! 3. The instant that it calls the newest is one up to which the archive has every acknowledged write.
+//! 1. Whatever `dancu backup status` reports as restorable can be restored, with every entry up to the target and no other.
+//! 2. Nothing within `keep_days` disappears, unless the store lost it.
+//! 3. The archive has every acknowledged write up to the time that the status reports as the newest.
 //!
-//! After weeks without faults nothing is left to complain about but old gaps. The node's side of the code is the product's own, from
-//! [`Keeper`] down; a restore is read here without a database: `tests` has those with one.
+//! After weeks without faults, the only problems that may remain are old gaps and old base backups that lost files. The nodes run
+//! the production code from [`Keeper`] down. Restores are checked here by reading the objects, without a database. The parent
+//! module has tests that restore into one.
 //!
 //! [`Keeper`]: crate::backup::Keeper
 
@@ -42,30 +44,30 @@ use crate::backup::envelope::Opener;
 use crate::backup::{Archive, Complaint, Owner, Place, PrivateKey, Survey, Target};
 use crate::testing::simulated;
 
-/// Seeds of an ordinary run of the tests.
+/// The number of seeds in an ordinary test run.
 const SEEDS: u64 = 6;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Everything of the last days is kept.
+/// The retention period.
 const KEEP_MS: u64 = 20 * DAY_MS;
 
-/// The days with faults, and those without.
+/// The number of days with faults, and of the days without faults that follow.
 const DAYS: (u32, u32) = (90, 45);
 
-/// A mistake that the judge must find.
+/// An injected bug that the checker must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sabotage {
+pub enum InjectedBug {
     None,
-    /// The node's own clock says how fresh the backup is.
+    /// The node uses its own clock to report how fresh the backup is.
     TrustsItself,
-    /// The node's own clock says what is outdated.
+    /// The node uses its own clock to decide what is outdated.
     TrustsItsClock,
-    /// The marker of the folder is not looked for.
+    /// The node does not check the marker of the backup directory.
     IgnoresMarker,
 }
 
-/// A backup with all that belongs to it.
+/// The whole simulation: the cluster, the store and the nodes.
 struct World {
     rng: ChaCha8Rng,
     key: PrivateKey,
@@ -74,15 +76,15 @@ struct World {
     folder: tempfile::TempDir,
     nodes: Vec<Node>,
     image: Option<Image>,
-    sabotage: Sabotage,
-    /// First and last entries that could be restored at the last look.
+    bug: InjectedBug,
+    /// The ranges of entries that could be restored at the last check.
     promised: Vec<(u64, u64)>,
     /// Objects that the store changed.
     damaged: BTreeSet<String>,
 }
 
 impl World {
-    fn new(seed: u64, sabotage: Sabotage) -> Self {
+    fn new(seed: u64, bug: InjectedBug) -> Self {
         let (cluster, folder) = (Cluster::new(), tempfile::tempdir().unwrap());
         let nodes = vec![Node::new(&cluster, "first", folder.path(), seed)];
         Self {
@@ -93,7 +95,7 @@ impl World {
             folder,
             nodes,
             image: None,
-            sabotage,
+            bug,
             promised: Vec::new(),
             damaged: BTreeSet::new(),
         }
@@ -109,7 +111,7 @@ impl World {
         }
     }
 
-    /// The archive as it is, whatever nodes see of it.
+    /// The true content of the archive, unaffected by the faults that the nodes see.
     fn archive(&self) -> Archive {
         Archive::of(&Place::new(self.store.disk.clone(), "judged"), super::CLUSTER, &self.key.public())
     }
@@ -120,12 +122,12 @@ impl World {
         let days = |days: u32| Duration::from_millis(u64::from(days) * DAY_MS);
         while begun.elapsed() < days(rough) {
             if self.rng.random_ratio(1, 6) {
-                self.something_happens().await?;
+                self.inject_fault().await?;
             }
             self.step().await?;
         }
         *self.store.faults.lock() = Faults::default();
-        self.nodes.iter_mut().for_each(|node| (node.is_cut_off, node.is_short_of_room) = (false, false));
+        self.nodes.iter_mut().for_each(|node| (node.is_cut_off, node.is_low_on_disk) = (false, false));
         while begun.elapsed() < days(rough + calm) {
             self.step().await?;
         }
@@ -139,23 +141,23 @@ impl World {
         self.cluster.commit(self.rng.random_range(0..5));
         let owner = self.owner();
         for node in &mut self.nodes {
-            node.step(&self.store, owner.clone(), self.sabotage).await;
+            node.step(&self.store, owner.clone(), self.bug).await;
         }
-        if self.rng.random_ratio(1, 5) { self.judge().await } else { Ok(()) }
+        if self.rng.random_ratio(1, 5) { self.check().await } else { Ok(()) }
     }
 
-    async fn something_happens(&mut self) -> Result<(), String> {
+    async fn inject_fault(&mut self) -> Result<(), String> {
         let (which, is_on) = (self.rng.random_range(0..18), self.rng.random_ratio(1, 3));
         let seconds = Duration::from_secs(self.rng.random_range(1..2000));
         let node = self.rng.random_range(0..self.nodes.len());
         {
             let mut faults = self.store.faults.lock();
             match which {
-                0 => faults.away = is_on,
+                0 => faults.unreachable = is_on,
                 1 => faults.full = is_on,
-                2 => faults.keeps = is_on,
+                2 => faults.denies_deletes = is_on,
                 3 => faults.flaky = is_on,
-                // Its node has written there before, or it could not know better.
+                // Only if every node has written there before, because otherwise a node cannot detect it.
                 4 => faults.unmounted = is_on && self.nodes.iter().all(|node| node.image().was_written()),
                 5 => faults.listed_after = if is_on { seconds } else { Duration::ZERO },
                 6 => faults.latency = if is_on { seconds / 10 } else { Duration::ZERO },
@@ -165,7 +167,7 @@ impl World {
         }
         match which {
             9 | 10 => self.nodes[node].is_cut_off = is_on,
-            11 => self.nodes[node].is_short_of_room = is_on,
+            11 => self.nodes[node].is_low_on_disk = is_on,
             12 | 13 => self.nodes[node].restart(),
             14 => self.image = Some(self.nodes[node].image()).filter(|image| image.was_written()),
             15 => {
@@ -173,7 +175,7 @@ impl World {
                     self.nodes[node].restore(image);
                 }
             }
-            // A second writer comes, or one is removed from the cluster.
+            // Add a second writer, or remove one from the cluster.
             16 if !self.store.faults.lock().unmounted => {
                 if self.nodes.len() > 1 {
                     self.nodes.remove(node);
@@ -182,16 +184,16 @@ impl World {
                     self.nodes.push(Node::new(&self.cluster, &name, self.folder.path(), self.rng.random()));
                 }
             }
-            17 if is_on => return self.store_forgets().await,
+            17 if is_on => return self.damage_object().await,
             _ => {}
         }
         Ok(())
     }
 
-    /// An object is lost, cut or changed.
-    async fn store_forgets(&mut self) -> Result<(), String> {
-        // Up to here nothing may be missing.
-        self.judge().await?;
+    /// Deletes, truncates or corrupts a random object.
+    async fn damage_object(&mut self) -> Result<(), String> {
+        // Nothing may be missing before this fault.
+        self.check().await?;
         let archive = self.archive();
         let kind = ["base", "files", "log", "refs", "newest"][self.rng.random_range(0..5)];
         let name = if kind == "newest" {
@@ -223,8 +225,8 @@ impl World {
         Ok(())
     }
 
-    /// The rules.
-    async fn judge(&mut self) -> Result<(), String> {
+    /// Checks the invariants.
+    async fn check(&mut self) -> Result<(), String> {
         let below = Place::new(self.store.below.clone(), "below").folders().await.unwrap();
         if !below.is_empty() {
             return Err("the folder of a disk that is not mounted was filled".to_owned());
@@ -248,7 +250,7 @@ impl World {
                 self.cluster.at(at_ms)
             ));
         }
-        // Reading all segments takes most of the judge's time.
+        // Reading all segments takes most of the checker's time.
         match now.get(self.rng.random_range(0..now.len().max(1))) {
             Some((from, to)) if self.rng.random_ratio(1, 4) => {
                 let target = if self.rng.random() { *to } else { self.rng.random_range(*from..=*to) };
@@ -258,7 +260,7 @@ impl World {
         }
     }
 
-    /// Reads what a restore of the state after an entry needs.
+    /// Reads and verifies the objects that are needed to restore the state after entry `target`.
     async fn restore(&self, survey: &Survey, target: u64) -> Result<(), String> {
         let failed = |why: String| Err(format!("status says that entry {target} can be restored: {why}"));
         let plan = match survey.catalog.plan(Target::Index(target)) {
@@ -270,7 +272,7 @@ impl World {
         let mut needed: Vec<String> = std::iter::once(base.clone()).chain(segments).collect();
         let is_damaged = |names: &[String]| names.iter().any(|name| self.damaged.contains(name));
         if is_damaged(&needed) {
-            // A restore says so, from the name and the content: `tests::restoring`.
+            // A restore detects such damage from the object's name and content. `tests::restoring` covers that.
             return Ok(());
         }
         let base = BackupBase::decode(&self.open(&base).await?[..]).unwrap();
@@ -306,11 +308,11 @@ impl World {
         opened.map(|()| content).map_err(|error| error.to_string())
     }
 
-    /// Whether everything that can be repaired has been.
+    /// Checks that everything that can be repaired has been repaired.
     async fn recovered(&mut self) -> Result<(), String> {
-        // The last base may be on its way.
+        // The last base backup may still be uploading.
         tokio::time::sleep(Duration::from_secs(1)).await;
-        self.judge().await?;
+        self.check().await?;
         let archive = self.archive();
         let complaints = archive.survey().await.unwrap().complaints(self.cluster.now_ms(), 9 * 3_600_000);
         let lasts =
@@ -341,28 +343,28 @@ fn frames(mut content: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Judges one seed.
-fn run(seed: u64, sabotage: Sabotage) -> Result<(), String> {
+/// Runs the simulation for one seed.
+fn run(seed: u64, bug: InjectedBug) -> Result<(), String> {
     let _inline = simulated::Inline::begin();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    let judged = runtime.unwrap().block_on(async { World::new(seed, sabotage).run().await });
+    let judged = runtime.unwrap().block_on(async { World::new(seed, bug).run().await });
     judged.map_err(|why| format!("seed {seed}: {why}"))
 }
 
-/// A number in a variable.
-fn given(name: &str) -> Option<u64> {
+/// The number in an environment variable.
+fn env_number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
 }
 
-/// `DANCU_SEED` runs one seed, `DANCU_SEEDS` this many, from a random one on. Without either, the seeds are always the same.
+/// `DANCU_SEED` runs one seed. `DANCU_SEEDS` runs that many, starting from a random one. Without either, the seeds are fixed.
 #[test]
 fn backup_never_says_more_than_it_holds() {
-    if let Some(seed) = given("DANCU_SEED") {
-        return run(seed, Sabotage::None).unwrap();
+    if let Some(seed) = env_number("DANCU_SEED") {
+        return run(seed, InjectedBug::None).unwrap();
     }
     #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
     let (first, many) =
-        given("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
+        env_number("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
     let (next, failures) = (AtomicU64::new(first), Arc::new(Mutex::new(Vec::new())));
     let work = || {
         loop {
@@ -370,7 +372,7 @@ fn backup_never_says_more_than_it_holds() {
             if seed >= first + many || !failures.lock().is_empty() {
                 return;
             }
-            failures.lock().extend(run(seed, Sabotage::None).err());
+            failures.lock().extend(run(seed, InjectedBug::None).err());
         }
     };
     thread::scope(|scope| {
@@ -383,15 +385,15 @@ fn backup_never_says_more_than_it_holds() {
 }
 
 #[test]
-fn judge_finds_seeded_mistakes() {
+fn checker_finds_injected_bugs() {
     let cases = [
-        (Sabotage::TrustsItself, "was the last one at"),
-        (Sabotage::TrustsItsClock, "could be restored, and now only"),
-        (Sabotage::IgnoresMarker, "not mounted was filled"),
+        (InjectedBug::TrustsItself, "was the last one at"),
+        (InjectedBug::TrustsItsClock, "could be restored, and now only"),
+        (InjectedBug::IgnoresMarker, "not mounted was filled"),
     ];
-    for (sabotage, says) in cases {
-        let found = (1..50).find_map(|seed| run(seed, sabotage).err());
-        let found = found.unwrap_or_else(|| panic!("{sabotage:?} was not found"));
-        assert!(found.contains(says), "{sabotage:?}: {found}");
+    for (bug, says) in cases {
+        let found = (1..50).find_map(|seed| run(seed, bug).err());
+        let found = found.unwrap_or_else(|| panic!("{bug:?} was not found"));
+        assert!(found.contains(says), "{bug:?}: {found}");
     }
 }

@@ -1,5 +1,5 @@
-//! A cluster whose log is archived, and a node that writes the archive. The node does what `raft::archiving` does, with the same
-//! [`Keeper`], on a log without a database.
+//! A simulated cluster, and a simulated node that archives its log. The node does what `raft::archiving` does, with the real
+//! [`Keeper`], but on an in-memory log.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,18 +12,18 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
 
-use super::Sabotage;
+use super::InjectedBug;
 use super::store::Store;
 use crate::backup::archive::{Entries, Frozen};
 use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place};
 use crate::storage::error::StorageError;
 use crate::storage::log::LogEntry;
 
-/// The cluster's clock when it begins: in 2001, so that to whatever goes by this machine's clock the backup is decades old.
+/// The cluster's clock starts in 2001, so any code that uses this machine's clock sees a backup that is decades old.
 const BEGIN_MS: u64 = 1_000_000_000_000;
 
-/// Entries that a log keeps although nobody needs them.
-const KEPT: u64 = 60;
+/// The number of entries that a log retains even if nothing needs them.
+const RETAINED_ENTRIES: u64 = 60;
 
 /// What the cluster has committed. Clones share it.
 #[derive(Clone)]
@@ -40,7 +40,7 @@ impl Cluster {
         cluster
     }
 
-    /// The right time.
+    /// The true time.
     pub fn now_ms(&self) -> u64 {
         BEGIN_MS + u64::try_from(self.begun.elapsed().as_millis()).unwrap()
     }
@@ -63,7 +63,7 @@ impl Cluster {
         self.entries.lock()[usize::try_from(index).unwrap()].1.clone()
     }
 
-    /// The last entry that is not later than an instant.
+    /// The index of the last entry at or before `at_ms`.
     pub fn at(&self, at_ms: u64) -> Option<u64> {
         (self.entries.lock().partition_point(|(time, _)| *time <= at_ms) as u64).checked_sub(1)
     }
@@ -106,7 +106,7 @@ impl Frozen for Snapshot {
     }
 }
 
-/// What a copy of a node's disk has.
+/// An image of a node's disk.
 #[derive(Clone, Copy)]
 pub struct Image {
     applied: u64,
@@ -128,15 +128,15 @@ pub struct Node {
     files: Vec<SnapshotFile>,
     snapshot: Option<Snapshot>,
     applied: u64,
-    /// The last instant at which the voters confirmed it, if they have since its start.
+    /// The last time at which the voters confirmed this node, if they have done so since it started.
     confirmed_ms: Option<u64>,
     was_written: bool,
     keeper: Option<Keeper>,
     rng: ChaCha8Rng,
-    /// No voter is reached.
+    /// True if the node cannot reach any voter.
     pub is_cut_off: bool,
-    /// Its log takes more room than it may.
-    pub is_short_of_room: bool,
+    /// True if the log exceeds its disk space limit.
+    pub is_low_on_disk: bool,
 }
 
 impl Node {
@@ -153,7 +153,7 @@ impl Node {
             keeper: None,
             rng: ChaCha8Rng::seed_from_u64(seed),
             is_cut_off: false,
-            is_short_of_room: false,
+            is_low_on_disk: false,
         }
     }
 
@@ -162,12 +162,12 @@ impl Node {
         self.snapshot.clone().expect("it has written a base")
     }
 
-    /// What the archive lacks, in words.
+    /// Describes what is wrong with the archive.
     pub fn problem(&self) -> String {
         self.keeper.as_ref().map(Keeper::problem).unwrap_or_default()
     }
 
-    /// It ends at once, with what it was writing, and starts again.
+    /// Kills the node, aborting any upload, and restarts it.
     pub fn restart(&mut self) {
         (self.keeper, self.confirmed_ms) = (None, None);
     }
@@ -177,7 +177,7 @@ impl Node {
         Image { applied: self.applied, first, was_written: self.was_written }
     }
 
-    /// Its disk is replaced by an old copy. The others send it what it lacks.
+    /// Rolls the node's disk back to an old image. The other nodes then send it what it lacks.
     pub fn restore(&mut self, image: Image) {
         self.restart();
         (self.applied, self.was_written, self.snapshot) = (image.applied, image.was_written, None);
@@ -185,26 +185,26 @@ impl Node {
     }
 
     /// One round of the backup task, and of trimming the log.
-    pub async fn step(&mut self, store: &Store, owner: Owner, sabotage: Sabotage) {
+    pub async fn step(&mut self, store: &Store, owner: Owner, bug: InjectedBug) {
         let cluster = self.log.cluster.clone();
         if !self.is_cut_off {
             (self.applied, self.confirmed_ms) = (cluster.last(), Some(cluster.now_ms()));
         }
-        if sabotage == Sabotage::TrustsItself {
+        if bug == InjectedBug::TrustsItself {
             self.confirmed_ms = Some(cluster.now_ms());
         }
-        // What fails is repeated by the next step.
-        let _ = self.archive(store, owner, sabotage).await;
+        // The next step retries whatever fails.
+        let _ = self.archive(store, owner, bug).await;
         self.trim();
     }
 
-    async fn archive(&mut self, store: &Store, owner: Owner, sabotage: Sabotage) -> Result<(), BackupError> {
+    async fn archive(&mut self, store: &Store, owner: Owner, bug: InjectedBug) -> Result<(), BackupError> {
         let first = self.log.first.load(Ordering::Relaxed);
         if self.keeper.is_none() {
             let place = Place::new_folder(Arc::new(store.clone()), "judged");
             let name = Archive::name(&owner.cluster_id, &owner.key);
-            let place = match sabotage {
-                Sabotage::IgnoresMarker => place,
+            let place = match bug {
+                InjectedBug::IgnoresMarker => place,
                 _ => place.claimed(&name, self.was_written).await?,
             };
             self.was_written = true;
@@ -214,10 +214,10 @@ impl Node {
         let Some(keeper) = &mut self.keeper else { return Ok(()) };
         let end = self.log.cluster.applied(self.applied);
         let now_ms = self.log.cluster.now_ms();
-        let confirmed = self.confirmed_ms.filter(|_| !self.is_cut_off || sabotage == Sabotage::TrustsItself);
+        let confirmed = self.confirmed_ms.filter(|_| !self.is_cut_off || bug == InjectedBug::TrustsItself);
         let confirmed = confirmed.map(|at_ms| Confirmed { at_ms, now_ms });
         keeper.archive_log(&self.log, first, &end, confirmed).await?;
-        if keeper.has_new_base().await && sabotage == Sabotage::TrustsItsClock {
+        if keeper.has_new_base().await && bug == InjectedBug::TrustsItsClock {
             // A clock that is 59 days ahead.
             let now_ms = self.log.cluster.now_ms() + 59 * super::DAY_MS;
             let place = Place::new(store.disk.clone(), "judged");
@@ -235,7 +235,7 @@ impl Node {
         Ok(())
     }
 
-    /// Makes a snapshot: some files are new, and most are those of the last one.
+    /// Takes a snapshot that has a few new files and shares the rest with the previous one.
     fn freeze(&mut self) {
         if self.files.len() > 4 {
             let gone = self.rng.random_range(0..self.files.len());
@@ -253,11 +253,11 @@ impl Node {
         self.snapshot = Some(Snapshot { manifest, folder: self.folder.clone() });
     }
 
-    /// Purges what nobody needs: see `raft::trimming`.
+    /// Purges the entries that are no longer needed. See `raft::trimming`.
     fn trim(&mut self) {
         let needed = self.keeper.as_ref().map_or(0, |keeper| keeper.needs().0.min(keeper.needs().1));
-        let spare = self.applied.saturating_sub(KEPT);
-        let upto = if self.is_short_of_room { spare } else { spare.min(needed) };
+        let spare = self.applied.saturating_sub(RETAINED_ENTRIES);
+        let upto = if self.is_low_on_disk { spare } else { spare.min(needed) };
         self.log.first.fetch_max(upto, Ordering::Relaxed);
     }
 }

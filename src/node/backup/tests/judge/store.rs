@@ -1,4 +1,4 @@
-//! A store in memory, to which everything happens that happens to stores and disks.
+//! An in-memory object store with injectable faults.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -18,22 +18,22 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
 
-/// What is wrong with the store now.
+/// The faults that are currently injected.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// It does not answer.
-    pub away: bool,
-    /// It takes no more objects.
+    /// The store does not respond.
+    pub unreachable: bool,
+    /// The store accepts no more objects.
     pub full: bool,
-    /// The key may not delete.
-    pub keeps: bool,
-    /// Some requests fail, a part of them after they were done.
+    /// The credentials have no permission to delete.
+    pub denies_deletes: bool,
+    /// Some requests fail, some of them after they have taken effect.
     pub flaky: bool,
-    /// The disk is not mounted: another folder is in its place.
+    /// The disk is not mounted, so nodes see the mount point instead.
     pub unmounted: bool,
-    /// New objects are listed after this time.
+    /// New objects appear in listings only after this delay.
     pub listed_after: Duration,
-    /// A request takes up to this time.
+    /// The maximum latency of a request.
     pub latency: Duration,
 }
 
@@ -42,9 +42,9 @@ pub struct Faults {
 pub struct Store {
     /// The objects.
     pub disk: Arc<InMemory>,
-    /// The folder on which the disk is mounted.
+    /// The mount point, which nodes see while the disk is not mounted.
     pub below: Arc<InMemory>,
-    /// What is wrong.
+    /// The current faults.
     pub faults: Arc<Mutex<Faults>>,
     rng: Arc<Mutex<ChaCha8Rng>>,
     written: Arc<Mutex<BTreeMap<Path, Instant>>>,
@@ -79,7 +79,7 @@ impl Store {
         if self.now().unmounted { self.below.clone() } else { self.disk.clone() }
     }
 
-    /// A request on its way. Returns whether its answer gets lost.
+    /// Simulates the latency and failures of a request. Returns whether its response is lost.
     async fn request(&self) -> Result<bool> {
         let faults = self.now();
         let (takes, fails, is_lost) = {
@@ -90,7 +90,7 @@ impl Store {
         if !takes.is_zero() {
             tokio::time::sleep(takes).await;
         }
-        if self.now().away {
+        if self.now().unreachable {
             return failed("it does not answer");
         }
         match (faults.flaky && fails, is_lost) {
@@ -135,7 +135,7 @@ impl ObjectStore for Store {
             let store = store.clone();
             async move {
                 let (path, is_lost) = (path?, store.request().await?);
-                if store.now().keeps {
+                if store.now().denies_deletes {
                     return failed("this key may not delete");
                 }
                 store.shown().delete(&path).await?;
