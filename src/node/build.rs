@@ -1,11 +1,12 @@
-//! Computes the rules digest, which covers every file that can affect the result of a write: code, protocols and data tables.
-//! A node reports a decision that differs from its leader's only if both have the same digest.
+//! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols and data tables).
+//! A node reports that it decided a write differently from its leader only if both were built with the same digest.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// The top-level build script counts because it generates the table of fields by which a patch is applied.
+/// The files and directories that the digest covers. The top-level build script is included because it generates the field table
+/// that is used to apply a patch.
 const RULES: [&str; 6] =
     ["../../build.rs", "../../proto", "../proto", "../sha256", "../domain", "storage/state"];
 

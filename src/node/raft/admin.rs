@@ -1,6 +1,6 @@
-//! Changes of the cluster: forming it, adding, promoting and removing nodes, and transferring leadership.
+//! Cluster administration: forming a cluster, adding, promoting and removing nodes, and transferring leadership.
 //!
-//! The leader carries out everything except [`Node::init`]; other nodes forward the request to it.
+//! The leader executes every operation except [`Node::init`]. Other nodes forward the request to the leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,30 +28,30 @@ use crate::testing::defect::{self, Defect};
 /// The agency id under which the cluster's own commands are stored in the request table.
 const CLUSTER_AGENCY: &str = "dancu.cluster";
 
-/// A learner may become a voter, and a voter the leader, when it lacks at most this many entries.
-const CAUGHT_UP: u64 = 1000;
+/// A learner may be promoted, and a voter may receive the leadership, if it is at most this many entries behind.
+const MAX_LAG: u64 = 1000;
 
 /// A node is considered available when it acknowledged a heartbeat within this time.
 const RECENTLY: Duration = Duration::from_secs(3);
 
-/// Time limit for a change of members.
+/// Timeout for a membership change.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Time limit for raising the level of a new cluster.
-const FIRST_RAISE: Duration = Duration::from_secs(3);
+/// Timeout for raising the cluster version of a new cluster.
+const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(3);
 
 fn state(what: impl Into<String>) -> Error {
     Error::ClusterState(what.into())
 }
 
-fn not_changed(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Error {
+fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Error {
     match error.forward_to_leader() {
         Some(_) => Error::NotReady("this node does not lead".to_owned()),
         None => state(format!("the membership was not changed: {error}")),
     }
 }
 
-/// Asks a node for its description, or assigns an identity to it; the node must then have the certificate for that name.
+/// Requests a node's description, or assigns it an identity. In the second case its certificate must match the name in `to`.
 async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Error> {
     let address = to.address;
     let answer = adopt(me, to, cluster_id).await;
@@ -63,13 +63,13 @@ fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
 }
 
 impl Node {
-    /// Forms a cluster of waiting central nodes, this one included, which become its voters. Returns once there is a leader.
+    /// Forms a cluster from waiting central nodes, including this one, which become its voters. Returns once there is a leader.
     ///
-    /// May be repeated after an interruption: nodes that already joined this cluster keep their ids.
+    /// Safe to retry after an interruption: nodes that have already joined this cluster keep their ids.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an invalid list, [`Error::ClusterState`] when a node is not free, or when there is no leader by
-    /// `deadline`.
+    /// [`Error::Invalid`] for an invalid list; [`Error::ClusterState`] if a node is not free to join, or if no leader is elected
+    /// by `deadline`.
     pub async fn init(
         &self,
         addresses: Vec<String>,
@@ -91,8 +91,8 @@ impl Node {
         let asked = addresses.iter().map(|address| ask(&me, To::stranger(address), ""));
         let answers = try_join_all(asked).await?;
         if answers.iter().any(|answer| answer.formed) {
-            // A node that lost its folder looks like a new one. With its old id it could vote again without knowing its earlier
-            // votes.
+            // A node that lost its data directory looks like a new one. If it got its old id back, it could vote again without
+            // remembering its earlier votes.
             return Err(state(
                 "this cluster is already formed: add a waiting node with `dancu cluster add`; it gets a new id",
             ));
@@ -114,10 +114,11 @@ impl Node {
         Ok((cluster_id, members))
     }
 
-    /// Raises a new cluster to the highest level, because it has no version to return to. Its members refuse the leader's
-    /// request until they know the membership. If this fails, the level rises by itself later.
+    /// Raises a new cluster to the highest cluster version, because it has no earlier release to roll back to. Members reject the
+    /// leader's request until they know the membership, so the request is retried. If it still fails, the leader raises the
+    /// version automatically later.
     async fn raise_first_level(&self, deadline: Instant) {
-        let deadline = deadline.min(Instant::now() + FIRST_RAISE);
+        let deadline = deadline.min(Instant::now() + FIRST_RAISE_TIMEOUT);
         let raise = AdminRequest { op: Some(admin_request::Op::Raise(RaiseLevelRequest {})) };
         while let Err(error) = self.admin(raise.clone(), deadline).await {
             if Instant::now() >= deadline {
@@ -128,14 +129,14 @@ impl Node {
         }
     }
 
-    /// Carries out an operator's request, here or at the leader.
+    /// Executes an operator's request, on this node if it is the leader and on the leader otherwise.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] with the reason for a refusal; [`Error::NoQuorum`] without a leader.
+    /// [`Error::ClusterState`] with the reason for a rejection; [`Error::NoQuorum`] if there is no leader.
     pub async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminResponse, Error> {
         let replica = self.replica()?;
         if replica.contact.is_removed() {
-            // A permanent state: the client must not retry it.
+            // Removal is permanent, so the client must not retry.
             return Err(state(Error::Removed.to_string()));
         }
         loop {
@@ -181,9 +182,9 @@ fn first_members(addresses: &[String], answers: &[AdoptResponse]) -> Result<Vec<
 }
 
 impl Replica {
-    /// Waits until one of the first members leads. The error lists the members that do not answer.
+    /// Waits until one of the initial members is the leader. The error lists the members that do not respond.
     async fn first_leader(&self, members: &[Member], deadline: Instant) -> Result<(), Error> {
-        // The last quarter of the caller's time is reserved for finding the cause of a failure.
+        // The last quarter of the time until the deadline is reserved for diagnosing a failure.
         let quarter = deadline.saturating_duration_since(Instant::now()) / 4;
         let wait = self.raft.wait(Some(3 * quarter));
         // Before the first election, a node that forms a cluster considers itself the leader of term 0.
@@ -224,15 +225,15 @@ impl Replica {
         match self.calls.admin(&member, request.clone(), left).await {
             Ok(response) if response.refused.is_empty() => Ok(Some(response)),
             Ok(response) => Err(state(response.refused)),
-            // The node no longer leads or has stopped; another one takes over.
+            // That node is no longer the leader or has stopped, and another one will take over.
             Err(_) => Ok(None),
         }
     }
 
-    /// Carries out a request as the leader; `None` when this node no longer leads and the request must go elsewhere.
+    /// Executes a request as the leader. Returns `None` if this node is no longer the leader and the request must go elsewhere.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] with the reason for a refusal.
+    /// [`Error::ClusterState`] with the reason for a rejection.
     pub async fn lead_admin(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
         match self.lead(request).await {
             Err(Error::NotReady(_)) => Ok(None),
@@ -240,11 +241,15 @@ impl Replica {
         }
     }
 
-    /// The same; [`Error::NotReady`] when this node no longer leads, or is transferring leadership.
+    /// Implements [`Self::lead_admin`]. Fails with [`Error::NotReady`] if this node is no longer the leader or is transferring
+    /// leadership.
     async fn lead(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
         use admin_request::Op;
-        // A change of members could not be committed, and would take effect unexpectedly later.
-        let doubt = self.agreement.doubt(&self.raft).filter(|_| !matches!(request.op, Some(Op::Transfer(_))));
+        // While a divergence is unresolved, a membership change could not be committed, and would take effect unexpectedly later.
+        let doubt = self
+            .agreement
+            .unresolved_divergence(&self.raft)
+            .filter(|_| !matches!(request.op, Some(Op::Transfer(_))));
         if let Some(why) = doubt {
             return Err(state(why));
         }
@@ -279,7 +284,7 @@ impl Replica {
             // An existing member at a new address.
             return self.relocate(member.node_id, address).await;
         }
-        let _one_at_a_time = self.turns.adding.lock().await;
+        let _one_at_a_time = self.locks.adding.lock().await;
         if answer.cluster_id.is_empty() {
             self.supports_level(&answer, &member.name)?;
             self.retire_abandoned(&member.name).await?;
@@ -306,14 +311,14 @@ impl Replica {
         let added = added.map_err(|_| {
             state("no majority has confirmed the new member yet; check `dancu cluster status`")
         })?;
-        added.map_err(|error| not_changed(&error))?;
+        added.map_err(|error| membership_error(&error))?;
         Ok(member)
     }
 
-    /// Retires an id that an earlier request assigned to a node of this name but that no member has. That request was
-    /// interrupted before the node received the id, or the node lost its folder before it became a member. No other request can
-    /// be adding the node now: additions run one at a time, and an entry of a former leader that is missing in this log can no
-    /// longer be committed.
+    /// Retires an id that an earlier request allocated for this name but that belongs to no member. Either that request was
+    /// interrupted before the node received the id, or the node lost its data directory before it became a member. No other
+    /// request can be adding the node now: additions run one at a time, and a former leader's entry that is missing from this log
+    /// can no longer be committed.
     async fn retire_abandoned(&self, name: &str) -> Result<(), Error> {
         match self.state.live_node_named(name)? {
             Some(id) if leader::member(&self.raft, id).is_none() => self.retire(id).await,
@@ -334,7 +339,7 @@ impl Replica {
             return Err(state(format!("{} is provincial: only central nodes vote", member.name)));
         }
         self.catch_up(&member).await?;
-        if let Some(why) = self.agreement.doubt(&self.raft) {
+        if let Some(why) = self.agreement.unresolved_divergence(&self.raft) {
             return Err(state(format!("{} cannot vote yet: {why}", member.name)));
         }
         let with_it = &leader::voters(&self.raft) | &BTreeSet::from([id]);
@@ -355,7 +360,7 @@ impl Replica {
                 self.change(ChangeMembers::RemoveNodes(only), false).await?;
             }
         }
-        // Last, so that an interrupted removal is completed when it is repeated.
+        // Retire the id last, so that a retry completes an interrupted removal.
         self.retire(id).await
     }
 
@@ -372,7 +377,7 @@ impl Replica {
             id if leader::voters(&self.raft).contains(&id) => id,
             id => return Err(state(format!("node {id} does not vote"))),
         };
-        // The leader accepts no writes during a transfer, so it must not wait for a lagging successor.
+        // The leader accepts no writes during a transfer, so the transfer must not wait for a lagging successor.
         self.caught_up(&self.member_named(successor)?)?;
         let fatal = |e: openraft::errors::Fatal<_>| Error::Fault(e.to_string());
         self.raft.trigger().transfer_leader(successor).await.map_err(fatal)?;
@@ -398,32 +403,32 @@ impl Replica {
         others.max_by_key(|(_, matched)| matched.map(|log_id| log_id.index)).map(|(id, _)| *id)
     }
 
-    /// Waits some seconds for a member that was added a moment ago.
+    /// Waits a few seconds for a member to catch up, because it may have been added only a moment ago.
     async fn catch_up(&self, member: &Member) -> Result<(), Error> {
-        // Only the leader knows how far others are.
+        // Only the leader has replication metrics.
         let is_decided = |metrics: &RaftMetrics<TypeConfig>| {
             metrics.replication.is_none()
-                || lacked(metrics, member.node_id).is_some_and(|entries| entries <= CAUGHT_UP)
+                || lag(metrics, member.node_id).is_some_and(|entries| entries <= MAX_LAG)
         };
-        // What it still lacks is said below.
+        // A timeout is ignored here: the check below reports how far behind the member is.
         drop(self.raft.wait(Some(2 * RECENTLY)).metrics(is_decided, "a member that has caught up").await);
         self.caught_up(member)
     }
 
     fn caught_up(&self, member: &Member) -> Result<(), Error> {
         let watch = self.raft.metrics();
-        match lacked(&watch.borrow_watched(), member.node_id) {
-            Some(entries) if entries <= CAUGHT_UP => Ok(()),
+        match lag(&watch.borrow_watched(), member.node_id) {
+            Some(entries) if entries <= MAX_LAG => Ok(()),
             Some(entries) => Err(state(format!(
-                "{} lacks {entries} entries: retry when `dancu cluster status` shows less than {CAUGHT_UP}",
+                "{} lacks {entries} entries: retry when `dancu cluster status` shows less than {MAX_LAG}",
                 member.name
             ))),
             None => Err(state(format!("{} has not answered this leader yet: retry", member.name))),
         }
     }
 
-    /// Refuses a change of voters for which no majority is available, because it would block all writes. A new leader has no
-    /// responses yet, so it waits for them.
+    /// Rejects a change of voters if no quorum of the new voters is available, because the change would block all writes. Waits
+    /// briefly, because a new leader has not received any responses yet.
     async fn check_majority(&self, voters: &BTreeSet<u64>, what: &str) -> Result<(), Error> {
         let me = self.identity.node_id;
         let enough = |metrics: &RaftMetrics<TypeConfig>| {
@@ -446,7 +451,7 @@ impl Replica {
         let changed = tokio::time::timeout(TIMEOUT, self.raft.change_membership(change, retain)).await;
         match changed {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) => Err(not_changed(&error)),
+            Ok(Err(error)) => Err(membership_error(&error)),
             Err(_) => Err(state(
                 "no majority has confirmed the change of members yet: it completes as soon as one does, and \
                  `dancu cluster status` shows it until then",
@@ -462,7 +467,7 @@ impl Replica {
         Ok(self.state.node(id)?.is_some_and(|row| row.retired))
     }
 
-    /// The last id, if it can be reused; `new` when there is none.
+    /// For the injected bug `ReusedNodeId`: the highest retired id, or `new` if there is none.
     fn reused(&self, new: u64) -> Result<u64, Error> {
         for id in (1..new).rev() {
             if self.retired(id)? {
@@ -484,8 +489,8 @@ impl Replica {
     }
 }
 
-/// The number of entries that a node lacks; `None` before it has answered this leader.
-fn lacked(metrics: &RaftMetrics<TypeConfig>, node_id: u64) -> Option<u64> {
+/// The number of entries by which a node lags; `None` until it has responded to this leader.
+fn lag(metrics: &RaftMetrics<TypeConfig>, node_id: u64) -> Option<u64> {
     let matched = (*metrics.replication.as_ref()?.get(&node_id)?)?;
     Some(metrics.last_log_index.unwrap_or(0).saturating_sub(matched.index))
 }

@@ -1,33 +1,35 @@
-//! Upper bound of the age of a node's state, without comparing clocks of different machines.
+//! An upper bound on the staleness of a node's state, computed without comparing the clocks of different machines.
 //!
-//! A read round that *started* at local time t returned an index i to wait for. Once i is applied, local state is at most now -
-//! t old, whether or not the round's reads still wait. The start counts, because a node that applies slowly would otherwise
-//! report the age since it was last idle. The clock also runs while the machine is suspended ([`Moment`]).
+//! Suppose that a ReadIndex round *started* at local time `t` and returned the read index `i`. Once `i` is applied, the local
+//! state is at most `now - t` old, whether or not any read is still waiting for that round. The age counts from the start of the
+//! round, because a node that applies slowly would otherwise report the time since it was last idle. The clock ([`Moment`]) keeps
+//! running while the machine is suspended.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use dancu_runtime::machine::Moment;
 
-/// Maximum number of rounds kept until their index is applied. A node with more than that behind reports slightly too high an
+/// Maximum number of rounds that are kept until their index is applied. A node that is further behind slightly overestimates its
 /// age.
-const PENDING: usize = 64;
+const MAX_PENDING: usize = 64;
 
-/// Confirmed rounds, and the newest of them that local state includes.
+/// The completed ReadIndex rounds, and the newest one whose index has been applied.
 #[derive(Debug, Default)]
-pub struct Confirmed {
-    /// Index and start of each round not yet applied; both increase.
+pub struct ConfirmedRounds {
+    /// The read index and start time of each round that is not applied yet. Both are increasing.
     pending: VecDeque<(u64, Moment)>,
-    /// [`AppliedMark::unproven`] when the pending rounds compared the states.
+    /// The value of [`AppliedMark::unproven`] when the pending rounds compared this node's state with the voters'.
     ///
     /// [`AppliedMark::unproven`]: crate::storage::state::AppliedMark::unproven
     unproven: Option<u64>,
     fresh_at: Option<Moment>,
 }
 
-impl Confirmed {
-    /// Adds a round that started at `started` and requires `index`. Ignored when a later round required no more.
-    pub fn note(&mut self, index: u64, started: Moment, unproven: Option<u64>) {
+impl ConfirmedRounds {
+    /// Adds a round that started at `started` and returned the read index `index`. It is ignored if a round that started later is
+    /// already pending.
+    pub fn record(&mut self, index: u64, started: Moment, unproven: Option<u64>) {
         if self.unproven != unproven {
             self.pending.clear();
             self.unproven = unproven;
@@ -39,12 +41,12 @@ impl Confirmed {
             self.pending.pop_back();
         }
         // The oldest rounds are applied first, so only the last one is ever dropped.
-        self.pending.truncate(PENDING - 1);
+        self.pending.truncate(MAX_PENDING - 1);
         self.pending.push_back((index, started));
     }
 
-    /// The start of the newest round that is included in local state, which is applied up to `applied`. A round counts for nothing if the
-    /// states may have parted since.
+    /// The start time of the newest round that the local state, applied up to `applied`, includes. A round does not count if the
+    /// state may have diverged since the round.
     pub fn fresh_at(&mut self, applied: Option<u64>, unproven: Option<u64>) -> Option<Moment> {
         if self.unproven != unproven {
             return self.fresh_at;
@@ -56,8 +58,8 @@ impl Confirmed {
     }
 }
 
-/// An age as stated in responses. Rounded up: otherwise a response could lack a write of the last moment that its age bound
-/// promises.
+/// An age in milliseconds, as reported in responses. It is rounded up, because a response could otherwise miss a very recent
+/// write that its staleness bound guarantees.
 pub fn in_ms(age: Duration) -> u32 {
     u32::try_from(age.as_micros().div_ceil(1000)).unwrap_or(u32::MAX)
 }
@@ -75,39 +77,39 @@ mod tests {
 
     #[test]
     fn age_counts_from_the_start_of_the_applied_round() {
-        let (mut confirmed, t) = (Confirmed::default(), Moment::now());
+        let (mut confirmed, t) = (ConfirmedRounds::default(), Moment::now());
         let at = |ms| t + Duration::from_millis(ms);
         assert_eq!(confirmed.fresh_at(Some(9), None), None, "no round, no age");
-        confirmed.note(5, at(0), None);
-        confirmed.note(8, at(10), None);
+        confirmed.record(5, at(0), None);
+        confirmed.record(8, at(10), None);
         assert_eq!(confirmed.fresh_at(None, None), None);
         assert_eq!(confirmed.fresh_at(Some(4), None), None);
         assert_eq!(confirmed.fresh_at(Some(7), None), Some(at(0)));
         assert_eq!(confirmed.fresh_at(Some(8), None), Some(at(10)));
-        confirmed.note(8, at(20), None);
-        confirmed.note(8, at(30), None);
+        confirmed.record(8, at(20), None);
+        confirmed.record(8, at(30), None);
         assert_eq!(
             confirmed.fresh_at(Some(8), None),
             Some(at(30)),
             "an idle cluster confirms the same index"
         );
-        confirmed.note(6, at(40), None);
+        confirmed.record(6, at(40), None);
         assert_eq!(confirmed.fresh_at(Some(8), None), Some(at(40)), "a lower index is reached already");
-        confirmed.note(9, at(50), None);
+        confirmed.record(9, at(50), None);
         assert_eq!(confirmed.fresh_at(Some(9), Some(9)), Some(at(40)), "entry 9 had no effect here");
-        confirmed.note(9, at(60), Some(9));
+        confirmed.record(9, at(60), Some(9));
         assert_eq!(confirmed.fresh_at(Some(9), Some(9)), Some(at(60)));
     }
 
     #[test]
     fn lagging_node_keeps_a_bounded_number_of_rounds() {
-        let (mut confirmed, t) = (Confirmed::default(), Moment::now());
+        let (mut confirmed, t) = (ConfirmedRounds::default(), Moment::now());
         let at = |n| t + Duration::from_millis(n);
         for n in 1..=10_000 {
-            confirmed.note(n, at(n), None);
+            confirmed.record(n, at(n), None);
         }
-        assert_eq!(confirmed.pending.len(), PENDING);
-        let applied = PENDING as u64 / 2;
+        assert_eq!(confirmed.pending.len(), MAX_PENDING);
+        let applied = MAX_PENDING as u64 / 2;
         assert_eq!(confirmed.fresh_at(Some(applied), None), Some(at(applied)));
         assert_eq!(confirmed.fresh_at(Some(10_000), None), Some(at(10_000)));
     }

@@ -1,25 +1,27 @@
-//! Compares the states of nodes, and decides by majority which one is wrong.
+//! Detects nodes whose state has diverged, by comparing state hashes, and uses a quorum to decide which node is wrong.
 //!
 //! ```text
-//! voter    --- Confirm ---> every voter, twice a second or more: "my state after entry i has the hash h"
-//! leader   --- Append  ---> every node: the same of its own state. A voter whose state differs acknowledges no later entry
-//! any node --- reads   ---> voters: the same, before they answer
+//! voter    --- Confirm ---> every voter, at least twice a second; the response says "my state after entry i has the hash h"
+//! leader   --- Append  ---> every node, with the leader's hash; a voter with a different hash acknowledges no later entry
+//! any node --- reads   ---> the voters, with the reader's hash; they compare it before they respond
 //! ```
 //!
-//! Nodes that apply the same log have the same state, unless a bit flipped or dancu has a bug. A leader with a wrong state would
-//! acknowledge writes that the others do not have. So a leader answers reads and writes only while a majority of the voters, itself
-//! included, has its state.
+//! Nodes that apply the same log have the same state, unless a bit has flipped or dancu has a bug. A leader with a wrong state
+//! would acknowledge writes that the other nodes do not have. A leader therefore serves reads and writes only while a quorum,
+//! including itself, has the same state.
 //!
-//! **Limit.** The hash covers what was written, not what is on disk. A wrong record is found when it is next changed: voters that
-//! have another one do not acknowledge that entry. If the leader's is wrong, it commits nothing and is replaced (`stall`). Once the entry is
-//! committed it takes effect only where the record matches, so the hashes part, and the majority decides.
+//! **Limitation.** The hash covers what was written, not what is on disk now, so a corrupt record is detected only when it is
+//! next modified. Voters whose copy of the record differs from the leader's do not acknowledge that entry. If the leader's copy
+//! is the wrong one, the leader commits nothing and is replaced (`stall`). Once the entry is committed, it takes effect only on
+//! nodes whose record matches. The hashes then diverge, and the quorum decides.
 //!
-//! A difference alone does not show which node is wrong. A majority that agrees decides: the others leave service. Without one,
-//! for example when one of three voters is down and the other two differ, the question is open. Then nothing is written or read
-//! linearizably and no voter is added, until other voters answer.
+//! A mismatch alone does not show which node is wrong. If a quorum has the same state, the nodes that differ from it stop
+//! serving. Otherwise the divergence is *unresolved*, for example when one of three voters is down and the other two differ.
+//! Until more voters respond, the cluster then accepts no writes, serves no linearizable reads and adds no voters.
 //!
-//! A node completes a snapshot only when a majority of the voters had the same state after its last entry. So any snapshot may be sent at any
-//! time, and a node that received one is a witness like the others: what it applied since then, it applied by itself.
+//! A node completes a snapshot only after a quorum is known to have had the same state after the snapshot's last entry. Any
+//! snapshot is therefore safe to send at any time. A node that has installed one counts toward a quorum like any other node,
+//! because it has applied all later entries independently.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,21 +41,21 @@ use crate::testing::defect::{self, Defect};
 
 /// The result of a comparison with another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
-    /// The states agree.
-    Alike,
-    /// This node does not know the hash of its own state at that entry, or has seen a later one agree.
+pub enum StateCheck {
+    /// The states match.
+    Match,
+    /// This node does not know the hash of its own state at that entry, or has already seen a match at a later entry.
     Unknown,
-    /// The other node differs from a majority.
-    TheOther,
-    /// The states differ, and no majority agrees with either yet.
-    Open,
+    /// The other node has diverged from a quorum.
+    PeerDiverged,
+    /// The states differ, and no quorum matches either of them yet.
+    Undecided,
 }
 
-/// How long a question stays open before it is reported. Usually the other voters answer soon, and decide.
-const TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a divergence may stay unresolved before it is logged. Usually the other voters respond sooner and resolve it.
+const REPORT_AFTER: Duration = Duration::from_secs(3);
 
-/// What this node knows about the states of others. Cheap to clone.
+/// What this node knows about the states of other nodes. Cheap to clone.
 #[derive(Clone)]
 pub struct Agreement(Arc<Inner>);
 
@@ -61,19 +63,19 @@ struct Inner {
     me: u64,
     state: StateStore,
     fault: Fault,
-    /// True once a difference was seen. Saves the lock as long as there was none.
-    has_parted: AtomicBool,
-    known: Mutex<Known>,
+    /// True once any mismatch has been seen. Until then, `unresolved_divergence` does not need to take the lock.
+    has_diverged: AtomicBool,
+    comparisons: Mutex<Comparisons>,
 }
 
 impl Agreement {
-    /// For the node `me`, which has compared nothing yet. `fault` is declared when its own state is wrong.
+    /// Creates the tracker for the node `me`. `fault` is declared if this node turns out to have diverged.
     pub fn new(me: u64, state: StateStore, fault: Fault) -> Self {
-        let (has_parted, known) = (AtomicBool::new(false), Mutex::default());
-        Self(Arc::new(Inner { me, state, fault, has_parted, known }))
+        let (has_diverged, comparisons) = (AtomicBool::new(false), Mutex::default());
+        Self(Arc::new(Inner { me, state, fault, has_diverged, comparisons }))
     }
 
-    /// This node's state, for others to compare; `None` before the first entry.
+    /// The hash of this node's state, for other nodes to compare; `None` before the first entry is applied.
     pub fn mark(&self) -> Option<StateMark> {
         let (applied, hash) = self.0.state.applied_state()?;
         Some(StateMark {
@@ -84,64 +86,66 @@ impl Agreement {
         })
     }
 
-    /// The same for the response to a node that had this state after the entry `alike`.
+    /// Like [`Self::mark`], for the response to a node whose state matched this node's after the entry `alike`.
     pub fn mark_for(&self, raft: &Raft, alike: Option<u64>) -> Option<StateMark> {
-        let backed = self.0.known.lock().backed(&leader::voters(raft), self.0.me);
+        let backed = self.0.comparisons.lock().quorum_match_index(&leader::voters(raft), self.0.me);
         Some(StateMark { agreed: alike.min(backed).unwrap_or_default(), ..self.mark()? })
     }
 
-    /// Notes that this node has installed a snapshot. Earlier comparisons were with its former state.
+    /// Records that this node has installed a snapshot. Earlier comparisons are discarded, because they concern the old state.
     pub fn installed(&self) {
-        self.0.known.lock().nodes.clear();
+        self.0.comparisons.lock().nodes.clear();
     }
 
-    /// Compares the state of the node `with` at an entry with this node's own.
-    pub fn compare(&self, raft: &Raft, with: u64, mark: &StateMark) -> Verdict {
+    /// Compares the state of the node `with` to this node's state at the same entry.
+    pub fn compare(&self, raft: &Raft, with: u64, mark: &StateMark) -> StateCheck {
         let (Some(applied), Ok(chain)) = (mark.applied, mark.chain_hash.as_ref().try_into()) else {
-            return Verdict::Unknown;
+            return StateCheck::Unknown;
         };
         let (index, theirs) = (applied.index, StateHash { chain, counters: mark.counters });
         if mark.agreed > 0 {
-            let mut known = self.0.known.lock();
-            known.agreed = known.agreed.max(Some(mark.agreed));
-            // A node that lags can never compare the newest state of `with` itself.
-            known.alike(with, mark.agreed);
+            let mut comparisons = self.0.comparisons.lock();
+            comparisons.agreed = comparisons.agreed.max(Some(mark.agreed));
+            // A lagging node can never compare the newest state of `with` itself, so it relies on the peer's result.
+            comparisons.record_match(with, mark.agreed);
         }
         let mine = self.0.state.hash_at(index).filter(|_| !defect::has(Defect::UncomparedStates));
-        let Some(mine) = mine else { return Verdict::Unknown };
-        let mut known = self.0.known.lock();
+        let Some(mine) = mine else { return StateCheck::Unknown };
+        let mut comparisons = self.0.comparisons.lock();
         if mine.is_alike(&theirs) {
-            known.alike(with, index);
-            return Verdict::Alike;
+            comparisons.record_match(with, index);
+            return StateCheck::Match;
         }
-        known.apart(with, index, theirs);
-        known.nodes.entry(with).or_default().only_counters = mine.chain == theirs.chain;
-        self.0.has_parted.store(true, Ordering::Release);
+        comparisons.record_mismatch(with, index, theirs);
+        comparisons.nodes.entry(with).or_default().only_counters = mine.chain == theirs.chain;
+        self.0.has_diverged.store(true, Ordering::Release);
         let voters = leader::voters(raft);
-        if known.is_alone(&voters) {
-            let others =
-                names(raft, known.nodes.iter().filter(|(_, it)| it.apart.is_some()).map(|(id, _)| *id));
+        if comparisons.is_outvoted(&voters) {
+            let others = names(
+                raft,
+                comparisons.nodes.iter().filter(|(_, it)| it.mismatch.is_some()).map(|(id, _)| *id),
+            );
             self.0.fault.declare(format!(
                 "its state differs from that of a majority ({others}), so its answers cannot be trusted. Nothing on the other nodes is \
                  affected. Remove this node from the cluster, empty its folder and add it again."
             ));
         }
-        known.verdict(with, &voters, self.0.me)
+        comparisons.verdict(with, &voters, self.0.me)
     }
 
-    /// True if a majority of the voters had this node's state after the entry `index`, or if that cannot be known because a node of an
-    /// earlier version may be among them.
-    pub fn is_backed(&self, index: u64) -> bool {
+    /// True if a quorum had this node's state after the entry `index`. Also true if that cannot be known, because some voters may
+    /// run an earlier version.
+    pub fn has_quorum_match(&self, index: u64) -> bool {
         let applied = self.0.state.applied();
         let members = applied.membership.and_then(|stored| stored.membership).unwrap_or_default();
         let voters = leader::voters_of(&members);
         let is_known = applied.level >= STATE_MARKS && !defect::has(Defect::UncomparedStates);
-        !is_known || self.0.known.lock().backed(&voters, self.0.me) >= Some(index)
+        !is_known || self.0.comparisons.lock().quorum_match_index(&voters, self.0.me) >= Some(index)
     }
 
-    /// Reports, once, that this node does not acknowledge the entry `index` because a record differs.
-    pub fn refuses(&self, index: u64) {
-        if self.0.known.lock().refused.replace(index) != Some(index) {
+    /// Logs, once per entry, that this node does not acknowledge the entry `index` because a record differs.
+    pub fn log_rejected_entry(&self, index: u64) {
+        if self.0.comparisons.lock().refused.replace(index) != Some(index) {
             tracing::error!(
                 entry = index,
                 "a record differs between the leader and this node, which does not acknowledge its change. A majority of the voters decides \
@@ -150,33 +154,34 @@ impl Agreement {
         }
     }
 
-    /// True if the node `with`, which differs from a majority, may be told that it is wrong.
+    /// True if there is enough evidence to tell the node `with`, which differs from a quorum, that it has diverged.
     pub fn is_proven_wrong(&self, raft: &Raft, with: u64) -> bool {
-        self.0.known.lock().is_proven_wrong(with, &leader::voters(raft), self.0.me)
+        self.0.comparisons.lock().is_proven_wrong(with, &leader::voters(raft), self.0.me)
     }
 
-    /// True if the node `with` had this state at the last comparison, which was after the entry `since`.
+    /// True if the node `with` matched this node at the last comparison, and that comparison was at or after the entry `since`.
     pub fn is_alike(&self, with: u64, since: Option<u64>) -> bool {
-        self.0.known.lock().nodes.get(&with).is_some_and(|node| node.is_alike() && node.alike >= since)
+        self.0.comparisons.lock().nodes.get(&with).is_some_and(|node| node.is_alike() && node.alike >= since)
     }
 
-    /// While it is open whether this node's state is right: the nodes that differ, and what to do. Logged once, if it stays so.
-    pub fn doubt(&self, raft: &Raft) -> Option<String> {
-        if !self.0.has_parted.load(Ordering::Acquire) {
+    /// While a divergence is unresolved, returns a message that lists the differing nodes and says what to do. The message is
+    /// logged once if the condition persists.
+    pub fn unresolved_divergence(&self, raft: &Raft) -> Option<String> {
+        if !self.0.has_diverged.load(Ordering::Acquire) {
             return None;
         }
-        let mut known = self.0.known.lock();
+        let mut comparisons = self.0.comparisons.lock();
         let voters = leader::voters(raft);
-        let differing = known.in_question(&voters, self.0.me);
+        let differing = comparisons.unresolved_voters(&voters, self.0.me);
         if differing.is_empty() {
-            if known.open_since.take().is_some() && std::mem::take(&mut known.is_reported) {
+            if comparisons.unresolved_since.take().is_some() && std::mem::take(&mut comparisons.is_reported) {
                 tracing::info!("a majority of the voters has the state of this node");
             }
             return None;
         }
-        let text = describe(raft, &known, &differing);
-        let since = *known.open_since.get_or_insert_with(Instant::now);
-        if since.elapsed() >= TIMEOUT && !std::mem::replace(&mut known.is_reported, true) {
+        let text = describe(raft, &comparisons, &differing);
+        let since = *comparisons.unresolved_since.get_or_insert_with(Instant::now);
+        if since.elapsed() >= REPORT_AFTER && !std::mem::replace(&mut comparisons.is_reported, true) {
             tracing::error!("{text}");
         }
         Some(text)
@@ -188,10 +193,10 @@ fn names(raft: &Raft, ids: impl Iterator<Item = u64>) -> String {
     ids.map(name).collect::<Vec<_>>().join(", ")
 }
 
-fn describe(raft: &Raft, known: &Known, differing: &BTreeSet<u64>) -> String {
+fn describe(raft: &Raft, comparisons: &Comparisons, differing: &BTreeSet<u64>) -> String {
     let (me, voters) = (*raft.node_id(), leader::voters(raft));
-    let alike = || known.nodes.iter().filter(|(_, it)| it.is_alike()).map(|(id, _)| *id);
-    let silent = voters.iter().copied().filter(|id| *id != me && !known.nodes.contains_key(id));
+    let alike = || comparisons.nodes.iter().filter(|(_, it)| it.is_alike()).map(|(id, _)| *id);
+    let silent = voters.iter().copied().filter(|id| *id != me && !comparisons.nodes.contains_key(id));
     let with_it = match alike().next() {
         Some(_) => format!(" ({} agree with this node)", names(raft, alike())),
         None => String::new(),
@@ -208,102 +213,107 @@ fn describe(raft: &Raft, known: &Known, differing: &BTreeSet<u64>) -> String {
     )
 }
 
-/// The comparisons with each node.
+/// The results of the comparisons with each node.
 #[derive(Default)]
-struct Known {
-    nodes: BTreeMap<u64, Compared>,
-    /// The last entry after which another node found that a majority of the voters had the state of this one.
+struct Comparisons {
+    nodes: BTreeMap<u64, PeerComparison>,
+    /// The last entry after which a quorum had this node's state, as reported by another node.
     agreed: Option<u64>,
-    /// Since when it is open which state is right.
-    open_since: Option<Instant>,
+    /// When the current unresolved divergence was first seen.
+    unresolved_since: Option<Instant>,
     is_reported: bool,
     /// The last entry that this node did not acknowledge.
     refused: Option<u64>,
 }
 
-/// Chain hashes that differ once never agree again, unless the other node gets a snapshot. Counters may: the next entry sets
-/// them on all nodes. So agreement at an entry ends a difference before it.
+/// The comparisons with one node.
+///
+/// Once two hash chains differ, they never match again unless the other node installs a snapshot. Counters can match again,
+/// because the next entry sets them on all nodes. A match at an entry therefore clears any earlier mismatch.
 #[derive(Clone, Copy, Default)]
-struct Compared {
-    /// The last entry after which the states agreed.
+struct PeerComparison {
+    /// The last entry after which the states matched.
     alike: Option<u64>,
-    apart: Option<Apart>,
-    /// True if the chain hashes agreed at the last difference.
+    mismatch: Option<Mismatch>,
+    /// True if the hash chains matched at the last mismatch, so that only the counters differed.
     only_counters: bool,
 }
 
-impl Compared {
-    /// True if the states agreed at the last comparison.
+impl PeerComparison {
+    /// True if the states matched at the last comparison.
     fn is_alike(&self) -> bool {
-        self.alike.is_some() && self.apart.is_none()
+        self.alike.is_some() && self.mismatch.is_none()
     }
 }
 
 #[derive(Clone, Copy)]
-struct Apart {
-    /// The first entry after which a difference was seen. The states may have parted earlier.
+struct Mismatch {
+    /// The first entry after which a mismatch was seen. The states may have diverged earlier.
     first: u64,
     /// The other node's state at the last comparison.
     last: (u64, StateHash),
 }
 
-impl Known {
-    fn alike(&mut self, with: u64, index: u64) {
+impl Comparisons {
+    fn record_match(&mut self, with: u64, index: u64) {
         let node = self.nodes.entry(with).or_default();
         node.alike = node.alike.max(Some(index));
-        node.apart = node.apart.filter(|apart| apart.first > index);
+        node.mismatch = node.mismatch.filter(|mismatch| mismatch.first > index);
     }
 
-    fn apart(&mut self, with: u64, index: u64, theirs: StateHash) {
+    fn record_mismatch(&mut self, with: u64, index: u64, theirs: StateHash) {
         let node = self.nodes.entry(with).or_default();
         if node.alike.is_some_and(|alike| alike >= index) {
             return;
         }
-        let first = node.apart.map_or(index, |apart| apart.first.min(index));
-        node.apart = Some(Apart { first, last: (index, theirs) });
+        let first = node.mismatch.map_or(index, |mismatch| mismatch.first.min(index));
+        node.mismatch = Some(Mismatch { first, last: (index, theirs) });
     }
 
-    /// The last entry after which a majority of the voters is known to have had the state of `me`.
-    fn backed(&self, voters: &BTreeSet<u64>, me: u64) -> Option<u64> {
+    /// The last entry after which a quorum is known to have had the same state as `me`.
+    fn quorum_match_index(&self, voters: &BTreeSet<u64>, me: u64) -> Option<u64> {
         let until = |id: &u64| if *id == me { Some(u64::MAX) } else { self.nodes.get(id)?.alike };
         let mut all: Vec<_> = voters.iter().map(until).collect();
         all.sort_unstable();
-        // The lowest of the best majority.
+        // The highest index that a quorum has reached.
         let compared = all.get(voters.len().saturating_sub(1) / 2).copied().flatten();
         compared.max(self.agreed)
     }
 
-    /// The verdict on a node that differs from `me`.
-    fn verdict(&self, on: u64, voters: &BTreeSet<u64>, me: u64) -> Verdict {
-        let Some(Compared { apart: Some(apart), .. }) = self.nodes.get(&on) else {
-            return Verdict::Unknown;
+    /// Classifies the mismatch between the node `on` and `me`.
+    fn verdict(&self, on: u64, voters: &BTreeSet<u64>, me: u64) -> StateCheck {
+        let Some(PeerComparison { mismatch: Some(mismatch), .. }) = self.nodes.get(&on) else {
+            return StateCheck::Unknown;
         };
         let agrees =
-            |id: &u64| self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike >= Some(apart.first));
+            |id: &u64| self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike >= Some(mismatch.first));
         let witnesses = voters.iter().filter(|id| **id == me || (**id != on && agrees(id))).count();
-        if witnesses > voters.len() / 2 { Verdict::TheOther } else { Verdict::Open }
+        if witnesses > voters.len() / 2 { StateCheck::PeerDiverged } else { StateCheck::Undecided }
     }
 
-    /// Agreement after a later entry proves an earlier chain hash, but not earlier counters: the next entry may have corrected those
-    /// of `me`. So counters count against a node only if a majority agrees at the very same entry.
+    /// A match after a later entry proves that the earlier hash chain was correct, but proves nothing about the earlier counters:
+    /// the next entry may have corrected the counters of `me`. A mismatch in the counters alone therefore counts against a node
+    /// only if a quorum matches at exactly the same entry.
     fn is_proven_wrong(&self, on: u64, voters: &BTreeSet<u64>, me: u64) -> bool {
-        let Some(Compared { apart: Some(apart), only_counters, .. }) = self.nodes.get(&on) else {
+        let Some(PeerComparison { mismatch: Some(mismatch), only_counters, .. }) = self.nodes.get(&on) else {
             return false;
         };
-        let agrees =
-            |id: &u64| self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike == Some(apart.last.0));
+        let agrees = |id: &u64| {
+            self.nodes.get(id).is_some_and(|it| it.is_alike() && it.alike == Some(mismatch.last.0))
+        };
         !only_counters || voters.iter().filter(|id| **id == me || agrees(id)).count() > voters.len() / 2
     }
 
-    /// The voters of which it is open whether they or `me` are wrong.
-    fn in_question(&self, voters: &BTreeSet<u64>, me: u64) -> BTreeSet<u64> {
-        let is_open = |id: &&u64| self.verdict(**id, voters, me) == Verdict::Open;
+    /// The voters that differ from `me` while it is unresolved which side is wrong.
+    fn unresolved_voters(&self, voters: &BTreeSet<u64>, me: u64) -> BTreeSet<u64> {
+        let is_open = |id: &&u64| self.verdict(**id, voters, me) == StateCheck::Undecided;
         voters.iter().filter(|id| **id != me).filter(is_open).copied().collect()
     }
 
-    /// True if a majority of the voters has another state than this node, and nothing shows that they differ among themselves.
-    fn is_alone(&self, voters: &BTreeSet<u64>) -> bool {
-        let others: Vec<_> = voters.iter().filter_map(|id| Some(self.nodes.get(id)?.apart?.last)).collect();
+    /// True if a quorum differs from this node, and nothing indicates that its members differ from each other.
+    fn is_outvoted(&self, voters: &BTreeSet<u64>) -> bool {
+        let others: Vec<_> =
+            voters.iter().filter_map(|id| Some(self.nodes.get(id)?.mismatch?.last)).collect();
         let differ =
             |one: &(u64, StateHash), other: &(u64, StateHash)| one.0 == other.0 && !one.1.is_alike(&other.1);
         let is_one = others.iter().all(|one| !others.iter().any(|other| differ(one, other)));
@@ -335,67 +345,73 @@ mod tests {
 
     #[test]
     fn diverged_node_is_found_once_a_majority_agrees() {
-        let mut known = Known::default();
-        known.apart(2, 64, HASH);
-        assert_eq!(known.verdict(2, &voters(), 1), Verdict::Open);
-        assert_eq!(known.in_question(&voters(), 1), BTreeSet::from([2]));
-        // Agreement before the difference proves nothing.
-        known.alike(3, 63);
-        assert_eq!(known.verdict(2, &voters(), 1), Verdict::Open);
-        known.alike(3, 64);
-        known.apart(2, 128, HASH);
-        assert_eq!(known.verdict(2, &voters(), 1), Verdict::TheOther);
-        assert!(known.in_question(&voters(), 1).is_empty() && !known.is_alone(&voters()));
-        // A learner is judged too, and is no witness.
-        known.apart(9, 64, HASH);
-        assert_eq!(known.verdict(9, &voters(), 1), Verdict::TheOther);
-        let mut known = Known::default();
-        known.apart(2, 64, HASH);
-        known.alike(9, 64);
-        assert_eq!(known.verdict(2, &voters(), 1), Verdict::Open);
+        let mut comparisons = Comparisons::default();
+        comparisons.record_mismatch(2, 64, HASH);
+        assert_eq!(comparisons.verdict(2, &voters(), 1), StateCheck::Undecided);
+        assert_eq!(comparisons.unresolved_voters(&voters(), 1), BTreeSet::from([2]));
+        // A match before the mismatch proves nothing.
+        comparisons.record_match(3, 63);
+        assert_eq!(comparisons.verdict(2, &voters(), 1), StateCheck::Undecided);
+        comparisons.record_match(3, 64);
+        comparisons.record_mismatch(2, 128, HASH);
+        assert_eq!(comparisons.verdict(2, &voters(), 1), StateCheck::PeerDiverged);
+        assert!(
+            comparisons.unresolved_voters(&voters(), 1).is_empty() && !comparisons.is_outvoted(&voters())
+        );
+        // A learner is checked too, but does not count toward the quorum.
+        comparisons.record_mismatch(9, 64, HASH);
+        assert_eq!(comparisons.verdict(9, &voters(), 1), StateCheck::PeerDiverged);
+        let mut comparisons = Comparisons::default();
+        comparisons.record_mismatch(2, 64, HASH);
+        comparisons.record_match(9, 64);
+        assert_eq!(comparisons.verdict(2, &voters(), 1), StateCheck::Undecided);
     }
 
     #[test]
-    fn node_that_differs_from_a_majority_is_wrong() {
-        let mut known = Known::default();
-        // Earlier agreement says nothing about later entries.
-        [2, 3, 9].into_iter().for_each(|node| known.alike(node, 64));
-        known.apart(9, 128, HASH);
-        known.apart(2, 128, HASH);
-        assert!(!known.is_alone(&voters()));
-        known.apart(3, 192, HASH);
-        assert!(known.is_alone(&voters()));
-        // Three states: no one can tell which is right.
-        known.apart(2, 192, StateHash { counters: 2, ..HASH });
-        assert!(!known.is_alone(&voters()));
-        assert_eq!(known.in_question(&voters(), 1), BTreeSet::from([2, 3]));
+    fn node_that_differs_from_a_quorum_is_outvoted() {
+        let mut comparisons = Comparisons::default();
+        // An earlier match says nothing about later entries.
+        [2, 3, 9].into_iter().for_each(|node| comparisons.record_match(node, 64));
+        comparisons.record_mismatch(9, 128, HASH);
+        comparisons.record_mismatch(2, 128, HASH);
+        assert!(!comparisons.is_outvoted(&voters()));
+        comparisons.record_mismatch(3, 192, HASH);
+        assert!(comparisons.is_outvoted(&voters()));
+        // With three different states, it cannot be determined which one is correct.
+        comparisons.record_mismatch(2, 192, StateHash { counters: 2, ..HASH });
+        assert!(!comparisons.is_outvoted(&voters()));
+        assert_eq!(comparisons.unresolved_voters(&voters(), 1), BTreeSet::from([2, 3]));
     }
 
     #[test]
-    fn state_is_backed_once_a_majority_had_it() {
-        let mut known = Known::default();
-        known.alike(9, 100);
-        known.alike(2, 99);
-        assert_eq!(known.backed(&voters(), 1), Some(99), "a learner does not count");
-        known.alike(2, 101);
-        known.apart(2, 102, HASH);
-        assert_eq!(known.backed(&voters(), 1), Some(101), "they parted later");
-        assert_eq!(known.backed(&voters(), 8), None, "one of three, seen by a learner");
+    fn quorum_match_index_needs_a_majority_of_voters() {
+        let mut comparisons = Comparisons::default();
+        comparisons.record_match(9, 100);
+        comparisons.record_match(2, 99);
+        assert_eq!(comparisons.quorum_match_index(&voters(), 1), Some(99), "a learner does not count");
+        comparisons.record_match(2, 101);
+        comparisons.record_mismatch(2, 102, HASH);
+        assert_eq!(comparisons.quorum_match_index(&voters(), 1), Some(101), "they parted later");
+        assert_eq!(comparisons.quorum_match_index(&voters(), 8), None, "one of three, seen by a learner");
         let five = (1..=5).collect();
-        assert_eq!(known.backed(&five, 1), None, "two of five");
-        known.alike(5, 7);
-        known.alike(4, 50);
-        assert_eq!(known.backed(&five, 1), Some(50));
-        assert_eq!(known.backed(&(1..=4).collect(), 1), Some(50), "three of four");
-        known.agreed = Some(60);
-        assert_eq!(known.backed(&five, 1), Some(60));
-        assert_eq!(Known::default().backed(&BTreeSet::from([1]), 1), Some(u64::MAX), "a single voter");
+        assert_eq!(comparisons.quorum_match_index(&five, 1), None, "two of five");
+        comparisons.record_match(5, 7);
+        comparisons.record_match(4, 50);
+        assert_eq!(comparisons.quorum_match_index(&five, 1), Some(50));
+        assert_eq!(comparisons.quorum_match_index(&(1..=4).collect(), 1), Some(50), "three of four");
+        comparisons.agreed = Some(60);
+        assert_eq!(comparisons.quorum_match_index(&five, 1), Some(60));
+        assert_eq!(
+            Comparisons::default().quorum_match_index(&BTreeSet::from([1]), 1),
+            Some(u64::MAX),
+            "a single voter"
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn snapshot_waits_until_a_majority_had_its_state() {
-        let folder = tempfile::tempdir().unwrap();
-        let state = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let state = StateStore::open(dir.path(), &StateOptions::default(), Arc::new(())).unwrap();
         let node_ids = voters().into_iter().collect();
         let numbered = |node_id| NumberedMember { node_id, member: Some(Member::default()) };
         let members = voters().into_iter().map(numbered).collect();
@@ -416,7 +432,7 @@ mod tests {
         let second = Duration::from_secs(1);
         let mut building = pin!(builder.build_snapshot());
         timeout(second, building.as_mut()).await.expect_err("only this node had its state");
-        agreement.0.known.lock().alike(2, 1);
+        agreement.0.comparisons.lock().record_match(2, 1);
         let built = timeout(second, building).await.expect("in time").unwrap();
         assert_eq!(built.meta.last_log_id.map(|id| id.index), Some(1));
 
@@ -427,26 +443,30 @@ mod tests {
     }
 
     #[test]
-    fn later_agreement_ends_a_difference() {
-        let mut known = Known::default();
-        known.apart(2, 64, HASH);
-        known.alike(2, 63);
-        assert_eq!(known.in_question(&voters(), 1), BTreeSet::from([2]));
-        known.alike(2, 65);
-        // A late answer.
-        known.apart(2, 64, HASH);
-        assert!(known.in_question(&voters(), 1).is_empty());
+    fn later_match_clears_a_mismatch() {
+        let mut comparisons = Comparisons::default();
+        comparisons.record_mismatch(2, 64, HASH);
+        comparisons.record_match(2, 63);
+        assert_eq!(comparisons.unresolved_voters(&voters(), 1), BTreeSet::from([2]));
+        comparisons.record_match(2, 65);
+        // A late response.
+        comparisons.record_mismatch(2, 64, HASH);
+        assert!(comparisons.unresolved_voters(&voters(), 1).is_empty());
     }
 
     #[test]
-    fn later_agreement_does_not_prove_earlier_counters() {
+    fn later_match_does_not_prove_earlier_counters() {
         for (witness_at, only_counters, is_proven) in [(64, true, true), (65, true, false), (65, false, true)]
         {
-            let mut known = Known::default();
-            known.alike(2, witness_at);
-            known.apart(9, 64, HASH);
-            known.nodes.entry(9).or_default().only_counters = only_counters;
-            assert_eq!(known.is_proven_wrong(9, &voters(), 1), is_proven, "{witness_at} {only_counters}");
+            let mut comparisons = Comparisons::default();
+            comparisons.record_match(2, witness_at);
+            comparisons.record_mismatch(9, 64, HASH);
+            comparisons.nodes.entry(9).or_default().only_counters = only_counters;
+            assert_eq!(
+                comparisons.is_proven_wrong(9, &voters(), 1),
+                is_proven,
+                "{witness_at} {only_counters}"
+            );
         }
     }
 }

@@ -1,12 +1,15 @@
-//! Backup by this node: new log entries every few seconds, and a base from time to time. `backup::Keeper` decides what is due; this
-//! file gives it the log, snapshots, and the instants at which the voters confirmed this node.
+//! The backup task of a node. It archives new log entries every few seconds and takes a base backup from time to time.
+//!
+//! The `backup` module decides what is due. This file supplies it with the log, with snapshots, and with the points in time at
+//! which a ReadIndex round confirmed that this node was up to date.
 //!
 //! ```text
 //! log     ..purged] [........ archived ........][... next segment ...] applied
-//!                    ^ `trimming` keeps entries that are not archived or merged, within the limit for lagging nodes
+//!                    ^ `trimming` retains entries that are not yet archived or merged, within the limit for lagging nodes
 //! ```
 //!
-//! Beyond that limit the log is purged, and the archive has a gap: an error in the log, a metric, and a new base at once.
+//! Beyond that limit the log is purged anyway, which leaves a gap in the archive. The node then logs an error, increments a
+//! metric and takes a new base backup immediately.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,7 +25,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place, PublicKey, try_place};
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 use crate::storage::data_dir::Identity;
 use crate::storage::error::StorageError;
 use crate::storage::files::write_atomically;
@@ -30,16 +33,16 @@ use crate::storage::state::Snapshot;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// A backup without a new instant for this long is interrupted. The alert rules have the same limit.
-const LATE: Duration = Duration::from_mins(1);
+/// A backup whose newest point in time has not advanced for this long is reported as late. The alert rules use the same limit.
+const LATE_AFTER: Duration = Duration::from_mins(1);
 
-/// How long a segment waits for the voters to compare its last state, which they do twice a second.
-const COMPARED_WITHIN: Duration = Duration::from_secs(2);
+/// How long a log segment waits for the voters to compare the state after its last entry. They compare twice a second.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How often that is checked.
+/// The polling interval during that wait.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The file of the data folder with the location that this node has written to: see `backup::Place::claimed`.
+/// The file in the data directory that records the backup location that this node has written to.
 const WRITTEN_TO: &str = "backup";
 
 /// The backup task's configuration and progress.
@@ -56,15 +59,15 @@ pub struct Archiving {
 
 #[derive(Debug)]
 struct Progress {
-    /// Why the backup does not go on, or lacks something; empty otherwise.
+    /// Why the backup is failing or incomplete; empty if it is healthy.
     problem: String,
-    /// When the archive last had everything.
+    /// When the archive was last up to date.
     fresh_at: Moment,
 }
 
 impl Archiving {
-    /// From the configuration; `None` without a backup. Until the archive has been read, all entries in the log count as not
-    /// archived.
+    /// Reads the backup settings; `None` if no backup is configured. Until the archive has been read, all entries in the log
+    /// count as not archived.
     ///
     /// # Errors
     /// `Keys` when the key is invalid.
@@ -100,7 +103,7 @@ impl Archiving {
     pub fn status(&self, metrics: &Metrics) -> BackupStatus {
         let progress = self.progress.lock();
         let age = progress.fresh_at.elapsed();
-        let problem = if progress.problem.is_empty() && age > LATE.max(self.log_every * 3) {
+        let problem = if progress.problem.is_empty() && age > LATE_AFTER.max(self.log_every * 3) {
             format!(
                 "the backup lacks the last {} s: its location is slow or does not answer, or no majority of the voters confirms this node",
                 age.as_secs()
@@ -116,12 +119,12 @@ impl Archiving {
         }
     }
 
-    /// The last entries that the log need not keep for the backup: it has archived them, and merged them.
+    /// The last entry that has been archived, and the last one that has been merged. The log must be retained after both.
     pub fn has(&self) -> [Option<u64>; 2] {
         self.needs.each_ref().map(|first| first.load(Ordering::Acquire).checked_sub(1))
     }
 
-    fn note(&self, problem: String, is_fresh: bool) {
+    fn record(&self, problem: String, is_fresh: bool) {
         let mut progress = self.progress.lock();
         progress.problem = problem;
         if is_fresh {
@@ -129,7 +132,7 @@ impl Archiving {
         }
     }
 
-    /// Opens the archive. The location is noted before anything is written to it.
+    /// Opens the archive. The location is recorded in the data directory before anything is written to it.
     async fn open(&self, replica: &Replica) -> Result<Keeper, BackupError> {
         let was_written = std::fs::read(&self.written_to).is_ok_and(|to| to == self.to.as_bytes());
         let archive = Archive::name(&self.owner.cluster_id, &self.owner.key);
@@ -141,31 +144,31 @@ impl Archiving {
     }
 }
 
-/// Starts the task, if this node archives. It ends with the replica.
+/// Starts the task if this node is configured to write a backup. It ends with the replica.
 pub fn start(replica: &Arc<Replica>) {
     if let Some(archiving) = &replica.archiving {
         replica.metrics.backup_newest_seconds.set(now_ms() / 1000);
         let to = archiving.to.clone();
-        // Not waited for: a folder on another machine may never answer.
+        // Not awaited, because a directory on another machine may hang forever.
         drop(background::run(move || {
             if let Err(why) = try_place(&to) {
                 tracing::error!(why, "NOTHING IS BACKED UP");
             }
         }));
-        background::handle().spawn(keep_archived(Arc::downgrade(replica), archiving.log_every));
+        background::handle().spawn(archive_periodically(Arc::downgrade(replica), archiving.log_every));
     }
 }
 
-async fn keep_archived(replica: Weak<Replica>, every: Duration) {
+async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
     let (mut keeper, mut failing) = (None, false);
     // The interval counts from the start of a step, so that a slow disk does not lengthen it.
     let mut begun = Instant::now();
-    while let Some(replica) = after(&replica, every.saturating_sub(begun.elapsed())).await {
+    while let Some(replica) = upgrade_after(&replica, every.saturating_sub(begun.elapsed())).await {
         begun = Instant::now();
         let Some(archiving) = replica.archiving.as_ref().filter(|_| !replica.stopping.is_cancelled()) else {
             return;
         };
-        // The state of a node that left service may differ from that of the others.
+        // A node that has stopped serving may have diverged, so its state must not be backed up.
         if replica.in_service().is_err() {
             let text = if replica.contact.is_removed() {
                 "this node was removed from the cluster and writes no backup any more: set [backup] on another node"
@@ -173,7 +176,7 @@ async fn keep_archived(replica: Weak<Replica>, every: Duration) {
                 "this node is out of service and writes no backup until it is repaired"
             };
             tracing::warn!("{text}");
-            archiving.note(text.to_owned(), false);
+            archiving.record(text.to_owned(), false);
             replica.metrics.set_background("backup", None);
             return;
         }
@@ -186,20 +189,20 @@ async fn keep_archived(replica: Weak<Replica>, every: Duration) {
                     tracing::info!("the backup works again");
                 }
                 let is_fresh = before.is_some() && before != keeper.as_ref().map(Keeper::newest_ms);
-                archiving.note(problem, is_fresh);
+                archiving.record(problem, is_fresh);
             }
             Err(error) => {
                 replica.metrics.backup_failures_total.inc();
                 if !std::mem::replace(&mut failing, true) {
                     tracing::warn!(%error, "archiving the log failed; it will be retried, and the log is kept meanwhile");
                 }
-                archiving.note(error.to_string(), false);
+                archiving.record(error.to_string(), false);
             }
         }
     }
 }
 
-/// Archives what is new, and starts a base when one is due. Returns what the backup lacks, in words.
+/// Archives new entries, and starts a base backup if one is due. Returns a description of what the backup lacks.
 async fn step(
     replica: &Arc<Replica>,
     archiving: &Archiving,
@@ -209,11 +212,11 @@ async fn step(
         Some(keeper) => keeper,
         None => keeper.insert(archiving.open(replica).await?),
     };
-    // Before the state is read: it has everything that the voters confirmed.
+    // Taken before the state is read, so that the state includes everything that the voters confirmed.
     let confirmed = confirmed(replica);
     let end = replica.state.applied();
-    let is_backed = is_backed(replica, end.log_id.map_or(0, |id| id.index)).await;
-    let confirmed = confirmed.filter(|_| is_backed);
+    let has_quorum_match = has_quorum_match(replica, end.log_id.map_or(0, |id| id.index)).await;
+    let confirmed = confirmed.filter(|_| has_quorum_match);
     let archived = keeper.archive_log(&replica.log, first_in_log(replica), &end, confirmed).await;
     let (metrics, needs) = (&replica.metrics, keeper.needs());
     metrics.backup_gaps_total.inc_by(keeper.take_gaps());
@@ -242,15 +245,15 @@ async fn step(
     Ok(keeper.problem())
 }
 
-/// True once a majority of the voters is known to have had this node's state after an entry; false if that takes too long. A node that is
-/// cut off archives its entries regardless: it may have the last copy of them.
-async fn is_backed(replica: &Replica, index: u64) -> bool {
+/// Waits until a quorum is known to have had this node's state after an entry; false on a timeout. A partitioned node archives
+/// its entries regardless, because it may have the last copy of them.
+async fn has_quorum_match(replica: &Replica, index: u64) -> bool {
     let backed = async {
-        while !replica.agreement.is_backed(index) {
+        while !replica.agreement.has_quorum_match(index) {
             sleep(POLL_INTERVAL).await;
         }
     };
-    timeout(COMPARED_WITHIN, backed).await.is_ok()
+    timeout(COMPARISON_TIMEOUT, backed).await.is_ok()
 }
 
 /// The first entry that the log still has.
@@ -258,7 +261,8 @@ fn first_in_log(replica: &Replica) -> u64 {
     replica.log.purged().map_or(0, |id| id.index + 1)
 }
 
-/// The last instant at which the voters confirmed that this node had everything. `None` when a majority has not answered for seconds.
+/// The last point in time at which the voters confirmed that this node was up to date. `None` if no quorum has responded for
+/// several seconds.
 fn confirmed(replica: &Replica) -> Option<Confirmed> {
     let age = u64::try_from(replica.barrier.age()?.as_millis()).unwrap_or(u64::MAX);
     let now_ms = replica.calls.clocks.agreed(&replica.raft)?;

@@ -1,14 +1,14 @@
-//! Replication of the audit logs: each node periodically signs a checkpoint of its log, which the cluster stores, and the
-//! central nodes copy all logs.
+//! Replicates the audit logs. Each node periodically signs a checkpoint of its own audit log and commits it through Raft. The
+//! voters also keep a copy of every node's audit log.
 //!
 //! ```text
-//! own log grew -> sign (size, root) -> a normal write -> every node knows it -> the log may never shrink below it
-//! central node -> "from position n on" -> any node -> records -> copy, compared with the checkpoint -> index
+//! own log grew -> sign (size, root) -> a normal write -> every node has the checkpoint -> the log may never shrink below it
+//! voter -> "records from position n" -> any node -> records -> copy, verified against the checkpoint -> index
 //! ```
 //!
-//! A checkpoint follows its records, and answers do not wait for it, so a node that is cut off can continue. If the cluster
-//! refuses a checkpoint, or the last one does not match this node's log, the log has lost or changed records. The node then
-//! answers no more lookups.
+//! A checkpoint is signed after its records were written, and responses to clients do not wait for it, so a partitioned node can
+//! keep serving. If the cluster rejects a checkpoint, or if the last checkpoint does not match this node's log, records have been
+//! lost or altered. The node then stops serving lookups.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -31,30 +31,30 @@ use crate::audit::{Audit, AuditError};
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::node::Node;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 
-/// Time for the cluster to accept a checkpoint; after that the next one is tried.
+/// Timeout for the cluster to accept a checkpoint. After a timeout, the node tries again with the next checkpoint.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often a central node fetches records from the others.
-const FETCH: Duration = Duration::from_secs(1);
+const FETCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time limit of one such round; missing records are fetched in the next one.
-const ROUND: Duration = Duration::from_secs(2);
+/// Timeout for one fetch from all nodes. Records that are still missing are fetched the next time.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum bytes of records in a response.
 const CHUNK_BYTES: usize = 4 << 20;
 
-/// Starts the tasks that sign and fetch. They end with the replica.
+/// Starts the tasks that sign checkpoints and fetch records. They end with the replica.
 pub fn start(replica: &Arc<Replica>, config: &AuditConfig) {
     if replica.audit.is_some() {
         tokio::spawn(sign(Arc::downgrade(replica), Duration::from_millis(config.checkpoint_interval_ms)));
-        tokio::spawn(carry(Arc::downgrade(replica), config.retention_days));
+        tokio::spawn(fetch_and_index(Arc::downgrade(replica), config.retention_days));
     }
 }
 
 async fn sign(replica: Weak<Replica>, interval: Duration) {
-    while let Some(replica) = after(&replica, interval).await {
+    while let Some(replica) = upgrade_after(&replica, interval).await {
         let Some(audit) = &replica.audit else { return };
         if audit.closed().is_some() || replica.in_service().is_err() {
             continue;
@@ -65,7 +65,8 @@ async fn sign(replica: Weak<Replica>, interval: Duration) {
     }
 }
 
-/// The newest checkpoint of this node's log. Signs a new one when there are uncovered records. `None` while the log is empty.
+/// Returns the newest checkpoint of this node's audit log, signing a new one if the last does not cover all records. `None` while
+/// the log is empty.
 ///
 /// # Errors
 /// As [`Replica::write`]; [`Error::Fault`] when the log contradicts the cluster's checkpoint.
@@ -124,18 +125,18 @@ pub async fn read(replica: &Replica, by: u64, from: u64) -> Result<ReadAuditResp
     Ok(ReadAuditResponse { frames, size, first, frontier: Vec::new() })
 }
 
-/// True when this node votes: the voters keep the logs of all nodes.
+/// True if this node is a voter. Voters keep copies of the audit logs of all nodes.
 pub fn is_central(replica: &Replica) -> bool {
     leader::voters(&replica.raft).contains(&replica.identity.node_id)
 }
 
-/// Fetches new records from the other members, as far as they can be reached by `deadline`.
+/// Fetches new records from the other members that can be reached by `deadline`.
 pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
-    let Ok(_one_at_a_time) = tokio::time::timeout_at(deadline, replica.turns.fetching.lock()).await else {
+    let Ok(_one_at_a_time) = tokio::time::timeout_at(deadline, replica.locks.fetching.lock()).await else {
         return;
     };
     let fetching = leader::others(&replica.raft).map(|(member, _)| async move {
-        match tokio::time::timeout_at(deadline, fetch_of(replica, audit, &member)).await {
+        match tokio::time::timeout_at(deadline, fetch_from(replica, audit, &member)).await {
             Ok(Ok(())) | Err(_) => {}
             Ok(Err(why)) => {
                 tracing::debug!(node_id = member.node_id, %why, "fetching the audit log of a node failed");
@@ -144,7 +145,7 @@ pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
     });
     futures::future::join_all(fetching).await;
     let (audit, metrics) = (audit.clone(), replica.metrics.clone());
-    // Not on a worker of the runtime: a copy stays locked while its disk hangs.
+    // Must not run on a runtime worker, because a copy stays locked while its disk hangs.
     let publishing = machine::blocking(move || {
         for node_id in audit.archive().nodes().unwrap_or_default() {
             if let Ok(Some(segments)) = audit.segments_of(node_id) {
@@ -159,7 +160,7 @@ pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 /// Fetches all missing records of a member's log.
-async fn fetch_of(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
+async fn fetch_from(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
     let node_id = member.node_id;
     loop {
         // The first access opens the copy, which may take a while.
@@ -186,11 +187,11 @@ async fn fetch_of(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Res
     }
 }
 
-/// Periodically fetches records, indexes them, and deletes those older than the retention.
-async fn carry(replica: Weak<Replica>, retention_days: u64) {
-    // The last error, to log it once and not every second.
-    let mut trouble = String::new();
-    while let Some(replica) = after(&replica, FETCH).await {
+/// Periodically fetches records, indexes them, and deletes those that are older than the retention period.
+async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
+    // The last error, kept so that it is logged once and not every second.
+    let mut last_error = String::new();
+    while let Some(replica) = upgrade_after(&replica, FETCH_INTERVAL).await {
         let Some(audit) = replica.audit.clone() else { return };
         if replica.in_service().is_err() {
             continue;
@@ -199,25 +200,25 @@ async fn carry(replica: Weak<Replica>, retention_days: u64) {
         drop(machine::blocking(move || reopening.reopen()).await);
         let central = is_central(&replica);
         if central {
-            fetch(&replica, &audit, Instant::now() + ROUND).await;
+            fetch(&replica, &audit, Instant::now() + FETCH_TIMEOUT).await;
         }
         let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
         let tidying = machine::blocking(move || {
-            let gone_through = if central { audit.index_new_records() } else { Ok(()) };
-            // Regardless of errors above: one unreadable log must not keep the others forever.
+            let indexed = if central { audit.index_new_records() } else { Ok(()) };
+            // Runs even if indexing failed: one unreadable log must not block the deletion of old records from the others.
             let retained = match retention_days {
                 0 => Ok(()),
                 days => audit.retain(Duration::from_secs(days * 86_400), &centrals),
             };
-            gone_through.and(retained)
+            indexed.and(retained)
         });
         match tidying.await {
-            Ok(Ok(())) => trouble.clear(),
+            Ok(Ok(())) => last_error.clear(),
             Err(_) => {}
             Ok(Err(error)) => {
-                if trouble != error.to_string() {
+                if last_error != error.to_string() {
                     tracing::warn!(%error, "indexing the audit logs failed; it will be retried");
-                    trouble = error.to_string();
+                    last_error = error.to_string();
                 }
             }
         }
@@ -225,11 +226,11 @@ async fn carry(replica: Weak<Replica>, retention_days: u64) {
 }
 
 impl Node {
-    /// Fetches new audit records from the other nodes, as far as they can be reached by `deadline`, and returns how much of
-    /// each log is indexed here.
+    /// Fetches new audit records from the other nodes that can be reached by `deadline`, and returns how much of each log is
+    /// indexed here.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] on a node that does not vote, which has only its own log, or has no audit log; [`Error::Fault`] when
+    /// [`Error::ClusterState`] if this node has no audit log, or is a learner and therefore has only its own; [`Error::Fault`] if
     /// the disk fails.
     pub async fn fetch_audit(&self, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
         let replica = self.replica()?;
@@ -272,7 +273,7 @@ fn coverage(audit: &Audit, mut names: BTreeMap<u64, String>) -> Result<Vec<LogCo
         } else {
             match audit.archive().coverage(node_id) {
                 Ok(found) => (through, found.known, found.asked_at_ms),
-                // Nothing of an unusable copy is shown.
+                // An unusable copy is reported as empty.
                 Err(_) => (0, through, 0),
             }
         };

@@ -1,19 +1,22 @@
-//! The read barrier, which makes local reads linearizable at every node.
+//! The read barrier, which makes local reads linearizable on every node.
+//!
+//! Reads are batched into *ReadIndex rounds*. A round obtains a read index, which is a log position that covers every write
+//! acknowledged before the round began, and has a quorum confirm it. Leases are never used.
 //!
 //! ```text
 //! reads ---> waiting ---\
-//! reads ---> waiting ----+--> one round: a majority of the voters confirms a read index (never a lease).
-//! reads ---> waiting ---/                The leader asks them for its own (leadership), other nodes ask all (quorum_read)
+//! reads ---> waiting ----+--> one round: a quorum confirms a read index
+//! reads ---> waiting ---/                (on the leader: `leadership`; on followers and learners: `quorum_read`)
 //!                                           |
-//!            applied >= index  <------------/    then all of that round read locally
+//!            applied >= index  <------------/    then all reads of that round read the local state
 //! ```
 //!
-//! One round is in progress at a time. A read that arrives meanwhile joins the next round, because the current index may be
-//! older than a write acknowledged before the read arrived. A failed round is repeated; its late answer is never used. If the
-//! voters are far away, the next round does not wait for the current one: it starts [`LONG`] after it, so that a read takes one
-//! round trip instead of up to two.
+//! Normally one round is in flight at a time. A read that arrives during a round joins the next one, because the index of the
+//! current round may predate a write that was acknowledged before the read arrived. A failed round is retried, and a late
+//! response to it is never used. If the voters are far away, the next round starts [`PIPELINE_AFTER`] after the current one
+//! without waiting for it, so that a read takes one round trip instead of up to two.
 //!
-//! The same rounds bound the age of local state: see `age`.
+//! The same rounds also bound the staleness of the local state: see `age`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,20 +29,20 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::raft::age::Confirmed;
+use crate::raft::age::ConfirmedRounds;
 use crate::raft::context::Context;
 use crate::raft::leader;
 use crate::raft::leadership::Confirmations;
-use crate::raft::read_index::{ATTEMPT, LONG, PAUSE};
+use crate::raft::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
 use crate::storage::state::{AppliedMark, StateStore};
 use crate::testing::defect::{self, Defect};
 
-/// Maximum number of concurrent rounds: with one per [`LONG`], enough for a round trip of 300 ms.
-const ON_THE_LINE: usize = 32;
+/// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a round trip of 300 ms.
+const MAX_PIPELINED: usize = 32;
 
-/// Maximum number of reads that wait for the next round; more wait for room within their own deadlines. Without a limit, reads
-/// with short deadlines would pile up behind a slow round.
-const ARRIVALS: usize = 1024;
+/// Maximum number of reads queued for the next round. Further reads wait for a slot until their own deadlines. Without a limit,
+/// reads with short deadlines would pile up during a slow round.
+const MAX_QUEUED_READS: usize = 1024;
 
 /// A read waiting for a round.
 type Waiter = oneshot::Sender<()>;
@@ -50,19 +53,19 @@ pub struct Barrier {
     arrivals: mpsc::Sender<Waiter>,
     rounds: AbortHandle,
     state: StateStore,
-    confirmed: Arc<Mutex<Confirmed>>,
+    confirmed: Arc<Mutex<ConfirmedRounds>>,
 }
 
 impl Barrier {
     /// Starts the task that runs the rounds; it ends when the last handle is dropped.
     pub fn start(context: Context) -> Self {
-        let (arrivals, waiting) = mpsc::channel(ARRIVALS);
+        let (arrivals, waiting) = mpsc::channel(MAX_QUEUED_READS);
         let (state, confirmed) = (context.state.clone(), Arc::new(Mutex::default()));
         let rounds = tokio::spawn(run(context, waiting, confirmed.clone())).abort_handle();
         Self { arrivals, rounds, state, confirmed }
     }
 
-    /// Ends the rounds. Once this returns, they make no more requests to Raft, and waiting reads have failed. Call it before
+    /// Stops the task. Once this returns, no round sends any more requests to Raft, and waiting reads have failed. Call it before
     /// Raft stops, because Raft reports later requests as errors.
     pub async fn stop(&self) {
         self.rounds.abort();
@@ -70,8 +73,8 @@ impl Barrier {
         self.arrivals.closed().await;
     }
 
-    /// Returns true once local state has every write that was acknowledged before this call; `false` when `deadline` passed or
-    /// the node stopped first.
+    /// Returns true once the local state has every write that was acknowledged before this call. Returns false if `deadline`
+    /// passes or the node stops first.
     pub async fn pass(&self, deadline: Instant) -> bool {
         let pass = async {
             loop {
@@ -79,7 +82,7 @@ impl Barrier {
                 if self.arrivals.send(waiter).await.is_err() || passed.await.is_err() {
                     return false;
                 }
-                // Otherwise the states may have parted after the round had compared them.
+                // If `unproven` has changed, the state may have diverged after the round compared it, so run another round.
                 if self.state.watch().borrow().unproven == unproven {
                     return true;
                 }
@@ -88,31 +91,31 @@ impl Barrier {
         tokio::time::timeout_at(deadline, pass).await.unwrap_or(false)
     }
 
-    /// The upper bound of local state's age; `None` before the first round.
+    /// An upper bound on the age of the local state; `None` before the first round.
     pub fn age(&self) -> Option<Duration> {
         let AppliedMark { index, unproven, .. } = *self.state.watch().borrow();
         self.confirmed.lock().fresh_at(index, unproven).map(Moment::elapsed)
     }
 }
 
-async fn run(context: Context, mut arrivals: mpsc::Receiver<Waiter>, confirmed: Arc<Mutex<Confirmed>>) {
+async fn run(context: Context, mut arrivals: mpsc::Receiver<Waiter>, confirmed: Arc<Mutex<ConfirmedRounds>>) {
     let voters = Confirmations::default();
     let stopped = CancellationToken::new();
     let _stop_with_this_task = stopped.clone().drop_guard();
-    let mut under_way = FuturesUnordered::new();
+    let mut in_flight = FuturesUnordered::new();
     let (mut waiters, mut last) = (Vec::new(), Instant::now());
     loop {
-        while !under_way.is_empty() && (last.elapsed() < LONG || under_way.len() == ON_THE_LINE) {
+        while !in_flight.is_empty() && (last.elapsed() < PIPELINE_AFTER || in_flight.len() == MAX_PIPELINED) {
             tokio::select! {
                 biased;
-                Some(refused) = under_way.next() => waiters.extend(refused),
-                () = tokio::time::sleep_until(last + LONG), if under_way.len() < ON_THE_LINE => {}
+                Some(refused) = in_flight.next() => waiters.extend(refused),
+                () = tokio::time::sleep_until(last + PIPELINE_AFTER), if in_flight.len() < MAX_PIPELINED => {}
             }
         }
         while waiters.is_empty() {
             tokio::select! {
                 biased;
-                Some(refused) = under_way.next() => waiters.extend(refused),
+                Some(refused) = in_flight.next() => waiters.extend(refused),
                 first = arrivals.recv() => match first {
                     Some(first) => waiters.push(first),
                     None => return,
@@ -121,38 +124,38 @@ async fn run(context: Context, mut arrivals: mpsc::Receiver<Waiter>, confirmed: 
         }
         // Lets other tasks that are ready join this round.
         tokio::task::yield_now().await;
-        // Reads that arrived before the attempt starts may use its answer.
+        // Only reads that arrived before the round starts may use its result.
         while let Ok(waiter) = arrivals.try_recv() {
             waiters.push(waiter);
         }
         waiters.retain(|waiter| !waiter.is_closed());
         if !waiters.is_empty() {
             last = Instant::now();
-            under_way.push(attempt(&context, &voters, &confirmed, &stopped, std::mem::take(&mut waiters)));
+            in_flight.push(attempt(&context, &voters, &confirmed, &stopped, std::mem::take(&mut waiters)));
         }
     }
 }
 
-/// One attempt for these reads; returns those that need another one.
+/// Runs one round for these reads. Returns the reads that must be retried in another round.
 async fn attempt(
     context: &Context,
     voters: &Confirmations,
-    confirmed: &Mutex<Confirmed>,
+    confirmed: &Mutex<ConfirmedRounds>,
     stopped: &CancellationToken,
     mut waiters: Vec<Waiter>,
 ) -> Vec<Waiter> {
     let (started, unproven) = (Moment::now(), context.unproven());
     let Some(index) = context.confirm(voters).await else {
-        leader::changed(&context.raft, PAUSE).await;
+        leader::changed(&context.raft, RETRY_DELAY).await;
         return waiters;
     };
     context.metrics.observe_read_round(waiters.len());
-    confirmed.lock().note(index, started, unproven);
+    confirmed.lock().record(index, started, unproven);
     if context.applied() >= Some(index) {
         release(waiters);
     } else {
-        // The next round need not wait until this index is applied. A removed node may get an index that it never receives, so the
-        // wait must end with the rounds.
+        // Wait in a separate task, so that the next round can start before this index is applied. A removed node may get an index
+        // that it never receives, so the wait must end when the barrier stops.
         let (context, stopped) = (context.clone(), stopped.clone());
         tokio::spawn(async move {
             if stopped.run_until_cancelled(context.wait_applied(index, &mut waiters)).await == Some(true) {
@@ -165,7 +168,7 @@ async fn attempt(
 
 fn release(waiters: Vec<Waiter>) {
     for waiter in waiters {
-        // The read may have ended meanwhile.
+        // The read may have been canceled meanwhile.
         let _ = waiter.send(());
     }
 }
@@ -176,17 +179,17 @@ impl Context {
         self.state.watch().borrow().index
     }
 
-    /// The entry after which the state must have been compared.
+    /// The last entry after which this node's state may have diverged. Only a comparison at or after this entry counts.
     pub(super) fn unproven(&self) -> Option<u64> {
         self.state.watch().borrow().unproven
     }
 
-    /// Waits for an index only as long as some read waits for it, so that a hanging disk does not accumulate tasks.
+    /// Waits until `index` is applied, but only while some read still needs it, so that tasks do not pile up on a hung disk.
     async fn wait_applied(&self, index: u64, waiters: &mut Vec<Waiter>) -> bool {
         let mut watch = self.state.watch();
         loop {
             let reached = watch.wait_for(|mark| mark.index >= Some(index));
-            match tokio::time::timeout(ATTEMPT, reached).await {
+            match tokio::time::timeout(ROUND_TIMEOUT, reached).await {
                 Ok(reached) => return reached.is_ok(),
                 Err(_) => waiters.retain(|waiter| !waiter.is_closed()),
             }
@@ -196,7 +199,7 @@ impl Context {
         }
     }
 
-    /// One attempt: returns the index that local state must have applied.
+    /// Runs one round and returns the read index, which the local state must reach before it is read.
     async fn confirm(&self, voters: &Confirmations) -> Option<u64> {
         if self.fault.is_declared() {
             return None;
@@ -206,7 +209,7 @@ impl Context {
                 if defect::has(Defect::LocalLeaderRead) {
                     return self.applied();
                 }
-                voters.round(self, Instant::now() + ATTEMPT).await
+                voters.round(self, Instant::now() + ROUND_TIMEOUT).await
             }
             leader => self.ask_voters(voters, leader).await,
         }

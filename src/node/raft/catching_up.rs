@@ -1,6 +1,8 @@
-//! Lagging nodes from the leader's view: the snapshot being sent to each, and how to abort a transfer to a node that is too far
-//! behind. `trimming` decides when to abort. The leader also sends, with each heartbeat, the first entry that it keeps for
-//! lagging nodes, so that the next leader has these entries too.
+//! The leader's bookkeeping for lagging nodes: which snapshot it is sending to each, and a token that aborts the transfer to a
+//! node that is too far behind. `trimming` decides when to abort.
+//!
+//! Each heartbeat also carries the first entry that the leader retains for lagging nodes. The other central nodes retain the same
+//! entries, so that the next leader has them too.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -12,20 +14,20 @@ use tokio_util::sync::CancellationToken;
 
 use crate::storage::state::Snapshot;
 
-/// How long a node keeps the log that a leader asked for, after the leader's last request. A new leader hears from the lagging
-/// nodes within this time.
-const ASKED: Duration = Duration::from_mins(5);
+/// How long a node retains the entries that a leader asked it to retain, counted from the leader's last request. A new leader
+/// hears from the lagging nodes within this time.
+const RETAIN_FOR: Duration = Duration::from_mins(5);
 
-/// The transfers to lagging nodes, and the log kept for them. Clones share it.
+/// The snapshot transfers to lagging nodes, and the part of the log retained for them. Clones share the same state.
 #[derive(Clone, Default)]
 pub struct CatchingUp(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
     followers: BTreeMap<u64, Follower>,
-    /// The first entry that this node keeps as the leader.
+    /// The first entry that this node, as the leader, retains for lagging nodes.
     kept_from: Option<u64>,
-    /// The first entry that a leader asked to keep, and when.
+    /// The first entry that a leader asked this node to retain, and when it asked.
     asked: Option<(u64, Instant)>,
 }
 
@@ -33,25 +35,26 @@ struct State {
 struct Follower {
     /// Expires when the transfer ends, whatever its result.
     sending: Weak<Snapshot>,
-    /// The last entry of the last snapshot that it installed.
+    /// The last entry of the last snapshot that the follower installed.
     installed: Option<u64>,
     aborted: CancellationToken,
 }
 
 impl CatchingUp {
-    /// Notes that a snapshot is being sent to a node, for as long as the handle lives.
+    /// Records that a snapshot is being sent to a node, for as long as the returned handle lives.
     pub fn sends(&self, node: u64, snapshot: Snapshot) -> Arc<Snapshot> {
         let sending = Arc::new(snapshot);
         self.0.lock().followers.entry(node).or_default().sending = Arc::downgrade(&sending);
         sending
     }
 
-    /// Notes that a node has installed a snapshot. openraft reports it slightly later.
+    /// Records that a node has installed a snapshot. openraft's metrics show this slightly later.
     pub fn installed(&self, node: u64, snapshot: &Snapshot) {
         self.0.lock().followers.entry(node).or_default().installed = snapshot.index();
     }
 
-    /// The entry from which a node needs the log after its last or current snapshot, and the snapshot being sent.
+    /// The last entry of the snapshot that a node has installed or is receiving, and the snapshot being sent, if any. The node
+    /// needs the log after that entry.
     pub fn snapshot(&self, node: u64) -> (Option<u64>, Option<Arc<Snapshot>>) {
         let state = self.0.lock();
         let Some(follower) = state.followers.get(&node) else { return (None, None) };
@@ -59,7 +62,7 @@ impl CatchingUp {
         (follower.installed.max(sending.as_ref().and_then(|snapshot| snapshot.index())), sending)
     }
 
-    /// Cancelled when the leader gives up on the node's current transfer.
+    /// Canceled when the leader gives up on the node's current transfer.
     pub fn aborted(&self, node: u64) -> CancellationToken {
         self.0.lock().followers.entry(node).or_default().aborted.clone()
     }
@@ -71,23 +74,23 @@ impl CatchingUp {
         }
     }
 
-    /// Sets the first entry that this node keeps for lagging nodes, as the leader.
+    /// Sets the first entry that this node, as the leader, retains for lagging nodes.
     pub fn set_kept_from(&self, index: Option<u64>) {
         self.0.lock().kept_from = index;
     }
 
-    /// The same entry, for the leader's heartbeats.
+    /// The first entry retained for lagging nodes, which the leader sends in its heartbeats.
     pub fn kept_from(&self) -> Option<u64> {
         self.0.lock().kept_from
     }
 
-    /// Notes the first entry that the leader keeps.
-    pub fn note_kept_by_leader(&self, index: u64) {
+    /// Records the first entry that the leader retains.
+    pub fn record_kept_by_leader(&self, index: u64) {
         self.0.lock().asked = Some((index, Instant::now()));
     }
 
-    /// The first entry that a leader keeps, or kept until recently.
+    /// The first entry that a leader retains, or retained until recently.
     pub fn asked(&self) -> Option<u64> {
-        self.0.lock().asked.filter(|(_, at)| at.elapsed() < ASKED).map(|(index, _)| index)
+        self.0.lock().asked.filter(|(_, at)| at.elapsed() < RETAIN_FOR).map(|(index, _)| index)
     }
 }

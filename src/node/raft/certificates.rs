@@ -1,4 +1,4 @@
-//! The expiry of the certificates at a node's listeners.
+//! Reports when the certificates of a node's listeners expire.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use dancu_runtime::tls::{Circle, Tls};
 use crate::raft::node::Node;
 
 impl Node {
-    /// The expiry of each certificate and of its authority.
+    /// The expiry time of each certificate and of its CA.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
         let shown = [(Circle::Clients, self.client_tls.get()), (Circle::Peers, self.tls.as_ref())];
         let status = |(circle, tls): (Circle, Option<&Arc<Tls>>)| {

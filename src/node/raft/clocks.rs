@@ -1,9 +1,9 @@
-//! The time that a leader gives to log entries.
+//! The timestamps that a leader assigns to log entries.
 //!
-//! The state machine takes time only from the log, where it never decreases. If a leader's clock were a month ahead, all nodes
-//! would permanently follow: request ids would expire before their retries, old versions would be deleted too early, and
-//! consents would end. So each voter sends its clock when it confirms the leader. If the leader's clock is far from the voters'
-//! median, entries get the median.
+//! The state machine takes time only from the log, and that time never decreases. If a leader's clock were a month ahead, all
+//! nodes would permanently jump ahead with it: request ids would expire before their retries, old versions would be deleted too
+//! early, and consents would expire. Each voter therefore includes its clock in its `Confirm` responses. If the leader's clock is
+//! far from the median of the voters' clocks, the leader uses the median instead.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,43 +17,43 @@ use tokio::time::timeout;
 
 use super::context::Context;
 use super::leader;
-use super::read_index::ATTEMPT;
+use super::read_index::ROUND_TIMEOUT;
 use super::types::Raft;
 
-/// Maximum difference between the leader's clock and the median at which the leader's clock is used. More than synchronised
-/// clocks differ, and less than the shortest request window.
+/// The leader uses its own clock if it is within this distance of the median. The value is larger than the skew between
+/// synchronized clocks, and smaller than the shortest request window.
 const TOLERANCE_MS: u64 = 10_000;
 
-/// How long a voter's clock reading is used. Voters send one twice a second.
+/// How long a voter's clock reading stays valid. Voters send one twice a second.
 const FRESH: Duration = Duration::from_secs(10);
 
 /// The voters' clocks, from their responses.
 #[derive(Default)]
 pub struct Clocks {
     /// Each voter's clock reading, and when it was received.
-    told: Mutex<BTreeMap<u64, (u64, Moment)>>,
+    readings: Mutex<BTreeMap<u64, (u64, Moment)>>,
     /// True when this node's clock was far off at the last check.
     is_off: AtomicBool,
 }
 
 impl Clocks {
-    /// Notes a voter's clock; 0 from earlier versions, which do not send it.
-    pub fn note(&self, voter: u64, its_ms: u64) {
+    /// Records a voter's clock reading. Earlier versions do not report their clock and send 0.
+    pub fn record(&self, voter: u64, its_ms: u64) {
         let its_ms = if its_ms == 0 { now_ms() } else { its_ms };
-        let mut told = self.told.lock();
-        told.insert(voter, (its_ms, Moment::now()));
+        let mut readings = self.readings.lock();
+        readings.insert(voter, (its_ms, Moment::now()));
     }
 
-    /// The time for an entry; `None` while fewer than a majority of clocks are known.
+    /// The timestamp for an entry; `None` until the clocks of a quorum are known.
     pub fn agreed(&self, raft: &Raft) -> Option<u64> {
         let me = raft.node_id();
-        let mut told = self.told.lock();
-        told.retain(|_, (_, heard)| heard.elapsed() < FRESH);
-        if !leader::is_majority(raft, |voter| voter == me || told.contains_key(voter)) {
+        let mut readings = self.readings.lock();
+        readings.retain(|_, (_, heard)| heard.elapsed() < FRESH);
+        if !leader::is_majority(raft, |voter| voter == me || readings.contains_key(voter)) {
             return None;
         }
         let since = |heard: &Moment| u64::try_from(heard.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let others = told.values().map(|(its_ms, heard)| its_ms.saturating_add(since(heard))).collect();
+        let others = readings.values().map(|(its_ms, heard)| its_ms.saturating_add(since(heard))).collect();
         let own = now_ms();
         let agreed = agreed(own, others);
         let is_off = agreed != own;
@@ -69,13 +69,13 @@ impl Clocks {
 }
 
 impl Context {
-    /// The time for an entry proposed now; `None` on a node that cannot lead at the moment.
+    /// The timestamp for an entry proposed now; `None` if this node cannot act as the leader at the moment.
     pub async fn entry_time(&self) -> Option<u64> {
         let agreed = || self.calls.clocks.agreed(&self.raft);
         if let Some(agreed) = agreed() {
             return Some(agreed);
         }
-        // A new leader has not received their clocks yet.
+        // A new leader may not have received the voters' clocks yet.
         let voters = leader::others(&self.raft).filter(|(_, votes)| *votes);
         let mut asking: FuturesUnordered<_> = voters
             .map(|(voter, _)| async move { self.calls.confirm(&voter, ConfirmRequest::default()).await })
@@ -88,12 +88,12 @@ impl Context {
             }
             None
         };
-        timeout(ATTEMPT, heard).await.ok().flatten()
+        timeout(ROUND_TIMEOUT, heard).await.ok().flatten()
     }
 }
 
-/// The leader's clock, unless it is far from the median. With an even number of clocks, the earlier of the two in the middle: a
-/// time that stands still for a while does less harm than one that runs ahead.
+/// The leader's clock, or the median if the leader's clock is far from it. With an even number of clocks the lower median is
+/// used, because a log time that stands still for a while does less harm than one that jumps ahead.
 fn agreed(own: u64, mut all: Vec<u64>) -> u64 {
     all.push(own);
     all.sort_unstable();

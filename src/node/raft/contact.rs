@@ -1,13 +1,15 @@
-//! How a node contacts the voters when no leader confirms it, or when the cluster has a wrong address for it.
+//! The task by which a node contacts the voters when it has lost contact with the leader, or when the membership has an outdated
+//! address for it. A node counts as *unconfirmed* when it has not completed a ReadIndex round recently.
 //!
 //! ```text
-//! no leader confirms this node, or it moved -> Peer.Announce to every voter -> "removed", or calls go to its new address
-//! no leader confirms this node              -> ask the addresses in known_peers for their identity: see `moving`
+//! unconfirmed, or moved  -> Peer.Announce to every voter -> the voter replies "removed", or starts using the new address
+//! unconfirmed            -> ask the addresses in known_peers which nodes they are: see `address_change`
 //! ```
 //!
-//! **Removal.** The leader stops sending to a node when it appends the entry that removes it, so the node never receives that
-//! entry. A voter answers from the node table, in which retired ids stay forever, so even an outdated table gives no wrong
-//! answer. From then on the node refuses every call with this reason; its process keeps running.
+//! **Removal.** The leader stops replicating to a node as soon as it appends the entry that removes the node, so the node never
+//! receives that entry and has to ask. A voter responds from the node table. Retired ids stay in that table forever, so even an
+//! outdated table never reports a removal wrongly. From then on the removed node rejects every request with this reason, but its
+//! process keeps running.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -15,19 +17,19 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
+use crate::raft::address_change::{self, same_addresses};
 use crate::raft::error::Error;
 use crate::raft::leader;
-use crate::raft::moving::{self, same_place};
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 
-/// How often a node checks whether it needs to call.
+/// How often a node checks whether it needs to contact the voters.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A node calls when no leader has confirmed it for this long. A follower is confirmed twice a second.
+/// A node contacts the voters when it has been unconfirmed for this long. A healthy follower is confirmed twice a second.
 const UNCONFIRMED: Duration = Duration::from_secs(1);
 
-/// After this many checks, a moved node that no member reaches needs an operator.
-const LOST: u32 = 30;
+/// After this many checks, a node that has moved and that no member reaches logs an error for the operator.
+const LOST_AFTER_CHECKS: u32 = 30;
 
 /// The result of this node's contact with the voters.
 #[derive(Default)]
@@ -48,13 +50,14 @@ impl Contact {
 pub fn start(replica: &Arc<Replica>, known_peers: Option<&str>) {
     let known_peers = known_peers.unwrap_or_default().split(',').map(str::trim);
     let known_peers = known_peers.filter(|address| !address.is_empty()).map(str::to_owned).collect();
-    tokio::spawn(keep(Arc::downgrade(replica), known_peers));
+    tokio::spawn(run(Arc::downgrade(replica), known_peers));
 }
 
-async fn keep(replica: Weak<Replica>, known_peers: Vec<String>) {
-    // Seconds since the cluster has had another address for this node, and how many of them were without a leader.
+async fn run(replica: Weak<Replica>, known_peers: Vec<String>) {
+    // For how many seconds the membership has had a different address for this node, and for how many of the most recent ones
+    // this node was also unconfirmed.
     let (mut moved, mut lost) = (0_u32, 0_u32);
-    while let Some(replica) = after(&replica, POLL_INTERVAL).await {
+    while let Some(replica) = upgrade_after(&replica, POLL_INTERVAL).await {
         if replica.in_service().is_err() || replica.stopping.is_cancelled() {
             return;
         }
@@ -63,22 +66,22 @@ async fn keep(replica: Weak<Replica>, known_peers: Vec<String>) {
             replica.calls.me().addresses.agree(member.node_id, &member.peer_address);
         }
         if replica.leads() {
-            replica.settle().await;
+            replica.commit_own_address().await;
         }
         let is_confirmed = replica.barrier.age().is_some_and(|age| age < UNCONFIRMED);
         let own =
             members.iter().map(|(member, _)| member).find(|own| own.node_id == replica.identity.node_id);
-        let known = own.filter(|own| members.len() > 1 && !same_place(own, &replica.member));
+        let known = own.filter(|own| members.len() > 1 && !same_addresses(own, &replica.member));
         moved = if known.is_some() { moved.saturating_add(1) } else { 0 };
         lost = if known.is_some() && !is_confirmed { lost.saturating_add(1) } else { 0 };
-        if let Some(known) = known.filter(|_| lost == LOST) {
+        if let Some(known) = known.filter(|_| lost == LOST_AFTER_CHECKS) {
             log_unreachable(&replica, &known.peer_address);
         }
         if !is_confirmed {
-            moving::find(&replica, &known_peers).await;
+            address_change::find(&replica, &known_peers).await;
         }
-        // If members also reach the node at its former address, its announcements change nothing, so they become less and less
-        // frequent.
+        // If the members can still reach the node at its former address, its announcements change nothing, so they back off
+        // exponentially.
         if (!is_confirmed || moved.is_power_of_two()) && is_removed(&replica).await {
             leave(&replica).await;
             return;
@@ -94,7 +97,7 @@ fn log_unreachable(replica: &Replica, known: &str) {
     );
 }
 
-/// Announces this node's addresses. True when a voter answers that it was removed.
+/// Announces this node's addresses. Returns true if a voter responds that this node was removed.
 async fn is_removed(replica: &Replica) -> bool {
     let voters = leader::others(&replica.raft).filter(|(_, votes)| *votes);
     let asked = voters.map(|(voter, _)| async move {
@@ -109,7 +112,7 @@ async fn is_removed(replica: &Replica) -> bool {
     join_all(asked).await.contains(&true)
 }
 
-/// Ends this node's part in the cluster.
+/// Stops participating in the cluster after this node was removed.
 async fn leave(replica: &Replica) {
     replica.contact.removed.store(true, Ordering::Release);
     tracing::warn!("{}", Error::Removed);

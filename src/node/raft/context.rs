@@ -1,53 +1,53 @@
-//! The parts of a replica that its tasks share.
+//! The components of a replica that its tasks share.
 
 use std::ops::Deref;
 use std::sync::Arc;
 
 use dancu_runtime::metrics::Metrics;
 
-use crate::raft::acquaintances::Acquaintances;
 use crate::raft::agreement::Agreement;
 use crate::raft::catching_up::CatchingUp;
 use crate::raft::fault::Fault;
-use crate::raft::history::HeardCommit;
+use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::stall::Stalls;
 use crate::raft::types::Raft;
 use crate::storage::log::LogStore;
 use crate::storage::state::StateStore;
 
-/// The parts that exist before Raft, which uses them too. Cheap to clone.
+/// The components that are created before the Raft instance, because Raft uses them too. Cheap to clone.
 #[derive(Clone)]
 pub struct Parts {
     pub log: LogStore,
     /// The state machine.
     pub state: StateStore,
-    /// Calls to other nodes, and what their responses say besides the answer.
+    /// The client for calls to other nodes. It also collects the clocks, round-trip times and versions from their responses.
     pub calls: Arc<PeerCalls>,
-    /// This node's knowledge of other members' pasts.
-    pub acquaintances: Arc<Acquaintances>,
+    /// The incarnations of this node and its peers.
+    pub incarnations: Arc<PeerIncarnations>,
     /// Which nodes have the same state.
     pub agreement: Agreement,
-    /// Set once this node must not answer any more.
+    /// Declared when this node must stop serving.
     pub fault: Fault,
     /// The highest commit index received from leaders.
-    pub heard: HeardCommit,
+    pub heard: ReceivedCommit,
     /// The highest commit index sent to other nodes.
     pub advertised: AdvertisedCommit,
-    /// The lagging nodes that this one serves as the leader.
+    /// The lagging nodes that this node, as the leader, is bringing up to date.
     pub catching_up: CatchingUp,
     /// Whether this node makes progress.
     pub stalls: Stalls,
     pub metrics: Arc<Metrics>,
 }
 
-/// The same with Raft.
+/// The shared components together with the Raft instance.
 #[derive(Clone)]
 pub struct Context {
     /// The Raft instance.
     pub raft: Raft,
-    /// The parts that it uses.
+    /// The components that Raft uses.
     pub parts: Parts,
 }
 

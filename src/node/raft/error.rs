@@ -8,13 +8,13 @@ use tokio::task::JoinError;
 use crate::audit::AuditError;
 use crate::storage::error::StorageError;
 
-/// Errors returned by the raft folder. Each text says what happened, what it means for the request, and what to do.
+/// Errors returned by this module. Each message says what happened, what it means for the request, and what to do.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The node is starting, waiting for a cluster, or stopping.
     #[error("this node is not ready: {0}")]
     NotReady(String),
-    /// No leader, or no majority, within the deadline.
+    /// No leader or no quorum was reached before the deadline.
     #[error("no majority of the cluster answered: {0}")]
     NoQuorum(String),
     /// The deadline passed.
@@ -23,16 +23,16 @@ pub enum Error {
     /// This node's copy is too old for a bounded-stale read.
     #[error("{}", too_old(*bound_ms))]
     StalenessExceeded {
-        /// Its age in milliseconds; `u32::MAX` when no leader has confirmed it yet.
+        /// The age of the copy in milliseconds; `u32::MAX` if this node has not completed a ReadIndex round yet.
         bound_ms: u32,
     },
-    /// The requested revision or instant is in the future.
+    /// The requested revision or point in time is in the future.
     #[error("the registry is at revision {current}: the requested revision or instant is in the future")]
     RevisionFuture {
         /// The registry's revision.
         current: u64,
     },
-    /// The revision was lost with an earlier cluster.
+    /// The revision belonged to an earlier cluster and was lost in a recovery or a restore.
     #[error(
         "revision {revision} was lost with an earlier cluster, from which this one took over everything up to revision {last}. Nothing \
          was read; read again without the revision"
@@ -42,7 +42,7 @@ pub enum Error {
         /// The last revision that was kept.
         last: u64,
     },
-    /// The queue is full.
+    /// The write queue is full.
     #[error("the write queue is full: nothing was applied; retry in {} ms", retry_after.as_millis())]
     Overloaded {
         /// The retry delay.
@@ -87,7 +87,7 @@ impl Error {
         Error::Invalid { field: field.to_owned(), detail: detail.into() }
     }
 
-    /// The error for the state machine's reply to a command that it did not carry out.
+    /// Converts the state machine's reply to a command that it did not execute into an error.
     pub fn refused(reply: Option<reply::Reply>) -> Self {
         match reply {
             Some(reply::Reply::Rejected(rejection)) => Self::ClusterState(rejection.detail),
@@ -118,7 +118,7 @@ impl From<JoinError> for Error {
 /// The failure of a proposal to the local Raft. It determines whether a retry is safe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProposeError {
-    /// Not appended: this node does not lead. The id is the leader's, if known.
+    /// Not appended: this node is not the leader. Contains the leader's id, if known.
     NotLeader(Option<u64>),
     /// The outcome is unknown: only a retry with the same request id is safe.
     Unknown(String),
@@ -126,7 +126,7 @@ pub enum ProposeError {
     Overloaded,
     /// Not appended: the leader runs an earlier version, which would drop a part of the command.
     TooNew,
-    /// Not appended: it is open whether the leader's state is right. The text says what to do.
+    /// Not appended: the leader's state may have diverged, and no quorum has resolved that yet. The message says what to do.
     InDoubt(String),
     /// This node has stopped.
     Stopped(String),
@@ -138,8 +138,8 @@ mod tests {
 
     #[test]
     fn unknown_age_is_not_shown_as_a_number() {
-        let told = |bound_ms| Error::StalenessExceeded { bound_ms }.to_string();
-        assert!(told(250).contains("250 ms old"));
-        assert!(!told(u32::MAX).contains(char::is_numeric), "{}", told(u32::MAX));
+        let message = |bound_ms| Error::StalenessExceeded { bound_ms }.to_string();
+        assert!(message(250).contains("250 ms old"));
+        assert!(!message(u32::MAX).contains(char::is_numeric), "{}", message(u32::MAX));
     }
 }

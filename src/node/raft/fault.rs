@@ -1,4 +1,4 @@
-//! A fault that takes this node out of service permanently. Declared once, visible to all parts of the node.
+//! A fault that makes this node stop serving permanently. It is declared once and is visible to all components of the node.
 
 use std::error::Error as _;
 
@@ -7,8 +7,8 @@ use tokio::sync::watch;
 
 use crate::raft::types::TypeConfig;
 
-/// The reason why Raft ended, for operators. The text of a storage error already says what happened, what is safe and what to
-/// do.
+/// Explains to operators why Raft has stopped. A storage error is passed on unchanged, because its message already says what
+/// happened, what is safe and what to do.
 pub fn reason(fatal: &Fatal<TypeConfig>) -> String {
     let by_the_store = match fatal {
         Fatal::StorageError(error) => error.source().map(ToString::to_string),
@@ -19,7 +19,7 @@ pub fn reason(fatal: &Fatal<TypeConfig>) -> String {
     })
 }
 
-/// Shared by all parts of a node. Cheap to clone.
+/// The fault of a node, if any, shared by all its components. Cheap to clone.
 #[derive(Clone)]
 pub struct Fault(watch::Sender<Option<String>>);
 

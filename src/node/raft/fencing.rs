@@ -1,19 +1,19 @@
-//! Fencing: after a recovery, the new cluster's leader takes the former voters out of service, so that they never serve beside
-//! it.
+//! Fencing: after a recovery, the leader of the new cluster makes the voters of the old cluster stop serving, so that the two
+//! clusters never serve at the same time.
 //!
 //! ```text
-//! leader of the new cluster        Peer.Fence, every few seconds, to each former voter without a final response yet
-//! former voter that was isolated   leaves service for good, and keeps its data: `dancu recover join` moves it to the new cluster
-//! former voter with a majority     refuses: the recovery was a mistake, and both sides log that
+//! leader of the new cluster        sends Peer.Fence every few seconds to each former voter until it gives a final response
+//! former voter that was isolated   stops serving permanently but keeps its data; `dancu recover join` moves it to the new cluster
+//! former voter with a quorum       refuses, because the recovery was a mistake; both sides log an error
 //! ```
 //!
-//! A voter refuses if leaders have confirmed it without interruption since before the recovery. Otherwise, an isolated province
-//! that was recovered by mistake could stop the healthy cluster.
+//! A voter refuses if it has been completing ReadIndex rounds without interruption since before the recovery. Without this rule,
+//! an isolated provincial node that was recovered by mistake could stop the healthy cluster.
 //!
-//! **Authorization.** The request must come from a central member, according to the former voter's own membership, because a
-//! provincial node must not be able to end the cluster. So after a recovery from a provincial node, the former voters stay in
-//! service, and the log asks operators to stop them. The same applies to nodes of earlier versions and to unreachable ones. All
-//! of them refuse clients that know the new cluster (`service::lineage`).
+//! **Authorization.** The request must come from a central node in the former voter's own membership, because a provincial node
+//! must not be able to shut down the cluster. After a recovery from a provincial node, the former voters therefore keep serving,
+//! and the leader logs a request that operators stop them. Nodes of earlier versions and unreachable nodes are not fenced either.
+//! All of these nodes still reject clients that have seen the new cluster (`service::lineage`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -30,24 +30,24 @@ use tonic::Code;
 
 use crate::raft::peer::channel::To;
 use crate::raft::peer::client;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 
 /// Interval of the task.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// A node without confirmation by a leader for this long is isolated. Elections take less time.
+/// A node that has not completed a ReadIndex round for this long counts as isolated. An election takes less time.
 const ISOLATED: Duration = Duration::from_secs(30);
 
-/// Maximum difference between the clocks of two machines.
-const SKEW: Duration = Duration::from_secs(60);
+/// Maximum clock skew between two machines.
+const MAX_SKEW: Duration = Duration::from_secs(60);
 
-/// The start of the present uninterrupted contact with leaders.
+/// When this node's current period of uninterrupted contact with a quorum began.
 #[derive(Default)]
 pub struct ContactTime(Mutex<Option<Instant>>);
 
 impl ContactTime {
-    /// Notes how long ago a leader last confirmed this node.
-    fn note(&self, age: Option<Duration>) {
+    /// Records how long ago this node was last confirmed by a ReadIndex round.
+    fn record(&self, age: Option<Duration>) {
         let mut since = self.0.lock();
         *since = match age {
             Some(age) if age < ISOLATED => since.or_else(|| Some(Instant::now())),
@@ -55,7 +55,7 @@ impl ContactTime {
         };
     }
 
-    /// The duration of the present contact.
+    /// How long the current period of contact has lasted.
     fn elapsed(&self) -> Duration {
         let since = *self.0.lock();
         since.map_or(Duration::ZERO, |since| since.elapsed())
@@ -64,7 +64,7 @@ impl ContactTime {
 
 /// True if a node's contact began before the recovery.
 fn had_contact_since(contact_time: Duration, since_recovery: Duration) -> bool {
-    contact_time > since_recovery + SKEW
+    contact_time > since_recovery + MAX_SKEW
 }
 
 /// Starts the task; it ends with the replica.
@@ -74,11 +74,11 @@ pub fn start(replica: &Arc<Replica>) {
 
 async fn run(replica: Weak<Replica>) {
     let mut settled = BTreeSet::new();
-    while let Some(replica) = after(&replica, INTERVAL).await {
+    while let Some(replica) = upgrade_after(&replica, INTERVAL).await {
         if replica.in_service().is_err() || replica.stopping.is_cancelled() {
             return;
         }
-        replica.contact_time.note(replica.barrier.age());
+        replica.contact_time.record(replica.barrier.age());
         let recovery = replica.state.view().policies().recovery().cloned();
         if let Some(recovery) = recovery.filter(|_| replica.leads()) {
             fence(&replica, &recovery, &mut settled).await;
@@ -86,13 +86,13 @@ async fn run(replica: Weak<Replica>) {
     }
 }
 
-/// Sends the request to all former voters without a final response.
+/// Sends the request to all former voters that have not given a final response.
 async fn fence(replica: &Replica, recovery: &Recovery, settled: &mut BTreeSet<u64>) {
     let request =
         FenceRequest { cluster_id: replica.identity.cluster_id.clone(), lineage: recovery.lineage.clone() };
     let open = recovery.former_voters.iter().filter(|voter| !settled.contains(&voter.node_id));
-    let told = open.map(|voter| fence_voter(replica, voter, request.clone()));
-    settled.extend(join_all(told).await.into_iter().flatten());
+    let requests = open.map(|voter| fence_voter(replica, voter, request.clone()));
+    settled.extend(join_all(requests).await.into_iter().flatten());
 }
 
 /// Returns the voter's id when no further request is needed.
@@ -116,10 +116,11 @@ async fn fence_voter(replica: &Replica, voter: &Member, request: FenceRequest) -
 }
 
 impl Replica {
-    /// Takes this node out of service because its cluster has ended. Returns the reason if it refuses; otherwise an empty text.
+    /// Makes this node stop serving because a recovered cluster has replaced its own. Returns the reason if this node refuses,
+    /// and an empty string otherwise.
     pub async fn end_cluster(&self, cluster_id: &str, lineage: &Lineage) -> String {
         if self.identity.cluster_id == cluster_id {
-            // It has already joined the new cluster.
+            // This node has already joined the new cluster.
             return String::new();
         }
         let Some(fork) = lineage.forks.iter().find(|fork| fork.cluster_id == self.identity.cluster_id) else {
@@ -139,7 +140,7 @@ impl Replica {
             "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the register. This node keeps its \
              data: `dancu recover join` moves it to that cluster."
         );
-        if let Err(error) = self.acquaintances.mark_outdated(reason.clone()).await {
+        if let Err(error) = self.incarnations.mark_outdated(reason.clone()).await {
             tracing::error!(%error, "the data folder could not be marked as outdated");
         }
         self.fault.declare(reason);
@@ -158,15 +159,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn node_without_contact_starts_over() {
         let contact_time = ContactTime::default();
-        contact_time.note(Some(seconds(1)));
+        contact_time.record(Some(seconds(1)));
         tokio::time::advance(seconds(3600)).await;
-        // Shorter than an interruption: an election.
-        contact_time.note(Some(seconds(12)));
+        // A gap as short as an election is not an interruption.
+        contact_time.record(Some(seconds(12)));
         assert_eq!(contact_time.elapsed(), seconds(3600));
-        contact_time.note(Some(ISOLATED));
+        contact_time.record(Some(ISOLATED));
         assert_eq!(contact_time.elapsed(), Duration::ZERO);
-        contact_time.note(None);
-        contact_time.note(Some(seconds(1)));
+        contact_time.record(None);
+        contact_time.record(Some(seconds(1)));
         tokio::time::advance(seconds(5)).await;
         assert_eq!(contact_time.elapsed(), seconds(5));
     }

@@ -1,4 +1,4 @@
-//! For the fuzzer: decoding of arbitrary bytes from peers and from the node's own log. See `crate::testing::fuzz`.
+//! Fuzz checks for decoding arbitrary bytes from peers and from the node's own log. See `crate::testing::fuzz`.
 
 use bytes::Bytes;
 use dancu_proto::store::{Entry, Membership, SnapshotManifest};

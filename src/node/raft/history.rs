@@ -1,9 +1,9 @@
-//! Checks that a leader's log agrees with the entries applied here, and that this node may stand for election.
+//! Checks that a leader's log is consistent with the entries applied here, and that this node may stand for election.
 //!
-//! Raft itself guarantees both as long as every voter keeps what it acknowledged. A voter may have lost entries, if its disk
-//! was restored from an old copy while every node with later entries was down. Then a leader may lack committed entries, and
-//! openraft would replace entries that were applied here, or skip the missing ones. The nodes' states would differ permanently,
-//! without an error.
+//! Raft itself makes these checks unnecessary as long as every voter keeps what it has acknowledged. But a voter can lose entries
+//! unnoticed, if its disk is rolled back to an old copy while every node with later entries is down. A leader may then lack
+//! committed entries, and openraft would overwrite entries that were applied here, or skip the missing ones. The states of the
+//! nodes would diverge permanently without any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,13 +17,13 @@ use super::replica::Replica;
 use super::types::TypeConfig;
 use super::{convert, leader};
 
-/// The reason for leaving service when the applied entries contradict the leader's log.
+/// The fault that is declared when the applied entries contradict the leader's log.
 const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This \
     node may have acknowledged writes that the others lost, so keep a copy of its data folder. Then remove this node from the \
     cluster, empty its folder and add it again.";
 
-/// True if an entry of a leader's log proves that the same log does not have `applied`. Terms never decrease along a log, nor
-/// do the ids of leaders within a term: openraft allows several leaders in a term, one after the other.
+/// True if the entry `stated` in a leader's log proves that this log does not contain `applied`. Terms never decrease along a
+/// log, and neither do leader ids within a term (openraft allows several successive leaders in one term).
 pub(super) fn contradicts(applied: &LogId, stated: &LogId) -> bool {
     let leadership = |id: &LogId| (id.term, id.leader_id);
     let (ours, theirs) = (leadership(applied), leadership(stated));
@@ -36,38 +36,40 @@ pub(super) fn contradicts(applied: &LogId, stated: &LogId) -> bool {
 
 /// The highest commit index received from leaders. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct HeardCommit(Arc<AtomicU64>);
+pub struct ReceivedCommit(Arc<AtomicU64>);
 
-impl HeardCommit {
-    /// Notes the commit index of a leader.
-    pub fn note(&self, committed: u64) {
+impl ReceivedCommit {
+    /// Records the commit index of a leader.
+    pub fn record(&self, committed: u64) {
         self.0.fetch_max(committed, Ordering::Relaxed);
     }
 }
 
 impl Parts {
-    /// True if this node's log continues beyond the end of the previous cluster. Until then it only knows that cluster's
-    /// members, and must not stand for election: nodes that joined with their data could form a majority among themselves.
+    /// True if this node's committed log extends beyond the end of the previous cluster, or if there was no previous cluster.
+    /// Until then the node knows only the old membership and must not stand for election, because nodes that joined with their
+    /// old data could form a quorum among themselves.
     pub fn has_begun(&self) -> bool {
         let lineage = &self.calls.me().lineage;
-        // Most clusters have no predecessor, so nothing is looked up. Entries that came with a snapshot are purged, and were
+        // Most clusters have no predecessor and need no lookup. Entries that arrived in a snapshot count as purged, and were
         // committed.
         lineage.forks.is_empty()
             || lineage.is_passed_by(self.log.committed())
             || lineage.is_passed_by(self.log.purged())
     }
 
-    /// True if this node may stand for election. Waits until the other voters have been asked about its past. A node that lacks
-    /// a committed entry must not stand, because as the leader it would replace that entry. Nor does one with a stalled disk.
+    /// True if this node may stand for election. Waits until this node has asked the other voters what they remember of it. A
+    /// node that lacks a committed entry must not stand, because as the leader it would overwrite that entry. A node with a
+    /// stalled disk does not stand either.
     pub async fn may_stand(&self) -> bool {
-        self.acquaintances.compared().await;
+        self.incarnations.compared().await;
         let last = self.log.last().map_or(0, |id| id.index);
         self.has_begun() && last >= self.heard.0.load(Ordering::Relaxed) && self.stalls.refusal().is_none()
     }
 }
 
 impl Replica {
-    /// The other members, as far as known: see [`Parts::has_begun`].
+    /// The members of the cluster; empty while this node knows only those of the previous cluster: see [`Parts::has_begun`].
     pub fn known_members(&self) -> Vec<Member> {
         if !self.has_begun() {
             return Vec::new();
@@ -75,17 +77,17 @@ impl Replica {
         leader::members(&self.raft).into_iter().map(|(member, _)| member).collect()
     }
 
-    /// One of the other members.
+    /// Looks up one of the [`Self::known_members`].
     pub fn known_member(&self, id: u64) -> Option<Member> {
         leader::member(&self.raft, id).filter(|_| self.has_begun())
     }
 
-    /// True if entries of a leader's log agree with the applied ones. Otherwise this node leaves service.
+    /// True if these entries of a leader's log are consistent with the applied ones. Otherwise this node stops serving.
     pub fn agrees_with(&self, vote: &Vote, stated: impl IntoIterator<Item = LogId>) -> bool {
         let Some(applied) = self.state.last_applied() else { return true };
         let Some(odd) = stated.into_iter().find(|id| contradicts(&applied, id)) else { return true };
-        // Read after the applied entry, which a leader with that vote or an earlier one has committed. A former leader may have
-        // entries that were never committed; its vote is refused.
+        // The vote is read after the applied entry, so a leader with this vote or an earlier one committed that entry. A deposed
+        // leader may have entries that were never committed, which is harmless because Raft rejects its vote.
         let held = self.log.vote().map(|held| (held.term, held.node_id));
         if held > Some((vote.term, vote.node_id)) {
             return true;
@@ -95,10 +97,10 @@ impl Replica {
         false
     }
 
-    /// The same for an append request. Also notes the leader's commit index.
+    /// Runs [`Self::agrees_with`] on an append request, and records the leader's commit index.
     pub fn accepts(&self, request: &AppendEntriesRequest<TypeConfig>) -> bool {
         if let Some(committed) = &request.leader_commit {
-            self.heard.note(committed.index);
+            self.heard.record(committed.index);
         }
         let entries = request.entries.iter().map(|entry| &entry.log_id);
         let stated = entries.chain(&request.prev_log_id).chain(&request.leader_commit);

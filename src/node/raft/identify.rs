@@ -1,4 +1,5 @@
-//! The exchange in which members compare their pasts, for `acquaintances`.
+//! The `Identify` exchange, in which members check what they remember of each other in order to detect a data directory that was
+//! cloned or rolled back. `peer_incarnations` explains the rules and keeps the state.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -9,59 +10,59 @@ use dancu_proto::store::{LogId, Vote};
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-use super::acquaintances::Claimed;
 use super::leader;
-use super::read_index::ATTEMPT;
+use super::peer_incarnations::Claimed;
+use super::read_index::ROUND_TIMEOUT;
 use super::replica::Replica;
 
-/// The interval of comparisons: even an idle cluster detects an outdated node within seconds.
+/// The interval between exchanges, short enough that even an idle cluster detects an outdated node within seconds.
 const PERIOD: Duration = Duration::from_secs(2);
 
-/// The interval at which a running node generates a new incarnation, which lets other members detect older copies of its
-/// folder.
-const RENEWAL: Duration = Duration::from_secs(600);
+/// The interval at which a running node generates a new incarnation, which lets other members detect older copies of its data
+/// directory.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(600);
 
-/// How long a call waits until sender and receiver have compared their pasts. A snapshot on a slow line may delay the exchange.
-/// The call ends earlier if its caller cancels it.
-const ACQUAINTING: Duration = Duration::from_secs(5);
+/// How long an incoming call waits for the `Identify` exchange with its sender. A snapshot on a slow link may delay the exchange.
+/// The wait ends earlier if the caller cancels the call.
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Pause before an unreachable address is asked again.
-const PAUSE: Duration = Duration::from_millis(50);
+/// Delay before a request to an unreachable address is retried.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// Maximum length of a stored reason for leaving service.
+/// Maximum length of the stored reason why a member stopped serving.
 const PROBLEM_BYTES: usize = 1000;
 
-/// The reason for leaving service when the data folder is an old copy, or a copy that runs beside the original.
+/// The fault that is declared when the data directory is an old copy, or a clone whose original is still running.
 const OUTDATED: &str = "its data folder is an outdated copy: it was restored from an image, or copied while the original continued. \
     Writes and votes that this node acknowledged since may be missing there, so it takes no part. Nothing on the other nodes is \
     affected. If the original still runs, delete this copy. Otherwise remove this node from the cluster, empty its folder and \
     add it again.";
 
-/// Starts the comparisons; they end with the replica.
+/// Starts the periodic exchanges. They end with the replica.
 pub fn start(replica: &Arc<Replica>) {
     let stopping = replica.stopping.clone();
-    let comparing = compare_for_ever(Arc::downgrade(replica));
+    let comparing = identify_periodically(Arc::downgrade(replica));
     tokio::spawn(async move { stopping.run_until_cancelled_owned(comparing).await });
 }
 
-async fn compare_for_ever(replica: Weak<Replica>) {
+async fn identify_periodically(replica: Weak<Replica>) {
     let mut renewed = Instant::now();
     loop {
         let Some(replica) = replica.upgrade() else { return };
         if replica.log.last().is_some() && leader::members(&replica.raft).is_empty() {
             // Raft has not provided the members yet.
             drop(replica);
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             continue;
         }
         let members = replica.to_compare_with();
         let asked =
-            members.iter().map(|member| tokio::time::timeout(ATTEMPT, replica.identify(member, true)));
+            members.iter().map(|member| tokio::time::timeout(ROUND_TIMEOUT, replica.identify(member, true)));
         futures::future::join_all(asked).await;
-        replica.acquaintances.set_compared();
-        if renewed.elapsed() >= RENEWAL {
+        replica.incarnations.set_compared();
+        if renewed.elapsed() >= RENEWAL_INTERVAL {
             renewed = Instant::now();
-            if let Err(error) = replica.acquaintances.renew().await {
+            if let Err(error) = replica.incarnations.renew().await {
                 replica.fault.declare(error.to_string());
             }
         }
@@ -70,7 +71,7 @@ async fn compare_for_ever(replica: Weak<Replica>) {
     }
 }
 
-/// A call for this node from a node of its cluster.
+/// An incoming call that is addressed to this node and comes from a node of its cluster.
 pub struct Admitted {
     /// This node.
     pub replica: Arc<Replica>,
@@ -81,26 +82,26 @@ pub struct Admitted {
 }
 
 impl Admitted {
-    /// The replica and the caller, after comparing their pasts.
+    /// Verifies the incarnations in the call, then returns the replica and the caller's id.
     ///
     /// # Errors
-    /// As [`Replica::recognise`].
-    pub async fn recognised(self) -> Result<(Arc<Replica>, u64), Status> {
-        self.replica.recognise(self.from, self.claimed).await?;
+    /// As [`Replica::verify_incarnations`].
+    pub async fn verified(self) -> Result<(Arc<Replica>, u64), Status> {
+        self.replica.verify_incarnations(self.from, self.claimed).await?;
         Ok((self.replica, self.from))
     }
 }
 
 impl Replica {
-    /// The voters, and other members whose calls seem to come from another address.
+    /// The other voters, and any other member in whose name an unknown process has called.
     fn to_compare_with(&self) -> Vec<Member> {
         let wanted = leader::others(&self.raft)
-            .filter(|(member, votes)| *votes || self.acquaintances.is_doubtful(member.node_id));
+            .filter(|(member, votes)| *votes || self.incarnations.has_unverified_caller(member.node_id));
         wanted.map(|(member, _)| member).collect()
     }
 
-    /// Asks the process at a member's address for its identity, and compares what both know of each other. With `introduce` the
-    /// member also stores this start, if it has not yet.
+    /// Asks the process at a member's address for its incarnation, and checks what the two nodes remember of each other. With
+    /// `introduce`, the member also stores this node's start incarnation if it has not done so yet.
     ///
     /// # Errors
     /// The call's status, when it failed.
@@ -108,9 +109,9 @@ impl Replica {
         let id = member.node_id;
         let asked = Instant::now();
         let request = IdentifyRequest {
-            remembered: Some(self.acquaintances.remembered(id)),
+            remembered: Some(self.incarnations.remembered(id)),
             problem: String::new(),
-            introduce: introduce && !self.acquaintances.is_introduced(id),
+            introduce: introduce && !self.incarnations.is_introduced(id),
         };
         let answer = match self.calls.identify(member, request).await {
             // An earlier version without incarnations.
@@ -118,21 +119,21 @@ impl Replica {
             answer => answer?,
         };
         self.check_remembered(id, answer.remembered.unwrap_or_default());
-        if answer.other != 0 && !self.acquaintances.is_of_this_run(answer.other) {
+        if answer.other != 0 && !self.incarnations.is_of_this_run(answer.other) {
             self.fault.declare(OUTDATED);
         }
         let ids = (answer.start, answer.incarnation);
-        if let Err(error) = self.acquaintances.meet(id, ids, asked).await {
+        if let Err(error) = self.incarnations.record_response(id, ids, asked).await {
             self.fault.declare(error.to_string());
         }
         Ok(())
     }
 
-    /// Answers the same request of another member.
+    /// Handles an `Identify` request from another member.
     ///
     /// # Errors
-    /// `UNAVAILABLE` once this node is out of service.
-    pub async fn answer_identify(
+    /// `UNAVAILABLE` once this node has stopped serving.
+    pub async fn handle_identify(
         &self,
         from: u64,
         claimed: Claimed,
@@ -147,64 +148,63 @@ impl Replica {
             let mut problem = request.problem;
             problem.truncate(problem.floor_char_boundary(PROBLEM_BYTES));
             tracing::warn!(node_id = from, problem, "a member goes out of service");
-            self.acquaintances.left(from, problem).await.map_err(|error| unavailable(&error))?;
+            self.incarnations.left(from, problem).await.map_err(|error| unavailable(&error))?;
             return Ok(IdentifyResponse::default());
         }
         let remembered =
             Remembered { incarnation: claimed.receiver, ..request.remembered.unwrap_or_default() };
         self.check_remembered(from, remembered);
         self.in_service().map_err(|error| unavailable(&error))?;
-        let is_known_process = self.acquaintances.is_known_process(from, claimed.caller);
+        let is_known_process = self.incarnations.is_known_process(from, claimed.caller);
         if request.introduce
             && !is_known_process
             && let Some(member) = sender
         {
-            // Without introducing itself in return, which would never end. The result is in the response.
+            // Without `introduce`, or the two nodes would call each other back forever. The response below carries the result.
             drop(self.identify(&member, false).await);
         }
         Ok(IdentifyResponse {
-            incarnation: self.acquaintances.newest(),
-            remembered: Some(self.acquaintances.remembered(from)),
-            other: self.acquaintances.other_process(from, claimed.caller),
-            start: self.acquaintances.claim(from).caller,
+            incarnation: self.incarnations.newest(),
+            remembered: Some(self.incarnations.remembered(from)),
+            other: self.incarnations.other_process(from, claimed.caller),
+            start: self.incarnations.claim(from).caller,
         })
     }
 
-    /// Admits a call by its incarnations. The caller must be the process that answers at the member's address, must not know of
-    /// a past that this node lacks, and must have stored this start of it. Before that, this node must have asked the other
-    /// voters about itself.
+    /// Verifies the incarnations in an incoming call. The caller must be the process that responds at the member's address, must
+    /// not remember an incarnation that this node lacks, and must have stored this node's start incarnation. The call also waits
+    /// until this node has asked the other voters what they remember of it.
     ///
     /// # Errors
-    /// `UNAVAILABLE`: the caller retries, or is not the real member.
-    pub async fn recognise(&self, from: u64, claimed: Claimed) -> Result<(), Status> {
+    /// `UNAVAILABLE` if the caller should retry, or is not the real member.
+    pub async fn verify_incarnations(&self, from: u64, claimed: Claimed) -> Result<(), Status> {
         if claimed == Claimed::default() {
             return Ok(());
         }
         self.check_remembered(from, Remembered { incarnation: claimed.receiver, ..Remembered::default() });
         tokio::select! {
-            () = self.acquaintances.compared() => {}
+            () = self.incarnations.compared() => {}
             () = self.stopping.cancelled() => return Err(Status::unavailable("this node is stopping")),
         }
         self.in_service().map_err(|error| Status::unavailable(error.to_string()))?;
-        // A new node does not know the members yet; its leader was elected by nodes that do.
+        // A new node does not know the members yet, but its leader was elected by nodes that do.
         let Some(member) = self.known_member(from) else { return Ok(()) };
         let know_each_other = || {
-            self.acquaintances.is_known_process(from, claimed.caller)
-                && self.acquaintances.is_introduced(from)
+            self.incarnations.is_known_process(from, claimed.caller) && self.incarnations.is_introduced(from)
         };
         if know_each_other() {
             return Ok(());
         }
         let asking = async {
-            let _one_at_a_time = self.acquaintances.asking(from).lock_owned().await;
-            while !know_each_other() && self.acquaintances.other_process(from, claimed.caller) == 0 {
+            let _one_at_a_time = self.incarnations.asking(from).lock_owned().await;
+            while !know_each_other() && self.incarnations.other_process(from, claimed.caller) == 0 {
                 if self.identify(&member, true).await.is_err() || !know_each_other() {
-                    tokio::time::sleep(PAUSE).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
             }
         };
         // The result is checked below.
-        drop(tokio::time::timeout(ACQUAINTING, asking).await);
+        drop(tokio::time::timeout(VERIFY_TIMEOUT, asking).await);
         if know_each_other() {
             return Ok(());
         }
@@ -213,43 +213,44 @@ impl Replica {
         )))
     }
 
-    /// Compares this node with what the node `by` knows of it.
+    /// Declares a fault if the node `by` remembers something about this node that this node has lost.
     fn check_remembered(&self, by: u64, remembered: Remembered) {
         let Remembered { incarnation, vote, acknowledged } = remembered;
-        let forgot = vote.zip(acknowledged).is_some_and(|(vote, id)| self.forgot(&vote, &id));
-        if forgot || !self.acquaintances.has(by, incarnation) {
+        let has_lost = vote.zip(acknowledged).is_some_and(|(vote, id)| self.has_lost(&vote, &id));
+        if has_lost || !self.incarnations.has(by, incarnation) {
             self.fault.declare(OUTDATED);
         }
     }
 
-    /// True if this node lacks an entry that it acknowledged to the leader of `vote`, or has a lower vote than that. After a
-    /// later vote the entry may have been replaced legitimately.
-    fn forgot(&self, vote: &Vote, id: &LogId) -> bool {
+    /// True if this node lacks an entry that it acknowledged to the leader with `vote`, or if its own vote is lower than that.
+    /// After a later vote, the entry may have been overwritten legitimately.
+    fn has_lost(&self, vote: &Vote, id: &LogId) -> bool {
         let found = self.log.read(id.index, id.index + 1, 0);
         // An unreadable entry is a failure that the log itself reports.
         let is_there = found.map_or(true, |found| found.first().is_some_and(|entry| entry.id == *id));
         let covers = |end: Option<LogId>| end.is_some_and(|end| end.index >= id.index);
         let holds = is_there || covers(self.log.purged()) || covers(self.state.last_applied());
-        // Read last, because entries are removed only after the vote for the leader that removes them.
+        // Read the vote last, because entries are truncated only after the vote for the leader that truncates them is stored.
         let place = |vote: Vote| (vote.term, vote.node_id);
         let held = self.log.vote().map(place);
         held < Some(place(*vote)) || (held == Some(place(*vote)) && !holds)
     }
 
-    /// The last steps of a node out of service before its process ends. Marks an outdated folder, because the nodes that know
-    /// better may be down at the next start. Tells the other members the reason, for `cluster status`.
-    pub async fn take_leave(&self) {
+    /// The last steps of a node that has stopped serving, before its process exits. Marks an outdated data directory on disk,
+    /// because the nodes that can detect it may be down at the next start. Then reports the fault to the other members, so that
+    /// `cluster status` can show it.
+    pub async fn report_fault(&self) {
         let problem = self.fault.what().unwrap_or_default();
         if problem == OUTDATED
-            && let Err(error) = self.acquaintances.mark_outdated(OUTDATED.to_owned()).await
+            && let Err(error) = self.incarnations.mark_outdated(OUTDATED.to_owned()).await
         {
             tracing::error!(%error, "the data folder could not be marked as outdated: do not start this node on it again");
         }
-        let told = leader::others(&self.raft).map(|(member, _)| {
+        let reports = leader::others(&self.raft).map(|(member, _)| {
             let request = IdentifyRequest { problem: problem.clone(), ..IdentifyRequest::default() };
-            async move { tokio::time::timeout(ATTEMPT, self.calls.identify(&member, request)).await }
+            async move { tokio::time::timeout(ROUND_TIMEOUT, self.calls.identify(&member, request)).await }
         });
-        // Unreachable members notice that this node does not answer.
-        drop(futures::future::join_all(told).await);
+        // Members that cannot be reached will notice that this node no longer responds.
+        drop(futures::future::join_all(reports).await);
     }
 }

@@ -1,4 +1,4 @@
-//! The leader and the members, as known to this node.
+//! Queries on openraft's metrics: the leader and the membership, as known to this node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub fn member(raft: &Raft, id: u64) -> Option<Member> {
     raft.server_metrics().borrow_watched().membership_config.membership().get_node(&id).cloned()
 }
 
-/// The description of each member by id, and whether it votes.
+/// All members in order of id, each with a flag that is true for voters.
 pub fn members(raft: &Raft) -> Vec<(Member, bool)> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
@@ -34,7 +34,7 @@ pub fn members(raft: &Raft) -> Vec<(Member, bool)> {
     membership.nodes().map(|(id, member)| (member.clone(), voters.contains(id))).collect()
 }
 
-/// The same without this node.
+/// Like [`members`], without this node.
 pub fn others(raft: &Raft) -> impl Iterator<Item = (Member, bool)> + use<> {
     let me = *raft.node_id();
     members(raft).into_iter().filter(move |(member, _)| member.node_id != me)
@@ -56,7 +56,7 @@ pub async fn changed(raft: &Raft, pause: Duration) {
     drop(tokio::time::timeout(pause, another).await);
 }
 
-/// Returns when this node no longer knows `leader` as the leader.
+/// Returns when this node no longer considers `leader` the leader.
 pub async fn lost(raft: &Raft, leader: u64) {
     let mut metrics = raft.server_metrics();
     while metrics.borrow_watched().current_leader == Some(leader) {
@@ -66,7 +66,7 @@ pub async fn lost(raft: &Raft, leader: u64) {
     }
 }
 
-/// The ids of the voters in a stored membership, during a change those of both sets.
+/// The ids of the voters in a stored membership. In a joint configuration, this is the union of both sets.
 pub fn voters_of(membership: &Membership) -> BTreeSet<u64> {
     membership.voter_sets.iter().flat_map(|set| set.node_ids.iter().copied()).collect()
 }
@@ -91,10 +91,10 @@ pub fn term(raft: &Raft) -> u64 {
     raft.server_metrics().borrow_watched().vote.leader_id.term
 }
 
-/// True when `has` holds for a majority of the voters, in both configurations during a change.
+/// True if `has` holds for a majority of the voters, and in a joint configuration for a majority of each set.
 ///
-/// openraft's own configuration may already be one step ahead. That is safe: any two majorities of consecutive configurations
-/// share a member, and the step after next is proposed only after the next one is committed.
+/// openraft's internal configuration may already be one step ahead of its metrics. That is safe: any two majorities of
+/// consecutive configurations intersect, and a configuration is proposed only after the previous one is committed.
 pub fn is_majority(raft: &Raft, has: impl Fn(&u64) -> bool) -> bool {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();

@@ -1,25 +1,29 @@
-//! Proof that this node is the leader, on which every read index rests.
+//! ReadIndex on the leader: the proof that this node is still the leader, on which every read index depends.
 //!
 //! ```text
-//! L reads itself  --- Confirm ---> F: "my vote is v"                 L and F of three voters: confirmed
-//! P reads         --- Confirm ---> L: "my vote is v, and my read index i"
-//!                 --- Confirm ---> F: "my vote is v"                 the same; P counts the votes (quorum_read)
+//! leader L reads  --- Confirm ---> voter F: "my vote is v"           L and F are a quorum of three voters: confirmed
+//! learner P reads --- Confirm ---> L: "my vote is v, and my read index is i"
+//!                 --- Confirm ---> F: "my vote is v"                 also confirmed; P counts the votes (`quorum_read`)
 //! ```
 //!
-//! A vote never decreases, and no node leads without the votes of a majority. So while a majority has L's vote, there is no
-//! later leader, and L has applied every acknowledged write. Other nodes may have applied more entries, because L's disk or a
-//! snapshot can delay it, and clients may have read them. So the read index also covers every commit index that L has sent to
-//! another node ([`AdvertisedCommit`]); otherwise a later read elsewhere could return older state. Votes come from the log
-//! store, which has a new vote before the candidate is notified; openraft's own report of it may come later. Three conditions
-//! must hold together (`Standing`):
+//! A *vote* is a term together with the id of the node that was voted for. A node's vote never decreases, and no node becomes the
+//! leader without the votes of a quorum. So as long as a quorum holds L's vote, there is no later leader, and L has applied every
+//! acknowledged write.
 //!
-//! - openraft reports this node as the leader, so it was elected since it started. After a restart the vote on disk may be its
-//!   own although its state lacks entries that it acknowledged before (openraft #1511).
-//! - The vote in the log store is its own.
-//! - It has applied an entry of this very leadership. All entries acknowledged by earlier leaders come before it.
+//! Other nodes may have applied more entries than L, because a slow disk or a snapshot can delay L, and clients may have read
+//! those entries. The read index therefore also covers every commit index that L has sent to another node ([`AdvertisedCommit`]).
+//! Otherwise a later read on another node could return an older state.
 //!
-//! This is ReadIndex of the Raft thesis (6.4). openraft's implementation is not used, because each of its rounds passes through
-//! the core tasks of the leader and a follower.
+//! Votes are read from the log store, which has a new vote before the candidate is notified, whereas openraft's metrics may show
+//! it later. On the leader itself, three conditions must all hold (`LeaderClaim`):
+//!
+//! - openraft reports this node as the leader, which means that it was elected since it started. After a restart, the vote on
+//!   disk may be the node's own even though its state lacks entries that it acknowledged earlier (openraft #1511).
+//! - The vote in the log store is for this node.
+//! - The node has applied an entry of its current leadership. All entries acknowledged by earlier leaders precede that entry.
+//!
+//! This is the ReadIndex protocol from section 6.4 of the Raft thesis. openraft's implementation is not used, because each of its
+//! rounds passes through the core tasks of the leader and of a follower.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -34,20 +38,20 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::Instant;
 
-use super::agreement::Verdict;
+use super::agreement::StateCheck;
 use super::context::Context;
 use super::leader;
-use super::read_index::{ATTEMPT, LONG, PAUSE};
+use super::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
 use crate::testing::defect::{self, Defect};
 
-/// The highest commit position that this node has sent to another one as the leader. No other node applies more than that under
-/// this leader. Cheap to clone.
+/// The highest commit index that this node, as the leader, has sent to another node. No other node applies entries beyond it
+/// under this leader. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct AdvertisedCommit(Arc<AtomicU64>);
 
 impl AdvertisedCommit {
-    /// Notes the commit index in a message before it is sent.
-    pub fn note(&self, committed: Option<u64>) {
+    /// Records the commit index of a message. Must be called before the message is sent.
+    pub fn record(&self, committed: Option<u64>) {
         self.0.fetch_max(committed.unwrap_or_default(), Ordering::SeqCst);
     }
 
@@ -60,64 +64,66 @@ impl AdvertisedCommit {
     }
 }
 
-/// The leader's own part of the proof.
+/// The leader's own part of the proof: its vote and a read index that a quorum has yet to confirm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct LeaderClaim {
     term: u64,
     leader: u64,
-    /// The higher of its applied and its advertised commit index: the read index, once a majority confirms the vote.
+    /// The higher of the applied index and the advertised commit index. It becomes the read index once a quorum confirms the
+    /// vote.
     pub index: u64,
 }
 
-impl Standing {
-    /// The entry at the read index. It belongs to this leadership: any advertised entry after the applied one follows an entry
-    /// of it.
+impl LeaderClaim {
+    /// The id of the entry at the read index. This leader appended it, because the applied entry belongs to its leadership, and
+    /// so does every later entry.
     pub fn read_id(&self) -> LogId {
         LogId { term: self.term, leader_id: self.leader, index: self.index }
     }
 
-    /// True when a node with this vote confirms it.
+    /// True if a node that holds this vote confirms the leadership.
     pub fn is_confirmed_by(&self, vote: Option<&Vote>) -> bool {
         vote.is_some_and(|vote| (vote.term, vote.node_id) == (self.term, self.leader))
     }
 }
 
-/// Maximum number of unanswered requests to a voter: with one per [`LONG`], enough for a round trip of 300 ms. A paused voter would
-/// find hundreds of cancelled ones, and end the connection, which also carries heartbeats and votes.
-const OPEN: usize = 32;
+/// Maximum number of requests in flight to one voter. At one request per [`PIPELINE_AFTER`], this is enough for a round trip of
+/// 300 ms. Without a limit, a paused voter would resume to find hundreds of canceled requests and would close the connection,
+/// which also carries heartbeats and votes.
+const MAX_IN_FLIGHT: usize = 32;
 
-/// A voter, and its answer; `None` when it did not answer.
+/// A voter's id and its response; `None` if it did not respond.
 pub type Answer = (u64, Option<ConfirmResponse>);
 
-/// Requests to the voters, one per round. Each voter has one request at a time, unless its response takes longer than [`LONG`].
-/// A slow voter joins the current round once it has answered an earlier one; a distant voter gets further requests without
-/// having answered.
+/// Sends the `Confirm` requests of ReadIndex rounds, one per voter and round. A voter has one request in flight at a time, unless
+/// its response takes longer than [`PIPELINE_AFTER`]. A slow voter thus joins the current round once it has responded to an
+/// earlier one, while requests to a distant voter are pipelined.
 #[derive(Default)]
 pub struct Confirmations {
-    turns: Mutex<BTreeMap<u64, Turns>>,
+    permits: Mutex<BTreeMap<u64, VoterPermits>>,
 }
 
 /// The permits for requests to one voter.
 #[derive(Clone)]
-struct Turns {
+struct VoterPermits {
     next: Arc<Semaphore>,
     open: Arc<Semaphore>,
 }
 
-impl Default for Turns {
+impl Default for VoterPermits {
     fn default() -> Self {
-        Self { next: Arc::new(Semaphore::new(1)), open: Arc::new(Semaphore::new(OPEN)) }
+        Self { next: Arc::new(Semaphore::new(1)), open: Arc::new(Semaphore::new(MAX_IN_FLIGHT)) }
     }
 }
 
 impl Confirmations {
-    /// Runs a round of a leader: returns the read index once a majority has confirmed it and has this node's state; `None` when all have
-    /// answered or `until` has passed without a majority.
+    /// Runs a round on the leader. Returns the read index once a quorum has confirmed the vote and has the same state as this
+    /// node. Returns `None` if all voters have responded, or `until` has passed, without such a quorum.
     pub async fn round(&self, context: &Context, until: Instant) -> Option<u64> {
         if defect::trusts_lease() {
             return context.state.last_applied().map(|id| id.index);
         }
-        let standing = context.standing()?;
+        let claim = context.leader_claim()?;
         let me = *context.raft.node_id();
         let mut confirmed = BTreeSet::from([me]);
         let (answer, mut answers) = mpsc::unbounded_channel();
@@ -129,17 +135,17 @@ impl Confirmations {
             while !leader::is_majority(&context.raft, |voter| confirmed.contains(voter)) {
                 let (voter, answer) = answers.recv().await?;
                 let Some(answer) = answer else { continue };
-                if standing.is_confirmed_by(answer.vote.as_ref()) && context.has_same_state(voter, &answer) {
+                if claim.is_confirmed_by(answer.vote.as_ref()) && context.has_same_state(voter, &answer) {
                     confirmed.insert(voter);
                 }
             }
-            // The leader's own vote may have changed meanwhile: it could be a part of the majority that elects its successor.
-            standing.is_confirmed_by(context.log.vote().as_ref()).then_some(standing.index)
+            // The leader's own vote may have changed meanwhile, and could be part of the quorum that elects its successor.
+            claim.is_confirmed_by(context.log.vote().as_ref()).then_some(claim.index)
         };
         tokio::time::timeout_at(until, all).await.ok().flatten()
     }
 
-    /// Asks a voter for a round. The request continues even if the round ends first.
+    /// Sends a round's request to one voter. Once sent, the request continues even if the round ends first.
     pub fn ask(
         &self,
         context: &Context,
@@ -149,20 +155,20 @@ impl Confirmations {
     ) {
         let Some(member) = leader::member(&context.raft, voter) else { return };
         let calls = context.calls.clone();
-        let mut turns = self.turns.lock();
-        let turns = turns.entry(voter).or_default().clone();
+        let mut permits = self.permits.lock();
+        let permits = permits.entry(voter).or_default().clone();
         tokio::spawn(async move {
-            let turn = async { (turns.open.acquire_owned().await, turns.next.acquire_owned().await) };
+            let turn = async { (permits.open.acquire_owned().await, permits.next.acquire_owned().await) };
             let (_open, turn) = tokio::select! {
                 biased;
                 turn = turn => turn,
                 () = answer.closed() => return,
             };
-            let mut asking = pin!(tokio::time::timeout(ATTEMPT, calls.confirm(&member, request)));
+            let mut asking = pin!(tokio::time::timeout(ROUND_TIMEOUT, calls.confirm(&member, request)));
             let (asked, turn) = tokio::select! {
                 biased;
                 asked = &mut asking => (asked, Some(turn)),
-                () = tokio::time::sleep(LONG) => {
+                () = tokio::time::sleep(PIPELINE_AFTER) => {
                     drop(turn);
                     (asking.await, None)
                 }
@@ -176,24 +182,24 @@ impl Confirmations {
                 Err(_) => None,
             };
             let has_failed = answered.is_none();
-            // The round may already have its majority.
+            // The round may already have reached its quorum.
             let _ = answer.send((voter, answered));
             if has_failed && turn.is_some() {
-                // Rounds may succeed without this voter, one after the other. None of them connects to it before this pause.
-                tokio::time::sleep(PAUSE).await;
+                // Rounds may keep succeeding without this voter. Holding the permit stops each of them from trying to reconnect.
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         });
     }
 }
 
 impl Context {
-    /// This node's part of the proof that it leads, if it considers itself the leader.
-    pub fn standing(&self) -> Option<Standing> {
+    /// This node's own part of the proof of leadership; `None` unless it considers itself the leader.
+    pub fn leader_claim(&self) -> Option<LeaderClaim> {
         let me = *self.raft.node_id();
         if self.raft.server_metrics().borrow_watched().state != ServerState::Leader {
             return None;
         }
-        // A read index acts as a heartbeat at the voter that learns it, and would delay the election.
+        // A voter that receives a read index treats it as a heartbeat, which would delay the election of a successor.
         if self.stalls.is_yielding() {
             return None;
         }
@@ -201,16 +207,17 @@ impl Context {
         let vote = self.log.vote()?;
         let own = vote.node_id == me && (applied.term, applied.leader_id) == (vote.term, me);
         let index = self.advertised.read_index(applied.index);
-        own.then_some(Standing { term: vote.term, leader: me, index })
+        own.then_some(LeaderClaim { term: vote.term, leader: me, index })
     }
 
-    /// True if a voter has this node's state, by its answer or by an earlier one, and nothing since then may have parted them.
+    /// True if this response or an earlier one shows that the voter has the same state as this node, and nothing can have made
+    /// them diverge since.
     pub(super) fn has_same_state(&self, voter: u64, answer: &ConfirmResponse) -> bool {
-        // An earlier version does not say.
+        // Earlier versions do not report their state.
         let Some(mark) = &answer.state else { return true };
         match self.agreement.compare(&self.raft, voter, mark) {
-            Verdict::Alike | Verdict::Unknown => self.agreement.is_alike(voter, self.unproven()),
-            Verdict::TheOther | Verdict::Open => false,
+            StateCheck::Match | StateCheck::Unknown => self.agreement.is_alike(voter, self.unproven()),
+            StateCheck::PeerDiverged | StateCheck::Undecided => false,
         }
     }
 }
@@ -223,22 +230,22 @@ mod tests {
     fn read_index_covers_the_advertised_commit() {
         let advertised = AdvertisedCommit::default();
         assert_eq!(advertised.read_index(7), 7);
-        advertised.note(Some(9));
-        advertised.note(Some(8));
-        advertised.note(None);
+        advertised.record(Some(9));
+        advertised.record(Some(8));
+        advertised.record(None);
         assert_eq!((advertised.read_index(7), advertised.read_index(12)), (9, 12));
     }
 
     #[test]
     fn leader_is_confirmed_only_by_its_own_vote() {
-        let standing = Standing { term: 7, leader: 2, index: 40 };
+        let claim = LeaderClaim { term: 7, leader: 2, index: 40 };
         let vote = |term, node_id, committed| Vote { term, node_id, committed };
-        assert!(standing.is_confirmed_by(Some(&vote(7, 2, true))));
-        // Its vote is granted, but the first append has not arrived yet.
-        assert!(standing.is_confirmed_by(Some(&vote(7, 2, false))));
+        assert!(claim.is_confirmed_by(Some(&vote(7, 2, true))));
+        // The voter has granted its vote, but has not received the first append yet.
+        assert!(claim.is_confirmed_by(Some(&vote(7, 2, false))));
         for other in [vote(7, 3, true), vote(8, 2, false), vote(8, 3, false), vote(6, 2, true)] {
-            assert!(!standing.is_confirmed_by(Some(&other)));
+            assert!(!claim.is_confirmed_by(Some(&other)));
         }
-        assert!(!standing.is_confirmed_by(None));
+        assert!(!claim.is_confirmed_by(None));
     }
 }

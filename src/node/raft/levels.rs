@@ -1,14 +1,15 @@
-//! Raises the level of the cluster: see `domain::level`.
+//! Raises the cluster version, which determines what the log may contain. Identifiers call it the *level*: see `domain::level`.
 //!
 //! ```text
-//! member -- each response to the leader: the highest level that it offers -->  Offers
-//! all members offer more than the present level, for raft.raise_level_after_ms --> the next entry has the new level
+//! each response of a member to the leader reports the highest version that the member offers   --> Offers
+//! all members have offered more than the current version for raft.raise_level_after_ms         --> the next entry raises it
 //! ```
 //!
-//! Entries that need the new level follow after that one.
+//! Entries that need the new version can only follow that entry.
 //!
-//! A member that does not answer prevents a rise, because it may return with its former version. Removed members do not count.
-//! An operator can hold the level (`storage::hold`): a member then offers only the present one.
+//! A member that does not respond blocks the upgrade, because it may come back running its previous release. Removed members do
+//! not count. An operator can put a hold on the cluster version (`storage::hold`), and a member with a hold offers only the
+//! current version.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -27,36 +28,36 @@ use parking_lot::Mutex;
 
 use crate::raft::error::{Error, ProposeError};
 use crate::raft::leader;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 use crate::storage::hold::Hold;
 
-/// A member that has not answered for this long may have returned to its former version.
+/// A member that has not responded for this long may have been rolled back to its previous release.
 const SILENT: Duration = Duration::from_secs(10);
 
 /// The shortest and the longest interval between a leader's checks.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
 
-/// The offer of a member.
+/// The highest cluster version that a member offers.
 #[derive(Clone, Copy)]
 struct Offer {
     highest: u32,
-    /// The time at which it first offered this level.
+    /// When the member first offered this version.
     since: Moment,
-    /// The time of its last response.
+    /// When the member last responded.
     heard: Moment,
 }
 
-/// The levels that the members offer, from their responses to this node as leader.
+/// The cluster versions that the members offer, taken from their responses to this node as the leader.
 #[derive(Default)]
 pub struct Offers {
     offers: Mutex<BTreeMap<u64, Offer>>,
-    /// The level for new entries; 0 for the present one.
+    /// The version to which the next entry raises the cluster; 0 to keep the current one.
     raises_to: AtomicU32,
 }
 
 impl Offers {
-    /// Notes a member's offer; 0 also from a version that does not report it.
-    pub fn note(&self, member: u64, highest: u32) {
+    /// Records a member's offer. Releases that do not report one send 0.
+    pub fn record(&self, member: u64, highest: u32) {
         let now = Moment::now();
         let new = Offer { highest, since: now, heard: now };
         let mut offers = self.offers.lock();
@@ -64,8 +65,8 @@ impl Offers {
         *offer = if offer.highest == highest { Offer { heard: now, ..*offer } } else { new };
     }
 
-    /// The highest level that all these members offer, and for how long all have offered theirs; `None` while one of them does
-    /// not answer.
+    /// The highest version that all these members offer, and for how long all offers have been unchanged. `None` while any of the
+    /// members does not respond.
     fn common(&self, members: &[u64]) -> Option<(u32, Duration)> {
         let offers = self.offers.lock();
         let offers = members.iter().map(|id| offers.get(id).filter(|offer| offer.heard.elapsed() < SILENT));
@@ -75,7 +76,7 @@ impl Offers {
             .flatten()
     }
 
-    /// True if a member answers and offers this level.
+    /// True if a member is responding and offers at least this version.
     fn has(&self, member: u64, level: u32) -> bool {
         self.offers
             .lock()
@@ -83,23 +84,23 @@ impl Offers {
             .is_some_and(|offer| offer.highest >= level && offer.heard.elapsed() < SILENT)
     }
 
-    /// The level for a new entry; 0 for the present one.
+    /// The version to which the next entry raises the cluster; 0 to keep the current one.
     pub fn raises_to(&self) -> u32 {
         self.raises_to.load(Ordering::Relaxed)
     }
 
-    /// Forgets the offers when another node leads, because the members respond to that node.
+    /// Clears the offers when another node is the leader, because the members then respond to that node.
     fn forget(&self) {
         self.offers.lock().clear();
         self.raises_to.store(0, Ordering::Relaxed);
     }
 }
 
-/// A node's own settings for the level.
+/// This node's settings for raising the cluster version.
 pub struct Levels {
-    /// Whether this node holds the level.
+    /// Whether this node has a hold on the cluster version.
     hold: Arc<Hold>,
-    /// How long all members must have offered more.
+    /// How long all members must have offered a higher version before it is raised.
     after: Duration,
 }
 
@@ -111,16 +112,16 @@ impl Levels {
     }
 }
 
-/// Starts the task that raises the level while this node leads. It ends with the replica.
+/// Starts the task that raises the cluster version while this node is the leader. It ends with the replica.
 pub fn start(replica: &Arc<Replica>) {
-    tokio::spawn(raise_in_time(
+    tokio::spawn(raise_when_ready(
         Arc::downgrade(replica),
         (replica.levels.after / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1),
     ));
 }
 
-async fn raise_in_time(replica: Weak<Replica>, look: Duration) {
-    while let Some(replica) = after(&replica, look).await {
+async fn raise_when_ready(replica: Weak<Replica>, look: Duration) {
+    while let Some(replica) = upgrade_after(&replica, look).await {
         if !replica.leads() || replica.in_service().is_err() {
             replica.calls.offers.forget();
             continue;
@@ -135,12 +136,12 @@ async fn raise_in_time(replica: Weak<Replica>, look: Duration) {
 }
 
 impl Replica {
-    /// The highest level that this node offers its cluster.
+    /// The highest cluster version that this node offers.
     pub fn offered_level(&self) -> u32 {
         if self.levels.hold.is_held() { self.state.level() } else { HIGHEST }
     }
 
-    /// The level of the cluster as known to this node.
+    /// The cluster version as known to this node.
     pub fn level_status(&self) -> LevelStatus {
         let next = if self.leads() { self.next_level() } else { None };
         let left = |offered_for: Duration| self.levels.after.saturating_sub(offered_for).as_millis();
@@ -154,10 +155,10 @@ impl Replica {
         }
     }
 
-    /// The higher level that all members offer, and for how long; `None` when a member keeps the present one. Only a leader
-    /// receives offers.
+    /// The higher version that all members offer, and for how long they have offered it; `None` if any member does not offer one.
+    /// Only the leader receives offers.
     fn next_level(&self) -> Option<(u32, Duration)> {
-        self.calls.offers.note(self.identity.node_id, self.offered_level());
+        self.calls.offers.record(self.identity.node_id, self.offered_level());
         let members: Vec<u64> =
             leader::members(&self.raft).iter().map(|(member, _)| member.node_id).collect();
         let common = self.calls.offers.common(&members);
@@ -166,7 +167,7 @@ impl Replica {
 
     async fn propose_level(&self, level: u32) -> Result<(), ProposeError> {
         self.calls.offers.raises_to.store(level, Ordering::Relaxed);
-        // A command without effect, which all versions reject alike.
+        // An empty command, which has no effect because all releases reject it in the same way.
         let proposed = self.proposer.propose_own(None::<Op>).await;
         self.calls.offers.raises_to.store(0, Ordering::Relaxed);
         proposed?;
@@ -179,15 +180,16 @@ impl Replica {
         Ok(())
     }
 
-    /// Ends all holds and raises the level at once to the highest that all members offer. Leader only; returns the level.
+    /// Releases all holds and immediately raises the cluster version to the highest that all members offer. Returns the resulting
+    /// version. Leader only.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] with the members that prevent a rise; [`Error::NotReady`] when this node no longer leads.
+    /// [`Error::ClusterState`] with the members that block the upgrade; [`Error::NotReady`] if this node is no longer the leader.
     pub async fn raise_level(&self) -> Result<u32, Error> {
         self.hold_level(false).await?;
         let asked = leader::others(&self.raft).map(|(member, _)| async move {
             match self.calls.hold_level(&member, false).await {
-                Ok(highest) => self.calls.offers.note(member.node_id, highest),
+                Ok(highest) => self.calls.offers.record(member.node_id, highest),
                 Err(status) => tracing::debug!(node_id = member.node_id, %status, "a member could not end its hold on the level"),
             }
         });
@@ -212,7 +214,7 @@ impl Replica {
         }
     }
 
-    /// Makes this node offer only the present level, or again its highest one; returns the offered level.
+    /// Sets or releases this node's hold on the cluster version. Returns the version that the node now offers.
     ///
     /// # Errors
     /// [`Error::Fault`] when the setting cannot be written to disk.
@@ -222,8 +224,8 @@ impl Replica {
         Ok(self.offered_level())
     }
 
-    /// Makes all reachable members hold the level, this one first. One is sufficient; the others keep the hold in force when
-    /// that one is removed.
+    /// Sets the hold on all reachable members, starting with this node. One hold is sufficient, but the others keep it in force
+    /// if that member is removed.
     ///
     /// # Errors
     /// As [`Replica::hold_level`], for this node.
@@ -237,13 +239,13 @@ impl Replica {
         Ok(HoldLevelResponse { level: self.state.level(), not_reached })
     }
 
-    /// Checks that a node to be added supports the level of this cluster.
+    /// Checks that a node that is about to be added supports the cluster version.
     ///
     /// # Errors
     /// [`Error::ClusterState`] if it does not.
     pub fn supports_level(&self, answer: &AdoptResponse, name: &str) -> Result<(), Error> {
         let level = self.state.level();
-        // Versions that do not report their levels do not support entries of changes.
+        // Releases that do not report their versions predate log entries that carry decided rows (`CHANGES`).
         let (lowest, highest) =
             (answer.lowest_level.unwrap_or(0), answer.highest_level.unwrap_or(CHANGES - 1));
         if (lowest..=highest).contains(&level) {
@@ -255,10 +257,10 @@ impl Replica {
         )))
     }
 
-    /// Checks that a command may be proposed: an earlier version would drop fields unknown to it.
+    /// Checks that the cluster version allows a command. An earlier release would drop the fields that it does not know.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] when the level of the cluster is too low; [`Error::NoQuorum`] when that cannot be confirmed.
+    /// [`Error::ClusterState`] if the cluster version is too low; [`Error::NoQuorum`] if the version cannot be confirmed.
     pub async fn level_allows(&self, command: &Command, deadline: tokio::time::Instant) -> Result<(), Error> {
         if self.state.level() == level::HIGHEST {
             return Ok(());
@@ -288,11 +290,11 @@ mod tests {
         let offers = Offers::default();
         let common = |members: &[u64]| offers.common(members).map(|(level, _)| level);
         assert_eq!((common(&[]), common(&[1])), (None, None), "nobody was heard");
-        offers.note(1, 3);
-        offers.note(2, 2);
+        offers.record(1, 3);
+        offers.record(2, 2);
         assert_eq!((common(&[1]), common(&[1, 2]), common(&[1, 2, 3])), (Some(3), Some(2), None));
         assert!(offers.has(1, 3) && !offers.has(2, 3) && !offers.has(3, 0));
-        offers.note(2, 1);
+        offers.record(2, 1);
         assert_eq!(common(&[2, 1]), Some(1), "it went back to its former version");
         offers.forget();
         assert_eq!(common(&[1]), None);
@@ -302,13 +304,13 @@ mod tests {
     fn member_that_changes_its_offer_starts_over() {
         let offers = Offers::default();
         let since = |offers: &Offers| offers.offers.lock()[&1].since;
-        offers.note(1, 1);
+        offers.record(1, 1);
         let first = since(&offers);
-        offers.note(1, 1);
+        offers.record(1, 1);
         assert_eq!(since(&offers), first);
-        offers.note(1, 2);
+        offers.record(1, 2);
         while Moment::now() <= since(&offers) {}
-        offers.note(1, 1);
+        offers.record(1, 1);
         assert!(since(&offers) > first);
     }
 }

@@ -1,4 +1,4 @@
-//! The log store behind openraft's interface: converts types and calls [`LogStore`].
+//! Adapts [`LogStore`] to openraft's log storage traits.
 
 use std::io;
 use std::ops::{Bound, RangeBounds};
@@ -13,14 +13,14 @@ use crate::raft::convert;
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 use crate::storage::log::{LogEntry, LogStore};
 
-/// Maximum bytes of a replication request. openraft has no limit of its own, and a heartbeat must not wait behind more than
-/// that. A request always carries at least one entry, however large.
+/// Maximum size of a replication request in bytes. openraft has no such limit, and a heartbeat must not be queued behind more
+/// data than this. A request always carries at least one entry, however large.
 const MAX_REPLICATED_BYTES: usize = 1 << 20;
 
 /// Maximum bytes that apply reads from the log at a time.
 const MAX_APPLIED_BYTES: usize = 2 << 20;
 
-/// The log store under openraft.
+/// The log store as openraft sees it.
 #[derive(Clone)]
 pub struct LogStorage {
     log: LogStore,
@@ -63,7 +63,7 @@ impl RaftLogReader<TypeConfig> for LogStorage {
     where
         RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
     {
-        // A node that catches up applies many entries at once, so they are read in pieces.
+        // A node that is catching up applies many entries at once, so they are read in chunks.
         let (from, to) = self.bounds(&range);
         let pieces = futures::stream::try_unfold((self.clone(), from), move |(storage, from)| async move {
             if from >= to {
@@ -86,8 +86,8 @@ impl RaftLogReader<TypeConfig> for LogStorage {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start, end, MAX_REPLICATED_BYTES)?;
-        // If `trimming` has given up on the follower, the first entries may be purged. openraft would send the others after a gap.
-        // For a request without any, `until_purged` ends the stream.
+        // If `trimming` has given up on the follower, the first entries may be purged, and openraft would send the rest with a
+        // gap. Return no entries instead, which makes `until_purged` end the stream.
         let follow = entries.first().is_some_and(|first| first.log_id.index == start);
         Ok(if follow { entries } else { Vec::new() })
     }
@@ -162,8 +162,8 @@ mod tests {
 
     #[tokio::test]
     async fn entries_after_a_purged_one_are_not_replicated() {
-        let folder = tempfile::tempdir().unwrap();
-        let log = LogStore::open(folder.path(), &LogOptions::default(), Arc::new(())).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let log = LogStore::open(dir.path(), &LogOptions::default(), Arc::new(())).unwrap();
         let id = |index| store::LogId { term: 1, leader_id: 1, index };
         let entry = |index| {
             let entry = store::Entry { log_id: Some(id(index)), payload: Some(Payload::Blank(Blank {})) };

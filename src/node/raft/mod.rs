@@ -1,69 +1,78 @@
-//! Consensus: one replicated log, and the node around it. The only folder that names openraft.
+//! Consensus: a single replicated log and the node built around it. This is the only module that uses openraft.
 //!
 //! ```text
 //!            write                                    read
 //!              |                                        |
-//!   leader? ---+--- no: forward to it               Barrier (read rounds, shared)
+//!   leader? ---+--- no: forward to the leader       Barrier (reads share ReadIndex rounds)
 //!              |                                        |
-//!          Proposer (many commands, one entry)     state applied up to the confirmed index
+//!          Proposer (many commands, one entry)     wait until the read index is applied
 //!              |                                        |
 //!          openraft -- Network --> other nodes     local RocksDB
 //!              |            (peer::*)
 //!   LogStorage: one fsync for all queued entries
-//!              |  durable on a majority
-//!   StateMachine: waits for the log on disk, applies, replies
+//!              |  durable on a quorum
+//!   StateMachine: waits until the local log is durable, applies, replies
 //! ```
+//!
+//! Terms used throughout this module:
+//!
+//! - A *central* node may vote and lead. A *provincial* node is always a learner.
+//! - A *vote* is openraft's pair of a term and the id of the node that was voted for. Votes are ordered by term, then by id.
+//! - A node is *confirmed* when it completes a ReadIndex round, which shows that it is in contact with a quorum.
+//! - A node *stops serving* when it declares a `Fault`: it rejects all requests and no longer votes.
+//! - A *lineage* lists the earlier clusters whose data this cluster took over in a recovery or a restore. Each *fork* in it
+//!   records where one of those clusters ended.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `node` | the life cycle of a node: waiting for a cluster, taking part in one, stopping |
-//! | `replica` | the parts of a node in a cluster, and the path of a write |
+//! | `node` | the life cycle of a node: waiting for a cluster, running as a member, stopping |
+//! | `replica` | the components of a cluster member, and the write path |
 //! | `read` | the four read modes |
-//! | `context` | the parts of a replica that its tasks share |
-//! | `barrier`, `read_index` | the rounds in which reads are confirmed; the question to the leader |
-//! | `leadership`, `quorum_read` | rounds of a leader, with the proof that it leads; rounds of other nodes |
-//! | `age` | the age of a node's state |
-//! | `agreement`, `fault` | which node's state is wrong, and taking it out of service |
-//! | `acquaintances`, `identify` | detection of data folders that were copied or restored from an old copy |
-//! | `history` | whether the leader's log agrees with the entries applied here |
-//! | `readiness` | which calls a node answers now |
-//! | `presence` | log lines when a node stops answering the leader, or answers again |
+//! | `context` | the components that a replica's tasks share |
+//! | `barrier`, `read_index` | batching reads into ReadIndex rounds; requesting a read index from the leader |
+//! | `leadership`, `quorum_read` | ReadIndex rounds on the leader; ReadIndex rounds on followers and learners |
+//! | `age` | the staleness bound of a node's state |
+//! | `agreement`, `fault` | finding out which node has diverged; making a node stop serving |
+//! | `peer_incarnations`, `identify` | detecting data directories that were cloned or rolled back to an old copy |
+//! | `history` | checking that the leader's log is consistent with the entries applied here |
+//! | `readiness` | readiness and liveness probes |
+//! | `presence` | logging when a node stops responding to the leader, and when it is back |
 //! | `room` | disk usage and free space |
-//! | `scrub` | a slow search for damage in table files |
-//! | `contact`, `moving` | a node that no leader confirms calls the voters: it was removed, or its address changed |
-//! | `proposer` | the write queue of the leader, and its decisions |
-//! | `clocks` | the time given to entries |
-//! | `timers` | heartbeats and elections, adapted to measured round trips |
-//! | `stall` | a node that runs but makes no progress; such a leader yields |
-//! | `retention` | the leader's part in deleting old versions |
-//! | `trimming` | when to make a snapshot, and how much of the log to purge |
-//! | `catching_up` | lagging nodes, for which the log is kept |
+//! | `scrub` | a slow background scan for corrupt table files |
+//! | `contact`, `address_change` | how a node learns that it was removed; changing the address of a member |
+//! | `proposer` | the leader's write queue, and deciding writes |
+//! | `clocks` | the timestamps of entries |
+//! | `timers` | heartbeats and elections, adapted to measured round-trip times |
+//! | `stall` | detecting a node that runs but makes no progress; replacing a stalled leader |
+//! | `retention` | proposing the deletion of old versions |
+//! | `trimming` | when to take a snapshot, and how much of the log to purge |
+//! | `catching_up` | tracking lagging nodes, for which the log is retained |
 //! | `audit_sync` | checkpoints and copies of the audit logs |
 //! | `receipts` | the key with which this node signs receipts |
 //! | `certificates` | the expiry of this node's certificates |
-//! | `archiving`, `restoration` | the backup written by this node; the first node of a cluster restored from a backup |
-//! | `recovery` | continuing after the permanent loss of a majority |
-//! | `fencing` | the voters of the lost cluster leave service |
-//! | `admin` | forming a cluster, changing its members |
-//! | `levels` | when the level of the cluster rises |
+//! | `archiving`, `restoration` | writing backups; creating the first node of a cluster from a backup |
+//! | `recovery` | continuing after the permanent loss of quorum |
+//! | `fencing` | making the voters of the lost cluster stop serving |
+//! | `admin` | forming a cluster and changing its membership |
+//! | `levels` | raising the cluster version |
 //! | `voter_change` | completing an interrupted change of voters |
 //! | `stores` | opening the log, the state and the audit log |
-//! | `log_storage`, `state_machine` | the stores behind openraft's interfaces |
+//! | `log_storage`, `state_machine` | adapters from the stores to openraft's traits |
 //! | `peer` | the protocol between nodes |
 //! | `convert`, `types` | conversion between openraft's types and the protobuf types |
 //!
-//! **Exactly once.** An attempt with an unknown outcome (the leader vanished, openraft discarded the entry) may have been
-//! applied. `Replica::write` retries with the same request id, and the request table in the state machine returns the first
-//! attempt's reply.
+//! **Exactly once.** An attempt with an unknown outcome (the leader disappeared, or openraft discarded the entry) may have been
+//! applied. `Replica::write` retries with the same request id, and the request table in the state machine then returns the reply
+//! to the first attempt.
 //!
-//! **Durable before applied.** openraft may apply an entry that a majority has, before this node's own disk has it. The state
-//! store writes without an fsync and could reach the disk first. So `StateMachine` waits for the log's durable end, and after a
-//! crash the state is never ahead of the log.
+//! **Durable before applied.** openraft may apply a committed entry before it is durable on this node's own disk. The state store
+//! writes without an fsync, so its write could reach the disk first. `StateMachine` therefore waits until the log is durable up
+//! to the entry, which ensures that the state is never ahead of the log after a crash.
 //!
-//! Deliberately absent: lease reads (a restarted voter has no lease, so the leases of an old and a new leader may overlap),
-//! more than one Raft group (`dancu-group` is in the protocol), and log reversion (`allow_log_reversion` stays unset).
+//! Deliberately absent: lease reads (a restarted voter has no lease, so the leases of an old and a new leader may overlap), more
+//! than one Raft group (although the protocol carries `dancu-group`), and log reversion (`allow_log_reversion` stays unset).
 
-mod acquaintances;
+mod address_change;
 mod admin;
 mod age;
 mod agreement;
@@ -87,10 +96,10 @@ mod leader;
 mod leadership;
 mod levels;
 mod log_storage;
-mod moving;
 mod node;
 mod observer;
 pub mod peer;
+mod peer_incarnations;
 mod presence;
 mod proposer;
 mod quorum_read;
@@ -115,7 +124,7 @@ mod trimming;
 mod types;
 mod voter_change;
 
-/// The types that a [`Reading`] leads to. Services read state only through this folder, which decides when they may.
+/// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
 pub use crate::storage::state::{
     AppliedMark, AsOf, AsOfError, ChangeScan, FirstRevision, NameCursor, ReadError, Resolved, ScanLimit,
     StateView,

@@ -1,12 +1,12 @@
-//! The life cycle of a node: it waits for a cluster, takes part in one, and stops in an orderly way.
+//! The life cycle of a node: it waits for a cluster, runs as a member of it, and shuts down gracefully.
 //!
 //! ```text
-//! start -> no IDENTITY in the folder -> waiting -- Peer.Adopt (by Init or AddNode of a cluster) --> replica
-//!       -> IDENTITY ------------------------------------------------------------------------------> replica
+//! start -> no IDENTITY in the data directory -> waiting -- Peer.Adopt (from Init or AddNode) --> replica
+//!       -> IDENTITY ---------------------------------------------------------------------------> replica
 //! ```
 //!
-//! The cluster assigns a node's id, never its configuration. So a node that lost its folder waits for a cluster again and
-//! cannot vote with its old id.
+//! A node's id is assigned by the cluster and never comes from the configuration. A node that has lost its data directory
+//! therefore waits for a cluster again and cannot vote under its old id.
 
 use std::io;
 use std::net::SocketAddr;
@@ -42,19 +42,19 @@ use crate::storage::lineage;
 use crate::storage::sealing::Masters;
 use crate::storage::state::{AppliedMark, Digest};
 
-/// The interval at which a snapshot is requested until there is one.
-const SNAPSHOT_ASKED: Duration = Duration::from_millis(500);
+/// The interval at which a snapshot is requested again until it exists.
+const SNAPSHOT_RETRY: Duration = Duration::from_millis(500);
 
-/// Time for a stopping leader to transfer leadership.
-const HAND_OVER: Duration = Duration::from_secs(3);
+/// Timeout for the leadership transfer when a leader shuts down.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Time for peers' calls to end.
-const PEERS_END: Duration = Duration::from_secs(1);
+/// How long a shutdown waits for calls from peers to finish.
+const PEER_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The node did not start. Each text says what to do.
+/// Why the node did not start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The data folder, the log or the state cannot be used.
+    /// The data directory, the log or the state cannot be used.
     #[error("{0}")]
     Storage(#[from] crate::storage::error::StorageError),
     /// The files of `peer_tls` cannot be used.
@@ -92,30 +92,31 @@ pub struct Node {
     metrics: Arc<Metrics>,
     /// The TLS identity for peers; `None` without TLS.
     pub(super) tls: Option<Arc<Tls>>,
-    /// The TLS identity for clients, set once it serves them.
+    /// The TLS identity for clients, set when the node starts serving them.
     pub(super) client_tls: OnceLock<Arc<Tls>>,
-    folder: tokio::sync::Mutex<DataDir>,
+    dir: tokio::sync::Mutex<DataDir>,
     pub(super) room: Arc<Measured>,
     replica: OnceLock<Arc<Replica>>,
     /// Set by `hand_over`: clients must use other nodes from then on.
     pub(super) stopping: OnceLock<()>,
-    /// Ends the peer listener and its streams.
+    /// Canceled to close the peer listener and its streams.
     peers_end: CancellationToken,
     peers: tokio::sync::Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Node {
-    /// Opens the data folder, listens for peers, and joins the folder's cluster, if it has one.
+    /// Opens the data directory and listens for peers. If the directory belongs to a cluster, also starts the replica.
     ///
     /// # Errors
     /// [`StartError`]. Nothing on disk is damaged.
     pub async fn start(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
         let me = Principal::node(&config.name);
-        let tls = config.peer_tls.as_deref().map(|folder| Tls::load(folder, Some(&me))).transpose()?;
-        // A waiting node does not use the master keys yet. Checked here, or an error would appear only when it joins a cluster.
+        let tls = config.peer_tls.as_deref().map(|dir| Tls::load(dir, Some(&me))).transpose()?;
+        // A waiting node does not use the master keys yet. Check them now, or an error would only surface when it joins a
+        // cluster.
         Masters::of(&config.encryption)?;
         restoration::check_finished(&config.data_dir)?;
-        let folder = DataDir::open(&config.data_dir, &config.name)?;
+        let dir = DataDir::open(&config.data_dir, &config.name)?;
         let address = config.peer_listen;
         let listener =
             TcpListener::bind(address).await.map_err(|source| StartError::Listen { address, source })?;
@@ -124,26 +125,26 @@ impl Node {
         match tls.map(Arc::new) {
             Some(tls) => {
                 let secured = tls.accept(Circle::Peers, incoming, metrics.clone(), |_| ());
-                Self::start_on(config, metrics, folder, bound, secured, Some(tls)).await
+                Self::start_on(config, metrics, dir, bound, secured, Some(tls)).await
             }
             None => {
                 warn_of_plaintext("nodes speak", "act as one", "peer_tls", bound);
-                Self::start_on(config, metrics, folder, bound, incoming, None).await
+                Self::start_on(config, metrics, dir, bound, incoming, None).await
             }
         }
     }
 
-    /// As [`Node::start`], with an open folder and the peer connections of `incoming` at the address `bound`, with TLS if `tls`
-    /// is given.
+    /// Like [`Node::start`], for an open data directory and a stream of peer connections accepted at the address `bound`. Uses
+    /// TLS if `tls` is given.
     pub(crate) async fn start_on<I: Connection>(
         config: NodeConfig,
         metrics: Arc<Metrics>,
-        folder: DataDir,
+        dir: DataDir,
         bound: SocketAddr,
         incoming: impl Stream<Item = io::Result<I>> + Send + 'static,
         tls: Option<Arc<Tls>>,
     ) -> Result<Arc<Self>, StartError> {
-        let identity = folder.identity();
+        let identity = dir.identity();
         let member = Member {
             node_id: identity.as_ref().map_or(0, |identity| identity.node_id),
             name: config.name.clone(),
@@ -157,7 +158,7 @@ impl Node {
             metrics,
             tls,
             client_tls: OnceLock::new(),
-            folder: tokio::sync::Mutex::new(folder),
+            dir: tokio::sync::Mutex::new(dir),
             room: Arc::default(),
             replica: OnceLock::new(),
             stopping: OnceLock::new(),
@@ -165,7 +166,7 @@ impl Node {
             peers: tokio::sync::Mutex::default(),
         });
         match identity {
-            Some(identity) => node.take_part(identity).await?,
+            Some(identity) => node.start_replica(identity).await?,
             None => {
                 tracing::info!(peer_address = %node.member.peer_address, "waiting for a cluster: form one or add this node to one");
             }
@@ -179,7 +180,7 @@ impl Node {
         Ok(node)
     }
 
-    async fn take_part(&self, identity: Identity) -> Result<(), StartError> {
+    async fn start_replica(&self, identity: Identity) -> Result<(), StartError> {
         tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id, "taking part in the cluster");
         let member = Member { node_id: identity.node_id, ..self.member.clone() };
         let replica =
@@ -188,10 +189,10 @@ impl Node {
         self.replica.set(replica).map_err(twice)
     }
 
-    /// Assigns an identity to a waiting node. Repeating it with the same identity changes nothing.
+    /// Assigns an identity to a waiting node. Assigning the same identity again has no effect.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] when it has another identity.
+    /// [`Error::ClusterState`] if the node already has a different identity.
     pub async fn join(
         self: &Arc<Self>,
         cluster_id: String,
@@ -202,15 +203,15 @@ impl Node {
         if cluster_id.is_empty() || cluster_id.len() > 64 || !letters(&cluster_id) {
             return Err(Error::invalid("cluster_id", "1 to 64 letters, digits and hyphens"));
         }
-        // In its own task: a caller that disconnects must not leave an identity without a replica.
+        // Runs in its own task, so that a caller that disconnects cannot leave the node with an identity but no replica.
         let node = self.clone();
         let joining = tokio::spawn(async move { node.join_cluster(cluster_id, node_id, &lineage).await });
         joining.await?
     }
 
     async fn join_cluster(&self, cluster_id: String, node_id: u64, lineage: &Lineage) -> Result<(), Error> {
-        let folder = self.folder.lock().await;
-        let identity = match folder.identity() {
+        let dir = self.dir.lock().await;
+        let identity = match dir.identity() {
             Some(known) if known.cluster_id == cluster_id && known.node_id == node_id => {
                 if self.replica.get().is_some() {
                     return Ok(());
@@ -226,13 +227,13 @@ impl Node {
             None => {
                 let identity = Identity { cluster_id, node_id, name: self.member.name.clone() };
                 if !lineage.forks.is_empty() {
-                    lineage::write(folder.path(), lineage)?;
+                    lineage::write(dir.path(), lineage)?;
                 }
-                folder.join(identity.clone())?;
+                dir.join(identity.clone())?;
                 identity
             }
         };
-        self.take_part(identity).await.map_err(|error| Error::Fault(error.to_string()))
+        self.start_replica(identity).await.map_err(|error| Error::Fault(error.to_string()))
     }
 
     /// True when this node has any part of its cluster's log or state.
@@ -264,7 +265,7 @@ impl Node {
         self.replica.get().ok_or_else(|| Error::NotReady(waiting.to_owned()))
     }
 
-    /// The audit log; `None` while the node waits for a cluster, when it answers no reads, or when auditing is off.
+    /// The audit log; `None` if auditing is off, or while the node waits for a cluster and therefore serves no reads.
     pub fn audit(&self) -> Option<&Arc<Audit>> {
         self.replica.get().and_then(|replica| replica.audit.as_ref())
     }
@@ -274,7 +275,7 @@ impl Node {
         self.replica.get().and_then(|replica| replica.receipts.as_ref())
     }
 
-    /// The public keys for all receipts of this cluster, as far as applied here: the key set to publish.
+    /// The key set to publish: the public keys for all receipts of this cluster, according to the local state.
     ///
     /// # Errors
     /// [`Error::NotReady`] while it waits for a cluster; [`Error::Fault`] when the disk fails.
@@ -285,8 +286,8 @@ impl Node {
         Ok(KeySet::of(cluster_id, rows))
     }
 
-    /// The newest accepted checkpoint of a node's audit log. For its own log, this node first signs a new one by `deadline` if
-    /// there are uncovered records.
+    /// The newest accepted checkpoint of a node's audit log. For its own log, this node first signs a new checkpoint, by
+    /// `deadline`, if the last one does not cover all records.
     ///
     /// # Errors
     /// As [`Replica::write`] for this node's own log; [`Error::Fault`] when the disk fails.
@@ -311,7 +312,7 @@ impl Node {
         About { cluster_id: cluster_id.unwrap_or_default(), name: self.member.name.clone(), term }
     }
 
-    /// Follows the position up to which this node has applied the log.
+    /// Watches the position up to which this node has applied the log.
     ///
     /// # Errors
     /// [`Error::NotReady`] while the node waits for a cluster.
@@ -319,7 +320,7 @@ impl Node {
         Ok(self.replica()?.state.watch())
     }
 
-    /// True when the register of this node's cluster continues that of the given cluster at this revision.
+    /// True if this cluster's registry includes the given revision of the given cluster.
     pub fn goes_on_from(&self, cluster_id: &str, revision: u64) -> bool {
         let has = |replica: &Arc<Replica>| {
             replica.calls.me().lineage.has(&replica.identity.cluster_id, cluster_id, revision)
@@ -361,13 +362,13 @@ impl Node {
         replica.read(mode, deadline).await
     }
 
-    /// Waits until this node goes out of service and returns the reason.
+    /// Waits until this node stops serving, and returns the reason.
     pub async fn out_of_service(&self) -> String {
         loop {
             match self.replica.get() {
                 Some(replica) => {
                     let why = replica.fault.declared().await;
-                    replica.take_leave().await;
+                    replica.report_fault().await;
                     return why;
                 }
                 None => tokio::time::sleep(Duration::from_secs(1)).await,
@@ -375,7 +376,7 @@ impl Node {
         }
     }
 
-    /// Sets the certificate shown to clients.
+    /// Sets the certificate that is presented to clients.
     pub fn serves_clients_with(&self, tls: &Arc<Tls>) {
         // Only the first call counts: a node has one listener for clients.
         let _ = self.client_tls.set(tls.clone());
@@ -393,14 +394,14 @@ impl Node {
             // Requested repeatedly, because Raft ignores a request while an earlier snapshot is being built.
             replica.raft.trigger().snapshot().await.map_err(|fatal| Error::Fault(fatal.to_string()))?;
             let left = deadline.saturating_duration_since(Instant::now());
-            let wait = replica.raft.wait(Some(left.min(SNAPSHOT_ASKED)));
+            let wait = replica.raft.wait(Some(left.min(SNAPSHOT_RETRY)));
             let built = wait.metrics(
                 |metrics| metrics.snapshot.is_some_and(|log_id| log_id.index >= wanted),
                 "a snapshot of everything applied",
             );
             match built.await {
                 Ok(metrics) => return Ok(metrics.snapshot.map_or(0, |log_id| log_id.index)),
-                Err(_) if left > SNAPSHOT_ASKED => {}
+                Err(_) if left > SNAPSHOT_RETRY => {}
                 Err(_) => return Err(Error::Deadline("the snapshot is still being built".to_owned())),
             }
         }
@@ -423,13 +424,13 @@ impl Node {
         Ok(machine::blocking(move || state.digest()).await??)
     }
 
-    /// Makes the health checks fail, and transfers leadership if this node leads.
+    /// Prepares a shutdown: makes the health checks fail, and transfers leadership if this node is the leader.
     pub async fn hand_over(&self) {
         // A second call changes nothing.
         let _ = self.stopping.set(());
         let Some(replica) = self.replica.get() else { return };
         if replica.leads() {
-            match tokio::time::timeout(HAND_OVER, replica.transfer(0)).await {
+            match tokio::time::timeout(TRANSFER_TIMEOUT, replica.transfer(0)).await {
                 Ok(Ok(successor)) => tracing::info!(successor, "transferred leadership"),
                 Ok(Err(error)) => {
                     tracing::warn!(%error, "the leader stops without a successor: the others elect a new one");
@@ -439,26 +440,26 @@ impl Node {
         }
     }
 
-    /// Stops in an orderly way: transfers leadership first, then as [`Node::stop`].
+    /// Shuts down gracefully: transfers leadership, then calls [`Node::stop`].
     pub async fn shutdown(&self) {
         self.hand_over().await;
         self.stop().await;
     }
 
-    /// Stops peer calls, Raft and the log without transferring leadership, for nodes that all stop together. Acknowledged
-    /// writes are on disk.
+    /// Stops the peer listener, Raft and the log without transferring leadership, for use when all nodes stop together.
+    /// Acknowledged writes are on disk.
     pub async fn stop(&self) {
         // May already be set.
         let _ = self.stopping.set(());
         if let Some(replica) = self.replica.get() {
-            // Before the peer listeners end: openraft reports an unanswered heartbeat as an error.
+            // Stop the timers before the peer listeners close, because openraft logs a failed heartbeat as an error.
             replica.timers.stop().await;
         }
-        // Before Raft: a peer that appends to a stopped Raft causes errors in the log.
+        // Close the listener before Raft stops, because an append to a stopped Raft instance is logged as an error.
         self.peers_end.cancel();
         if let Some(serving) = self.peers.lock().await.take() {
             let abort = serving.abort_handle();
-            if tokio::time::timeout(PEERS_END, serving).await.is_err() {
+            if tokio::time::timeout(PEER_DRAIN_TIMEOUT, serving).await.is_err() {
                 abort.abort();
             }
         }

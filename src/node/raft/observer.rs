@@ -1,4 +1,4 @@
-//! Passes the stores' observations to the metrics, so that the storage folder does not depend on metrics.
+//! Forwards the stores' events to the metrics, so that the `storage` module does not depend on metrics.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +41,7 @@ impl StateObserver for Observer {
     }
 
     fn decided_otherwise(&self, index: u64) {
-        // States that have parted differ at every later entry too.
+        // Log only the first mismatch: states that have diverged also differ at every later entry.
         if self.0.decisions_differ_total.inc() == 0 {
             tracing::error!(
                 entry = index,

@@ -1,5 +1,5 @@
-//! Detects nodes that do not answer the leader. It logs one line when a node stops answering and one when it answers again.
-//! openraft logs every failed heartbeat, ten a second; `LogConfig::filter` hides those.
+//! Detects nodes that do not respond to the leader. The leader logs one line when a node stops responding and one when it is
+//! back. openraft itself logs every failed heartbeat, ten per second, and `LogConfig::filter` hides those lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,17 +21,17 @@ enum Change {
     Back(Duration),
 }
 
-/// The silent nodes, as seen by this node in its last leadership.
+/// The silent nodes, as seen by this node when it was last the leader.
 #[derive(Default)]
 pub struct Presence {
     /// The start of each silence, by node id.
     silent: BTreeMap<u64, Instant>,
-    /// The term in which this node leads, and the start of its leadership.
+    /// The term in which this node is the leader, and when its leadership began.
     leads: Option<(u64, Instant)>,
 }
 
 impl Presence {
-    /// Checks the nodes' last answers and logs changes.
+    /// Checks when each node last responded, and logs any changes.
     pub fn look(&mut self, replica: &Replica) {
         let term = leader::term(&replica.raft);
         if !replica.leads() {
@@ -49,7 +49,7 @@ impl Presence {
             // A new leader has no responses yet.
             all.map(|(id, at)| (*id, at.map_or_else(|| since.elapsed(), |at| at.elapsed()))).collect()
         };
-        for (id, change) in self.note(&heard, replica.identity.node_id) {
+        for (id, change) in self.record(&heard, replica.identity.node_id) {
             let Some(node) = leader::member(&replica.raft, id) else { continue };
             let (name, address) = (node.name, node.peer_address);
             match change {
@@ -62,8 +62,8 @@ impl Presence {
         }
     }
 
-    /// Updates the silent nodes from the time since each one's last answer, and returns the changes.
-    fn note(&mut self, heard: &BTreeMap<u64, Duration>, me: u64) -> Vec<(u64, Change)> {
+    /// Updates the set of silent nodes from the time since each node's last response, and returns the changes.
+    fn record(&mut self, heard: &BTreeMap<u64, Duration>, me: u64) -> Vec<(u64, Change)> {
         // Forgets removed nodes.
         self.silent.retain(|id, _| heard.contains_key(id));
         let known: BTreeSet<u64> = self.silent.keys().copied().collect();
@@ -91,7 +91,7 @@ mod tests {
         let mut presence = Presence::default();
         let mut note = |ago: [u64; 3]| {
             let heard = (1..).zip(ago.map(Duration::from_secs)).collect();
-            presence.note(&heard, 1)
+            presence.record(&heard, 1)
         };
         tokio::time::advance(Duration::from_secs(60)).await;
         assert_eq!(note([9, 0, 2]), [], "a leader does not answer itself");
@@ -109,8 +109,8 @@ mod tests {
         tokio::time::advance(Duration::from_secs(60)).await;
         let mut presence = Presence::default();
         let heard = |id| BTreeMap::from([(id, Duration::from_secs(5))]);
-        assert_eq!(presence.note(&heard(3), 1), [(3, Change::Gone)]);
-        assert_eq!(presence.note(&BTreeMap::new(), 1), []);
+        assert_eq!(presence.record(&heard(3), 1), [(3, Change::Gone)]);
+        assert_eq!(presence.record(&BTreeMap::new(), 1), []);
         assert!(presence.silent.is_empty());
     }
 }

@@ -1,52 +1,56 @@
-//! Reads of a node that does not lead: it asks all voters at once, and needs no leader.
+//! Linearizable reads on followers and learners. The reading node queries all voters in parallel, and does not need a leader.
 //!
 //! ```text
-//! province --+--> leader   its vote, the end of its log, and its read index     by votes: a majority has the leader's vote
-//!            +--> voter    its vote, the end of its log                         by logs:  the logs of a majority end at or
-//!            +--> voter    its vote, the end of its log                                   before the last entry applied here
+//! reader --+--> leader   its vote, its last log index, its read index     by votes: a quorum holds the leader's vote
+//!          +--> voter    its vote, its last log index                     by logs:  the logs of a quorum end at or
+//!          +--> voter    its vote, its last log index                               before the last entry applied here
 //! ```
 //!
-//! Each of the two proofs is sufficient, and the first complete one ends the round. Both hold for every entry that was committed
-//! before the round began: every acknowledged write, and everything that a client may have read at any node. They rest on Raft:
+//! The responses can prove in two ways, *by votes* or *by logs*, that a read is safe. Either proof is sufficient, and the first
+//! to complete ends the ReadIndex round. Both cover every entry that was committed before the round began, which includes every
+//! acknowledged write and everything that a client may have read on any node. They rely on these properties of Raft:
 //!
-//! - **Votes**: the vote of a node never decreases, and a leader needs the votes of a majority.
-//! - **Entries**: a committed entry is in the logs of a majority, by the newest membership in the log of the leader that
-//!   committed it, and remains in these logs. All logs with that entry have the same entries before it.
-//! - **Memberships**: one is proposed only when the one before it is committed, and their majorities share a node.
+//! - **Votes.** A node's vote (a term and a node id) never decreases, and a leader needs the votes of a quorum.
+//! - **Entries.** A committed entry is in the logs of a quorum and stays there. The quorum is that of the newest membership in
+//!   the log of the leader that committed the entry. All logs that contain the entry have the same entries before it.
+//! - **Memberships.** A membership is proposed only after the previous one is committed, and the quorums of two consecutive
+//!   memberships intersect.
 //!
 //! # By votes
 //!
-//! The leader L, with the vote v, has named its read index and the membership m.
+//! The leader L, whose vote is v, has returned its read index and its membership m.
 //!
-//! 1. A majority of m had the vote v after the round began, hence v or a lower one when it began. Suppose that a later leader had
-//!    been elected by then. L has committed an entry of its own, so the log of the first later leader was a part of L's log. The
-//!    newest membership there was m, its neighbour, or an earlier one. m and its neighbours share a node with the majority that
-//!    answered, which cannot have voted for a later leader. After an earlier one another had been committed, by a majority whose
-//!    nodes vote for no log without it.
-//! 2. m must therefore be the membership of L. This node may know another one, whose majority proves nothing. Then L itself
-//!    counts the votes ([`Context::ask_leader`]).
-//! 3. So all entries in question were committed by L or by earlier leaders, and its read index covers them, including those that
-//!    other nodes have already applied (`leadership`).
+//! 1. A quorum of m held v after the round began, so it held v or a lower vote when the round began. Suppose that a later leader
+//!    had been elected by then. L has committed an entry of its own, so the log of the first such leader was a part of L's log.
+//!    The newest membership in that log was m, a membership adjacent to m, or an earlier one. Every quorum of m or of an adjacent
+//!    membership intersects the quorum that responded, whose nodes cannot have voted for a later leader. An earlier membership
+//!    had already been superseded by a committed one, and the quorum that committed it does not vote for a log without it. So
+//!    there was no later leader.
+//! 2. Step 1 requires that m is L's membership. This node may know a different one, whose quorum proves nothing. In that case L
+//!    counts the votes itself ([`Context::ask_leader`]).
+//! 3. All entries in question were therefore committed by L or by earlier leaders. L's read index covers them, including those
+//!    that other nodes have already applied (`leadership`).
 //!
 //! # By logs
 //!
 //! This node has applied the entries up to a, and m is the membership as of a. Suppose that an entry w after a was committed
-//! before the round began. The leader that committed w had all entries up to a, hence m.
+//! before the round began. The leader that committed w had all entries up to a, and therefore had m.
 //!
-//! 1. If m or the membership after it was the newest in that leader's log, w was in the log of a voter among those that answered.
-//!    So this log ended after a.
-//! 2. If it was a later one, then the membership after m was committed before, so it was in the log of a voter among those that
-//!    answered. It comes after a, because m is the newest one up to a. So this log ended after a, too.
-//! 3. A cluster that continues an ended one has a membership that the former voters did not agree on. So a node counts only
-//!    memberships that come after the end of the former cluster.
+//! 1. If the newest membership in that leader's log was m or its successor, then w was in the log of at least one voter that
+//!    responded. That voter's log ended after a.
+//! 2. If the newest membership was an even later one, then the successor of m had been committed earlier, so it was in the log of
+//!    at least one voter that responded. The successor comes after a, because m is the newest membership up to a. Again, that
+//!    voter's log ended after a.
+//! 3. A cluster created by a recovery or a restore starts with a membership that the former voters never agreed to. A node
+//!    therefore uses this proof only with memberships that come after the end of the former cluster.
 //!
-//! Hence there is no such w, and the local state may be read. Whether entries after a are committed is unknown without a leader,
-//! because the former one may still answer reads without them. If a majority has such entries, the round waits for the next
-//! leader.
+//! Both cases contradict the responses, so there is no such w, and the local state may be read. Without a leader it is unknown
+//! whether entries after a are committed, because the former leader may still serve reads without them. If a quorum has such
+//! entries, the round waits for the next leader.
 //!
-//! `model` checks both proofs in random histories, and each step has a seeded defect. That a follower can count the votes itself
-//! is proposed in tikv/raft-rs #427; reads without a leader are due to Charapko et al., Linearizable Quorum Reads in Paxos
-//! (HotStorage 2019).
+//! `model` checks both proofs against random histories, and there is an injected bug for each step. Letting a follower count the
+//! votes itself is proposed in tikv/raft-rs #427. Reads without a leader are due to Charapko et al., Linearizable Quorum Reads in
+//! Paxos (HotStorage 2019).
 
 #[cfg(test)]
 mod model;
@@ -63,32 +67,33 @@ use tokio::time::{sleep, timeout};
 use super::context::Context;
 use super::leader;
 use super::leadership::Confirmations;
-use super::read_index::{ATTEMPT, LONG};
+use super::read_index::{PIPELINE_AFTER, ROUND_TIMEOUT};
 use super::types::Raft;
 use crate::storage::log::LogStore;
 use crate::testing::defect::{self, Defect};
 
 /// Index of the last entry in this node's log, whether or not it is on disk or committed.
 ///
-/// While a snapshot replaces a log, the log lacks entries that the snapshot has. Raft's own position covers them.
+/// While a snapshot is replacing the log, the log lacks entries that the snapshot contains. openraft's own last index covers
+/// them.
 pub fn log_end(raft: &Raft, log: &LogStore) -> Option<u64> {
     let end = log.last().map(|id| id.index);
     end.max(raft.data_metrics().borrow_watched().last_log.as_ref().map(|id| id.index))
 }
 
-/// The voters' answers in a round, by node id.
+/// The voters' responses in a round, by node id.
 #[derive(Default)]
 struct Answers(BTreeMap<u64, Answer>);
 
 struct Answer {
     response: ConfirmResponse,
-    /// True once the voter is known to have the state of this node. Only then it counts: a node whose state is wrong must not answer
-    /// reads before any other node could compare it.
+    /// True once the voter is known to have the same state as this node. Only then does the response count, because a diverged
+    /// node must not serve reads before any other node has had the chance to compare states.
     is_alike: bool,
 }
 
 impl Answers {
-    /// True if the answers with this property are from a majority of the voters, in both configurations during a change.
+    /// True if the responses that satisfy `has` come from a majority of the voters, and in a joint configuration of each set.
     fn are_majority(&self, of: &StoredMembership, has: impl Fn(&ConfirmResponse) -> bool) -> bool {
         let sets = of.membership.as_ref().map_or(&[][..], |membership| &membership.voter_sets);
         let sets = if defect::has(Defect::OneVoterSet) { &sets[..sets.len().min(1)] } else { sets };
@@ -122,20 +127,20 @@ impl Answers {
     }
 }
 
-/// True if only the leader can count the votes: it runs an earlier version, or has another membership than the known one.
-fn must_count(leader: &ConfirmResponse, known: Option<LogId>) -> bool {
+/// True if only the leader can count the votes, because it runs an earlier version or its membership is not the `known` one.
+fn leader_must_count(leader: &ConfirmResponse, known: Option<LogId>) -> bool {
     leader.log_end.is_none() || (leader.read_index.is_some() && leader.membership != known)
 }
 
 impl Context {
-    /// A round of a node that does not lead: returns the index that local state must have applied.
+    /// Runs a ReadIndex round on a follower or learner. Returns the index that the local state must reach before it is read.
     pub(super) async fn ask_voters(&self, voters: &Confirmations, leader: Option<u64>) -> Option<u64> {
         let me = *self.raft.node_id();
         let (vote, log_end) = (self.log.vote(), log_end(&self.raft, &self.log));
         let response = ConfirmResponse { vote, log_end, ..ConfirmResponse::default() };
         let mut answers = Answers(BTreeMap::from([(me, Answer { response, is_alike: true })]));
 
-        // If this voter and the leader are a majority, the others are asked only when the leader does not answer soon.
+        // If this voter and the leader form a quorum, the other voters are queried only if the leader does not respond quickly.
         let two = |voter: &u64| *voter == me || Some(*voter) == leader;
         let (first, others): (Vec<u64>, Vec<u64>) = match leader::is_majority(&self.raft, two) {
             true => leader::voters(&self.raft).into_iter().partition(two),
@@ -150,24 +155,24 @@ impl Context {
         };
         ask(first, &answer);
         let (mut others, mut applied) = (Some((others, answer)), self.state.watch());
-        let mut soon = pin!(sleep(LONG));
+        let mut soon = pin!(sleep(PIPELINE_AFTER));
         let proof = async {
             loop {
                 let is_new = tokio::select! {
                     biased;
-                    // `None` when all have answered.
+                    // `None` once all voters have responded.
                     next = answered.recv() => {
                         if let (voter, Some(answer)) = next? {
                             if answer.diverged {
-                                self.leave_diverged();
+                                self.declare_diverged();
                                 return None;
                             }
                             let known = self.state.applied_membership().and_then(|(_, known)| known.log_id);
                             let is_alike = self.has_same_state(voter, &answer);
-                            if leader == Some(voter) && is_alike && must_count(&answer, known) {
+                            if leader == Some(voter) && is_alike && leader_must_count(&answer, known) {
                                 return self.ask_leader(voter).await;
                             }
-                            answer.read_index.iter().for_each(|index| self.learn(index));
+                            answer.read_index.iter().for_each(|index| self.learn_commit(index));
                             answers.0.insert(voter, Answer { response: answer, is_alike });
                         }
                         true
@@ -175,7 +180,7 @@ impl Context {
                     () = &mut soon, if others.is_some() => true,
                     changed = applied.changed() => changed.map(|()| false).ok()?,
                 };
-                // This node may have reached the entry of a voter's state only now.
+                // Compare again: this node may only now have applied the entry at which a voter reported its state.
                 for (voter, answer) in answers.0.iter_mut().filter(|(_, answer)| !answer.is_alike) {
                     answer.is_alike = self.has_same_state(*voter, &answer.response);
                 }
@@ -187,7 +192,7 @@ impl Context {
                 }
             }
         };
-        timeout(ATTEMPT, proof).await.ok().flatten()
+        timeout(ROUND_TIMEOUT, proof).await.ok().flatten()
     }
 
     fn proven(&self, answers: &Answers) -> Option<u64> {

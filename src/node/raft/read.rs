@@ -1,19 +1,18 @@
-//! The four read modes.
+//! The four read modes ([`ReadMode`]), and what each of them waits for before the local state may be read.
 //!
-//! Answers as of an instant are final, so such a read may have to wait.
-//!
-//! Each entry has the time at which its leader proposed it, and time never decreases along the log. So once this node has
-//! applied an entry with a later time, no leader can write at or before the instant any more. In a busy cluster the next entry
-//! has a later time. In an idle cluster there is no next entry, so the read proposes one without effect.
+//! The result of a read as of a point in time must never change, so such a read may have to wait. Each entry carries the time at
+//! which its leader proposed it, and that time never decreases along the log. Once this node has applied an entry with a later
+//! time, no leader can write at or before the requested time any more. In a busy cluster such an entry arrives soon. In an idle
+//! cluster it does not, so the read proposes a no-op entry.
 //!
 //! ```text
-//! as of T ---> applied a time > T? ---> yes: read the revision of T        for an old instant: at once, even while cut off
+//! as of T ---> applied a time > T? ---> yes: read the revision at T        for an old T: immediately, even when partitioned
 //!                    | no
-//!              barrier, then check again                                   this node was behind
+//!              pass the read barrier, then check again                     this node may have been behind
 //!                    | no
-//!              an entry without effect, then check again                   one for all reads that wait here
+//!              propose a no-op entry, then check again                     one entry for all reads that wait here
 //!                    | no: the leader's clock is behind
-//!              wait for the difference, and propose another one
+//!              wait for the difference, and propose another no-op
 //! ```
 
 use std::time::Duration;
@@ -28,8 +27,8 @@ use crate::raft::fault::Fault;
 use crate::raft::replica::Replica;
 use crate::storage::state::{AsOf, StateStore};
 
-/// How long a bounded-stale read waits for a round when this node's copy is too old. Short, so that a node that is cut off
-/// fails quickly.
+/// How long a bounded-stale read waits for a ReadIndex round when the local state is too old. The wait is short, so that a
+/// partitioned node fails fast.
 const ONE_ROUND: Duration = Duration::from_secs(1);
 
 /// The read mode.
@@ -49,13 +48,13 @@ pub enum ReadMode {
 pub struct Reading {
     /// The state to read.
     pub state: StateStore,
-    /// The position in the history; `None` for the present.
+    /// The position in the history; `None` for the current state.
     pub at: Option<AsOf>,
     /// The read mode served.
     pub served: Consistency,
-    /// Upper bound of the answer's age in milliseconds; `u32::MAX` when unknown.
+    /// An upper bound on the age of the result in milliseconds; `u32::MAX` if unknown.
     pub staleness_bound_ms: u32,
-    /// Receives a disk failure during the read.
+    /// Where to declare a disk failure that occurs during the read.
     pub fault: Fault,
 }
 
@@ -73,7 +72,7 @@ impl Replica {
                 self.reading(None, Consistency::Linearizable, 0)
             }
             ReadMode::AtLeast(revision) => {
-                // Boxed, like the last case: most reads are linearizable and would reserve room for it.
+                // Boxed, like the last case, so that the far more common linearizable reads do not need space for this future.
                 Box::pin(self.reach(revision, deadline)).await?;
                 self.exists(revision)?;
                 self.reading(None, Consistency::AtLeast, self.staleness_bound_ms())
@@ -112,7 +111,7 @@ impl Replica {
         let there = async { watch.wait_for(|mark| mark.revision >= revision).await.is_ok() };
         tokio::select! {
             biased;
-            // Usually it arrives soon: a follower learns of a commit slightly later than the writer.
+            // The revision usually arrives soon, because a follower learns of a commit only slightly later than the writer.
             true = there => return Ok(()),
             passed = self.pass(deadline) => passed?,
         }
@@ -120,7 +119,8 @@ impl Replica {
         if current < revision { Err(Error::RevisionFuture { current }) } else { Ok(()) }
     }
 
-    /// Checks that a revision was not lost with an earlier cluster. The present revision is higher than all that were.
+    /// Checks that a revision was not lost in a recovery or a restore. The current revision is higher than all lost ones, so
+    /// reaching it proves nothing.
     fn exists(&self, revision: u64) -> Result<(), Error> {
         let last = self.state.view().policies().last_before_lost(revision);
         last.map_or(Ok(()), |last| Err(Error::RevisionLost { revision, last }))
@@ -138,11 +138,11 @@ impl Replica {
 }
 
 impl Replica {
-    /// Waits until no write at or before an instant is possible any more and all such writes are applied here.
+    /// Waits until no more writes are possible at or before a point in time, and all such writes are applied here.
     ///
     /// # Errors
-    /// [`Error::RevisionFuture`] for a future instant, by this node's clock or by the time of the log; [`Error::NoQuorum`] when
-    /// the instant is not in the past for the cluster by `deadline`.
+    /// [`Error::RevisionFuture`] if that time is in the future by this node's clock or by the log's time; [`Error::NoQuorum`] if
+    /// the cluster cannot establish by `deadline` that it has passed.
     async fn reach_instant(&self, instant_ms: u64, deadline: Instant) -> Result<(), Error> {
         if self.is_over(instant_ms) {
             return Ok(());
@@ -153,20 +153,20 @@ impl Replica {
         }
         let now_ms = now_ms();
         if instant_ms > now_ms {
-            return Err(self.to_come());
+            return Err(self.future_error());
         }
         // An entry proposed within the same millisecond would not be later.
         let mut pause = Duration::from_millis(u64::from(instant_ms == now_ms));
         loop {
             tokio::time::sleep(pause).await;
-            self.move_time(instant_ms, deadline).await?;
+            self.advance_time(instant_ms, deadline).await?;
             let time_ms = self.state.watch().borrow().time_ms;
             if time_ms > instant_ms {
                 return Ok(());
             }
             pause = (2 * pause).max(Duration::from_millis(instant_ms - time_ms + 1));
             if Instant::now() + pause >= deadline {
-                return Err(self.to_come());
+                return Err(self.future_error());
             }
         }
     }
@@ -175,33 +175,33 @@ impl Replica {
         self.state.watch().borrow().time_ms > instant_ms
     }
 
-    fn to_come(&self) -> Error {
+    fn future_error(&self) -> Error {
         Error::RevisionFuture { current: self.state.watch().borrow().revision }
     }
 
-    /// Proposes an entry only for its time, unless an entry later than the instant arrives first.
-    async fn move_time(&self, instant_ms: u64, deadline: Instant) -> Result<(), Error> {
-        // One read at a time; the others usually find the entry applied.
-        let Ok(_turn) = tokio::time::timeout_at(deadline, self.turns.moving_time.lock()).await else {
+    /// Proposes a no-op entry to advance the log's time, unless an entry later than `instant_ms` arrives first.
+    async fn advance_time(&self, instant_ms: u64, deadline: Instant) -> Result<(), Error> {
+        // One read proposes at a time. The others then usually find that the entry has been applied.
+        let Ok(_turn) = tokio::time::timeout_at(deadline, self.locks.advancing_time.lock()).await else {
             return Err(unconfirmed());
         };
         if self.is_over(instant_ms) {
             return Ok(());
         }
-        // An empty command is rejected when applied, by all versions alike.
+        // An empty command has no effect: all versions reject it in the same way when they apply it.
         let written = self.write(Command::default(), deadline).await;
         if !self.is_over(instant_ms) {
             self.pass(deadline).await?;
         }
         match written {
-            // If the queue is full, other writes provide later times.
+            // A failure does not matter if other writes have advanced the time, as they do when the queue is full.
             Err(error) if !self.is_over(instant_ms) => Err(error),
             _ => Ok(()),
         }
     }
 }
 
-/// The error for a read that needs a majority and did not get one.
+/// The error for a read that needs a quorum and did not reach one.
 fn unconfirmed() -> Error {
     let hint = "no leader confirmed this node's state in time; use BOUNDED_STALE for an older answer that states its age";
     Error::NoQuorum(hint.to_owned())

@@ -1,8 +1,8 @@
-//! The question to the leader for a read index that it has already confirmed with a majority, and the time limits of all rounds in
-//! which reads are confirmed.
+//! The `ReadIndex` call, in which a follower or learner requests a read index that the leader has confirmed with a quorum. This
+//! file also defines the timeouts that all ReadIndex rounds share.
 //!
-//! The question takes two round trips from a province, and always works while there is a leader, who may run an earlier version or
-//! know newer members.
+//! The call takes two round trips from a provincial node, so it is only the fallback for `quorum_read`. It works whenever there
+//! is a leader, even if the leader runs an earlier version or has a newer membership.
 
 use std::time::Duration;
 
@@ -15,17 +15,17 @@ use tokio::time::timeout;
 use crate::raft::context::Context;
 use crate::raft::{convert, leader};
 
-/// Time limit for an attempt of a round.
-pub(super) const ATTEMPT: Duration = Duration::from_secs(1);
+/// Timeout for one ReadIndex round.
+pub(super) const ROUND_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A request unanswered for this long has a long round trip: the next one is sent without waiting for it.
-pub(super) const LONG: Duration = Duration::from_millis(10);
+/// If a request has had no response for this long, the round trip is considered long, and the next request is pipelined.
+pub(super) const PIPELINE_AFTER: Duration = Duration::from_millis(10);
 
-/// Pause after a failed attempt, unless there is a new leader sooner.
-pub(super) const PAUSE: Duration = Duration::from_millis(50);
+/// Delay before a failed round is retried. A new leader ends the delay early.
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 impl Context {
-    /// The chain hashes of this node, which are sent with each request. If the receiver has not applied that far yet, it
+    /// The hashes of this node's state, which are sent with each request. If the receiver has not applied that far yet, it
     /// compares them the next time.
     pub(super) fn hashes(&self) -> ReadIndexRequest {
         let (point, state) = (self.state.latest_hash_point(), self.agreement.mark());
@@ -40,13 +40,13 @@ impl Context {
         }
     }
 
-    /// Returns the index that local state must have applied, if the leader answers in time.
+    /// Requests a read index from the leader; `None` if the leader does not return one in time.
     pub(super) async fn ask_leader(&self, leader: u64) -> Option<u64> {
         let member = leader::member(&self.raft, leader)?;
         let request = ReadIndexRequest { vote: self.log.vote(), ..self.hashes() };
-        match timeout(ATTEMPT, self.calls.read_index(&member, request)).await {
+        match timeout(ROUND_TIMEOUT, self.calls.read_index(&member, request)).await {
             Ok(Ok(response)) if response.diverged => {
-                self.leave_diverged();
+                self.declare_diverged();
                 None
             }
             Ok(Ok(response)) => {
@@ -54,7 +54,7 @@ impl Context {
                     self.agreement.compare(&self.raft, leader, mark);
                 }
                 if let Some(committed) = response.committed {
-                    self.learn(&committed);
+                    self.learn_commit(&committed);
                 }
                 Some(response.index)
             }
@@ -66,22 +66,22 @@ impl Context {
         }
     }
 
-    /// Takes this node out of service, because its state is wrong.
-    pub(super) fn leave_diverged(&self) {
+    /// Makes this node stop serving because its state has diverged.
+    pub(super) fn declare_diverged(&self) {
         self.fault.declare(
             "its state differs from the leader's, so its answers cannot be trusted. Nothing on the other \
              nodes is affected. Remove this node from the cluster, empty its folder and add it again.",
         );
     }
 
-    /// Passes a commit index to Raft as a heartbeat would, because the leader may delay its own message until there are entries
-    /// to send (`peer::commit_piggyback`). The entry's id names the leader that proposed it. If this node follows another one,
-    /// it must first hear from that leader.
-    pub(super) fn learn(&self, committed: &LogId) {
+    /// Passes a commit index to Raft in a synthetic heartbeat, because the leader may hold back its own message until it has
+    /// entries to send (`peer::commit_piggyback`). The entry's id identifies the leader that proposed it. If this node follows a
+    /// different leader, it does nothing, and must first hear from the entry's leader.
+    pub(super) fn learn_commit(&self, committed: &LogId) {
         if self.applied() >= Some(committed.index) {
             return;
         }
-        self.heard.note(committed.index);
+        self.heard.record(committed.index);
         let vote = Vote { term: committed.term, node_id: committed.leader_id, committed: true };
         if vote.node_id == *self.raft.node_id() || self.log.vote() != Some(vote) {
             return;
@@ -92,8 +92,8 @@ impl Context {
             entries: Vec::new(),
             leader_commit: Some(convert::raft_log_id(committed)),
         };
-        // The response, which arrives when all appended entries are on disk, is not needed. If Raft's queue is full, the
-        // leader's next request has the same index.
+        // The response, which arrives once all appended entries are on disk, is not needed. If Raft's queue is full, nothing is
+        // lost, because the leader's next request carries the same index.
         let _asked = self.raft.append_entries(heartbeat).now_or_never();
     }
 }

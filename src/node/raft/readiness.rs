@@ -1,16 +1,16 @@
-//! Readiness of a node, for load balancers and the health service.
+//! The readiness and liveness probes of a node, for load balancers and the gRPC health service.
 //!
 //! | probe | passes while the node |
 //! |---|---|
-//! | `/readyz`; gRPC health of "" and of each service | answers linearizable calls |
-//! | `/readyz/stale`; gRPC health of "stale" | answers BOUNDED_STALE reads, however old its state is, even when cut off from the central nodes |
-//! | `/readyz/writes`; gRPC health of "writes" | is ready and not stalled: it reaches a leader that commits |
+//! | `/readyz`; gRPC health of "" and of each service | serves linearizable requests |
+//! | `/readyz/stale`; gRPC health of "stale" | serves BOUNDED_STALE reads, however old its state is, even when partitioned from the central nodes |
+//! | `/readyz/writes`; gRPC health of "writes" | is ready and not stalled, that is, reaches a leader that commits entries |
 //! | `/healthz` | has no disk operation that has been hanging for 20 s |
 //!
-//! **Grace period.** An election interrupts linearizable calls at all nodes at once. If all became unready for that moment, a
-//! load balancer would have no node left. So a node stays ready until no majority has confirmed it for three times
-//! `raft.election_timeout_max_ms`, and at least ten seconds. It is ready again at the first confirmation. Every other reason
-//! makes it unready at once.
+//! **Grace period.** An election interrupts linearizable requests on all nodes at once. If they all became unready for that
+//! moment, a load balancer would have no node left. A node therefore stays ready until it has not completed a ReadIndex round for
+//! three times `raft.election_timeout_max_ms`, or for ten seconds if that is longer. It becomes ready again as soon as a round
+//! succeeds. Every other cause makes a node unready immediately.
 
 use std::time::Duration;
 
@@ -23,29 +23,31 @@ use crate::raft::error::Error;
 use crate::raft::node::Node;
 
 /// The minimum grace period.
-const LEAST_GRACE: Duration = Duration::from_secs(10);
+const MIN_GRACE: Duration = Duration::from_secs(10);
 
-/// After a disk operation has hung for this long, a node should be restarted or moved. CockroachDB ends its process after the same time.
+/// Once a disk operation has hung for this long, the node should be restarted or moved. CockroachDB exits after the same time.
 const FATAL_STALL: Duration = Duration::from_secs(20);
 
 /// The grace period without a leader.
 fn grace(config: &RaftConfig) -> Duration {
-    LEAST_GRACE.max(Duration::from_millis(config.election_timeout_max_ms) * 3)
+    MIN_GRACE.max(Duration::from_millis(config.election_timeout_max_ms) * 3)
 }
 
-fn has_ended(tls: &Tls) -> bool {
+fn has_expired(tls: &Tls) -> bool {
     tls.expires() <= now_ms() / 1000
 }
 
 impl Node {
-    /// Checks that this node answers linearizable calls.
+    /// Checks that this node serves linearizable requests.
     ///
     /// # Errors
-    /// The reason why not, in a text that stays the same while the reason does.
+    /// The reason why it does not. The message stays the same as long as the reason does.
     pub fn readiness(&self) -> Result<(), String> {
-        // First, because no leader confirms such a node.
+        // Checked first: a node with an unresolved divergence completes no rounds, which would hide the real cause.
         let in_service = self.replica().ok().filter(|replica| replica.in_service().is_ok());
-        if let Some(why) = in_service.and_then(|replica| replica.agreement.doubt(&replica.raft)) {
+        if let Some(why) =
+            in_service.and_then(|replica| replica.agreement.unresolved_divergence(&replica.raft))
+        {
             return Err(why);
         }
         self.serves_stale()?;
@@ -89,7 +91,7 @@ impl Node {
         self.replica().ok()?.stalls.of_disk()
     }
 
-    /// Checks that this node answers stale reads.
+    /// Checks that this node serves stale reads.
     ///
     /// # Errors
     /// As [`Node::readiness`].
@@ -104,7 +106,7 @@ impl Node {
         replica.in_service().map_err(|error| error.to_string())?;
         let certificates = [("client_tls", self.client_tls.get()), ("peer_tls", self.tls.as_ref())];
         for (key, tls) in certificates {
-            if tls.is_some_and(|tls| has_ended(tls)) {
+            if tls.is_some_and(|tls| has_expired(tls)) {
                 return Err(format!(
                     "the certificate in {key} has expired: renew it with `dancu certs renew`"
                 ));

@@ -1,11 +1,11 @@
-//! The node's key for signing receipts. A node signs only with a key that the cluster has accepted.
+//! Registers the key with which this node signs receipts. A node signs only with a key that the cluster has accepted.
 //!
 //! ```text
-//! started, or rotated -> a normal write -> every node knows the key -> this node signs with it
+//! first start, or rotation -> a normal write -> every node knows the key -> this node signs with it
 //! ```
 //!
-//! A node that is cut off continues to sign with its accepted key, even after a restart. A new key needs a majority, and until
-//! it is accepted the node signs no receipts.
+//! A partitioned node keeps signing with its accepted key, even after a restart. Registering a new key needs a quorum, and the
+//! node signs no receipts until the new key is accepted.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -23,13 +23,13 @@ use crate::raft::replica::Replica;
 use crate::receipt::Keyring;
 use crate::storage::data_dir::Identity;
 
-/// Time for the cluster to accept a key; after that the node retries.
+/// Timeout for the cluster to accept a key. After a timeout, the node retries.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The interval at which a node checks whether its key is accepted.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The node's key, generated when it has none. With an unusable key the node does everything except signing.
+/// Opens the node's key, generating one if there is none. If the key is unusable, the node still does everything except sign.
 pub async fn open(config: &NodeConfig, identity: &Identity) -> Option<Arc<Keyring>> {
     let (data, cluster_id, node_id) =
         (config.data_dir.clone(), identity.cluster_id.clone(), identity.node_id);
@@ -51,7 +51,7 @@ pub async fn open(config: &NodeConfig, identity: &Identity) -> Option<Arc<Keyrin
     }
 }
 
-/// Starts the task that has the cluster accept the key. It ends with the replica.
+/// Starts the task that registers the key with the cluster. It ends with the replica.
 pub fn start(replica: &Arc<Replica>) {
     if replica.receipts.is_some() {
         tokio::spawn(propose(Arc::downgrade(replica)));
@@ -63,7 +63,7 @@ async fn propose(replica: Weak<Replica>) {
         let Some(replica) = replica.upgrade() else { return };
         let Some(keyring) = &replica.receipts else { return };
         if replica.in_service().is_ok() {
-            let _one_at_a_time = replica.turns.agreeing.lock().await;
+            let _one_at_a_time = replica.locks.agreeing.lock().await;
             if let Err(error) = agree(&replica, keyring, Instant::now() + TIMEOUT).await {
                 tracing::debug!(%error, "the cluster has not accepted the receipt key yet; it will be retried");
             }
@@ -73,10 +73,10 @@ async fn propose(replica: Weak<Replica>) {
     }
 }
 
-/// Has the cluster accept the key, if it has not yet. Call it with `Replica::agreeing` held.
+/// Registers the key with the cluster, unless it is already accepted. The caller must hold `Locks::agreeing`.
 async fn agree(replica: &Replica, keyring: &Arc<Keyring>, deadline: Instant) -> Result<(), Error> {
     let Some(key) = keyring.proposal() else { return Ok(()) };
-    // Only this node proposes its keys, so its last key in this state is its last key everywhere, even while it is cut off.
+    // Only this node proposes its keys, so its last key in the local state is its last key everywhere, even during a partition.
     if last(replica)?.is_some_and(|last| last.public_key == key.public_key) {
         keyring.agreed(&key);
         return Ok(());
@@ -85,7 +85,7 @@ async fn agree(replica: &Replica, keyring: &Arc<Keyring>, deadline: Instant) -> 
     if refused.reason() != ErrorReason::ReceiptKeyRefused {
         return Err(Error::ClusterState(refused.detail));
     }
-    // The key file is an old copy, or the clock was set back before a restart. The next key ends the use of the current one.
+    // The key file is an old copy, or the clock was set back before a restart. A new key supersedes the current one.
     tracing::warn!(why = refused.detail, "the cluster refused this node's receipt key: generating another");
     renew(replica, keyring).await?;
     let Some(key) = keyring.proposal() else { return Ok(()) };
@@ -93,7 +93,7 @@ async fn agree(replica: &Replica, keyring: &Arc<Keyring>, deadline: Instant) -> 
     refused.map_or(Ok(()), |rejection| Err(Error::ClusterState(rejection.detail)))
 }
 
-/// Proposes a key. `None` when the cluster accepted it.
+/// Proposes a key. Returns the rejection, or `None` if the cluster accepted the key.
 async fn proposed(
     replica: &Replica,
     keyring: &Keyring,
@@ -126,7 +126,8 @@ async fn renew(replica: &Replica, keyring: &Arc<Keyring>) -> Result<(), Error> {
 }
 
 impl Node {
-    /// Generates a new key for signing receipts and has the cluster accept it. Returns its id and the start of its use.
+    /// Generates a new key for signing receipts and registers it with the cluster. Returns its id and the time from which it is
+    /// used.
     ///
     /// # Errors
     /// [`Error::ClusterState`] when this node signs no receipts; [`Error::NoQuorum`] when the cluster does not accept the key by
@@ -137,7 +138,7 @@ impl Node {
             let why = "this node cannot sign receipts, because it has no audit log";
             return Err(Error::ClusterState(why.to_owned()));
         };
-        let _one_at_a_time = replica.turns.agreeing.lock().await;
+        let _one_at_a_time = replica.locks.agreeing.lock().await;
         renew(replica, keyring).await?;
         agree(replica, keyring, deadline).await?;
         let (kid, since_ms) = keyring.current();

@@ -1,20 +1,22 @@
-//! Recovery after the permanent loss of a majority of the voters: the folder of one stopped node becomes the only voter of a
-//! new cluster, which has that node's data.
+//! Recovery after the permanent loss of quorum. One stopped node, the *survivor*, becomes the only voter of a new cluster that
+//! starts with the survivor's data.
 //!
 //! ```text
 //! old cluster   1 x   2 x   3 ...8,812              x: disk lost
 //!                            |
-//!                     recover apply                 all entries of the log count, even those that a majority may not have
+//!                     recover apply                 all entries in the log are applied, even those that may be uncommitted
 //!                            |
-//! new cluster                3 ...8,813 -> 4, 5 ..  replicas with the same history join by `recover join`, others empty
+//! new cluster                3 ...8,813 -> 4, 5 ..  replicas with the same history keep their data (`recover join`)
 //! ```
 //!
-//! | file | part |
+//! All other nodes join the new cluster with an empty data directory.
+//!
+//! | file | contents |
 //! |---|---|
-//! | `plan` | the choice of the node that starts the new cluster |
-//! | `apply` | making that node the only voter; also for a state made from files |
-//! | `joining` | the other nodes join with their data |
-//! | `gate` | agencies are refused until an operator has confirmed the recovery |
+//! | `plan` | choosing the survivor |
+//! | `apply` | making the survivor the only voter; also used for a state that was built from files |
+//! | `joining` | letting the other nodes join with their existing data |
+//! | `gate` | rejecting agencies' requests until an operator has confirmed the recovery |
 
 mod apply;
 mod gate;
@@ -40,23 +42,23 @@ use crate::storage::sealing::{Keyring, Masters};
 use crate::storage::{lineage, state};
 
 /// Bytes of entries read at once.
-const PIECE: usize = 2 << 20;
+const CHUNK_BYTES: usize = 2 << 20;
 
-/// The content of a stopped node's folder.
+/// What a stopped node's data directory contains.
 #[derive(Debug)]
 pub struct Survivor {
     /// The node's identity.
     pub identity: Identity,
-    /// The earlier clusters of its register.
+    /// The earlier clusters from which its registry descends.
     pub lineage: Lineage,
     pub vote: Option<Vote>,
-    /// The last entry of its log. Continue from the survivor with the highest term here, and among equals the highest index.
+    /// The last entry in its log. Recover from the node whose last entry has the highest term, and then the highest index.
     pub last: Option<LogId>,
     /// The last entry known to be committed.
     pub committed: Option<LogId>,
-    /// The register as on disk; later entries are applied at the next start.
+    /// The state on disk. Later entries are applied at the next start.
     pub applied: Applied,
-    /// The members after the last change of them in the log.
+    /// The newest membership in the log.
     pub membership: Membership,
 }
 
@@ -73,7 +75,7 @@ impl Survivor {
         held.member.clone().map(|member| Member { role: NodeRole::Central.into(), ..member })
     }
 
-    /// The same in a form for people and for other machines.
+    /// A summary that can be printed, or serialized for use on another machine.
     pub fn found(&self) -> Found {
         let place = |id: Option<LogId>| id.map(Place::from);
         let voter_sets: Vec<_> = self.membership.voter_sets.iter().map(|set| set.node_ids.clone()).collect();
@@ -112,7 +114,7 @@ impl Survivor {
     }
 }
 
-/// The description of a node from its configuration, as the first central one of a cluster.
+/// Describes a node from its configuration, as the first central node of a cluster.
 pub fn described(config: &NodeConfig, node_id: u64) -> Member {
     Member {
         node_id,
@@ -128,13 +130,13 @@ pub fn described(config: &NodeConfig, node_id: u64) -> Member {
 pub struct Recovered {
     /// The node's new identity.
     pub identity: Identity,
-    /// The register's revision.
+    /// The registry's revision.
     pub revision: u64,
     /// Number of people.
     pub persons: u64,
 }
 
-/// Locks the folder of a stopped node. Its name is read from the folder if the caller does not know it.
+/// Locks the data directory of a stopped node and reads its identity.
 fn locked(config: &NodeConfig) -> Result<(DataDir, Identity), StorageError> {
     let path = &config.data_dir;
     let nobody = || StorageError::Identity {
@@ -143,28 +145,29 @@ fn locked(config: &NodeConfig) -> Result<(DataDir, Identity), StorageError> {
             .to_owned(),
     };
     Identity::read(path)?.ok_or_else(nobody)?;
-    let folder = DataDir::open(path, &config.name)?;
-    let identity = folder.identity().ok_or_else(nobody)?;
-    Ok((folder, identity))
+    let dir = DataDir::open(path, &config.name)?;
+    let identity = dir.identity().ok_or_else(nobody)?;
+    Ok((dir, identity))
 }
 
-/// Reads the folder of a stopped node without changing it. Blocks.
+/// Reads the data directory of a stopped node without changing it. Blocks.
 ///
 /// # Errors
-/// `Locked` while a process uses it; `Identity` if it has no node of a cluster; errors of damaged, missing or unknown files.
+/// `Locked` while a process uses the directory; `Identity` if it does not belong to a cluster member; other errors for damaged,
+/// missing or unknown files.
 pub fn look(config: &NodeConfig) -> Result<Survivor, StorageError> {
-    let (_folder, identity) = locked(config)?;
+    let (_dir, identity) = locked(config)?;
     survivor(config, identity)
 }
 
-/// The same for a locked folder.
+/// Like [`look`], for a data directory that is already locked.
 fn survivor(config: &NodeConfig, identity: Identity) -> Result<Survivor, StorageError> {
     let data = &config.data_dir;
     let log = LogView::open(data, Keyring::open_to_read(data, Masters::of(&config.encryption)?)?)?;
     let applied = state::look(data)?;
     let held = applied.membership.as_ref().and_then(|stored| stored.membership.clone());
     let from = applied.log_id.map_or(0, |id| id.index + 1);
-    let later = last_membership(from, |from| log.read_from(from, PIECE))?;
+    let later = last_membership(from, |from| log.read_from(from, CHUNK_BYTES))?;
     Ok(Survivor {
         identity,
         lineage: lineage::read(data)?,
@@ -182,7 +185,7 @@ fn decoded(entry: &LogEntry) -> Result<Entry, StorageError> {
         .map_err(|error| StorageError::corrupt(what(), format!("it cannot be decoded ({error})")))
 }
 
-/// The last change of members in the entries from `from` on.
+/// The last membership in the entries from the index `from` onward.
 fn last_membership(
     mut from: u64,
     read: impl Fn(u64) -> Result<Vec<LogEntry>, StorageError>,

@@ -1,4 +1,4 @@
-//! The parts of a node in a cluster: its stores, its Raft instance, and the path of a write and a read.
+//! A node that belongs to a cluster: its stores, its Raft instance, its background tasks, and the write path.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock, Weak};
@@ -16,7 +16,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::audit::Audit;
-use crate::raft::acquaintances::Acquaintances;
 use crate::raft::agreement::Agreement;
 use crate::raft::archiving::{self, Archiving};
 use crate::raft::barrier::Barrier;
@@ -26,7 +25,7 @@ use crate::raft::context::{Context, Parts};
 use crate::raft::error::{Error, ProposeError};
 use crate::raft::fault::{self, Fault};
 use crate::raft::fencing::{self, ContactTime};
-use crate::raft::history::HeardCommit;
+use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::levels::{self, Levels};
 use crate::raft::log_storage::LogStorage;
@@ -36,9 +35,10 @@ use crate::raft::peer::client::PeerCalls;
 use crate::raft::peer::network::NetworkFactory;
 use crate::raft::peer::progress::Receiving;
 use crate::raft::peer::server::Installing;
+use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::presence::Presence;
 use crate::raft::proposer::Proposer;
-use crate::raft::read_index::ATTEMPT;
+use crate::raft::read_index::ROUND_TIMEOUT;
 use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
@@ -52,29 +52,29 @@ use crate::storage::error::StorageError;
 use crate::storage::incarnations::Incarnations;
 use crate::storage::lineage;
 
-/// The interval at which a node confirms its age when no read does. Keeps the age of bounded-stale answers low.
-const REFRESH: Duration = Duration::from_millis(500);
+/// The interval at which an idle node runs a ReadIndex round, which keeps the staleness bound of its reads low.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Pause before a write is retried, unless there is a new leader sooner.
-const PAUSE: Duration = Duration::from_millis(50);
+/// Delay before a write is retried. A new leader ends the delay early.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// Time limit for Raft to stop.
-const STOP: Duration = Duration::from_secs(5);
+/// Timeout for Raft to stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The retry delay that an overloaded node returns.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// Locks for operations that must not run twice at a time.
+/// Locks that serialize operations which must not run concurrently.
 #[derive(Default)]
-pub struct Turns {
+pub struct Locks {
     /// Adding a node, or changing its address.
     pub adding: tokio::sync::Mutex<()>,
     /// Fetching the other nodes' audit logs.
     pub fetching: tokio::sync::Mutex<()>,
-    /// Having the cluster accept this node's receipt key.
+    /// Registering this node's receipt key with the cluster.
     pub agreeing: tokio::sync::Mutex<()>,
-    /// Proposing an entry for its time.
-    pub moving_time: tokio::sync::Mutex<()>,
+    /// Proposing a no-op entry to advance the log's time.
+    pub advancing_time: tokio::sync::Mutex<()>,
 }
 
 /// The running replica.
@@ -98,15 +98,15 @@ pub struct Replica {
     pub installing: Installing,
     /// The result of this node's contact with the voters.
     pub contact: Contact,
-    /// How long leaders have confirmed this node.
+    /// How long this node has been in uninterrupted contact with a quorum.
     pub contact_time: ContactTime,
     /// Locks for operations that run one at a time.
-    pub turns: Turns,
-    /// Cancelled before Raft stops, so that callers stop waiting: openraft reports unanswered calls as errors.
+    pub locks: Locks,
+    /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.
     pub stopping: CancellationToken,
-    /// The write queue, used while this node leads.
+    /// The write queue, used while this node is the leader.
     pub proposer: Proposer,
-    /// This node's settings and offers for raising the cluster's level.
+    /// This node's settings for raising the cluster version.
     pub levels: Levels,
     /// Heartbeats and elections.
     pub timers: Timers,
@@ -126,7 +126,7 @@ impl Replica {
     /// Opens the stores and starts Raft. Must run on a tokio runtime.
     ///
     /// # Errors
-    /// When a store cannot be opened, or openraft refuses its content.
+    /// If a store cannot be opened, or openraft rejects its content.
     pub async fn open(
         config: &NodeConfig,
         identity: Identity,
@@ -134,9 +134,9 @@ impl Replica {
         metrics: Arc<Metrics>,
         tls: Option<Arc<Tls>>,
     ) -> Result<Arc<Self>, StartError> {
-        let (folder, cluster_id) = (config.data_dir.clone(), identity.cluster_id.clone());
-        let incarnations = machine::blocking(move || Incarnations::open(&folder, &cluster_id)).await;
-        let acquaintances = Arc::new(Acquaintances::new(incarnations.map_err(StorageError::from)??));
+        let (dir, cluster_id) = (config.data_dir.clone(), identity.cluster_id.clone());
+        let incarnations = machine::blocking(move || Incarnations::open(&dir, &cluster_id)).await;
+        let incarnations = Arc::new(PeerIncarnations::new(incarnations.map_err(StorageError::from)??));
         let (log, state) = stores::open(config, &metrics).await?;
         scrub::check_known_damage(config, &log, &state).await?;
         let archiving = Archiving::new(config, &identity, log.purged().map_or(0, |id| id.index + 1))?;
@@ -147,16 +147,16 @@ impl Replica {
             Some(_) => receipts::open(config, &signer).await,
             None => None,
         };
-        let me = Me { lineage, acquaintances: Some(acquaintances.clone()), ..Me::new(identity.clone(), tls) };
+        let me = Me { lineage, acquaintances: Some(incarnations.clone()), ..Me::new(identity.clone(), tls) };
         let fault = Fault::default();
         let parts = Parts {
             agreement: Agreement::new(identity.node_id, state.clone(), fault.clone()),
             log,
             state,
             calls: Arc::new(PeerCalls::new(me)),
-            acquaintances,
+            incarnations,
             fault,
-            heard: HeardCommit::default(),
+            heard: ReceivedCommit::default(),
             advertised: AdvertisedCommit::default(),
             catching_up: CatchingUp::default(),
             stalls: Stalls::default(),
@@ -179,7 +179,7 @@ impl Replica {
             installing: Installing::default(),
             contact: Contact::default(),
             contact_time: ContactTime::default(),
-            turns: Turns::default(),
+            locks: Locks::default(),
             levels: Levels::new(config),
             proposer: Proposer::start(&context, config.raft.clone(), stopping.clone()),
             stopping,
@@ -206,7 +206,7 @@ impl Replica {
         fencing::start(self);
     }
 
-    /// Checks that this node may answer calls.
+    /// Checks that this node may serve requests.
     ///
     /// # Errors
     /// [`Error::Fault`] after a fault was declared, [`Error::Removed`] after the other nodes reported the removal.
@@ -218,7 +218,7 @@ impl Replica {
         }
     }
 
-    /// Checks that a client should wait for this node.
+    /// Checks that this node is responsive enough for a client to wait for it.
     ///
     /// # Errors
     /// [`Error::NotReady`] while its disk is stalled and other nodes can serve.
@@ -226,8 +226,8 @@ impl Replica {
         self.stalls.refusal().map_or(Ok(()), |why| Err(Error::NotReady(why)))
     }
 
-    /// Flushes the state in memory to disk, so that a following snapshot blocks `apply` only briefly. A disk failure also shows
-    /// in that snapshot.
+    /// Flushes the state's memtables to disk, so that a subsequent snapshot blocks `apply` only briefly. A disk failure is only
+    /// logged here, because that snapshot will report it too.
     pub async fn flush(&self) {
         let state = self.state.clone();
         if let Ok(Err(error)) = machine::blocking(move || state.flush()).await {
@@ -235,7 +235,7 @@ impl Replica {
         }
     }
 
-    /// The identity used in signatures: it has the id of the first cluster of the register.
+    /// The identity used in signatures, which carries the id of the first cluster in the lineage.
     pub fn signs_as(&self) -> Identity {
         stores::signer(&self.identity, &self.calls.me().lineage)
     }
@@ -259,48 +259,48 @@ impl Replica {
         if let Some(what) = self.fault.what() {
             return Err(ProposeError::Stopped(what));
         }
-        if let Some(why) = self.agreement.doubt(&self.raft) {
+        if let Some(why) = self.agreement.unresolved_divergence(&self.raft) {
             return Err(ProposeError::InDoubt(why));
         }
         self.proposer.submit(command, deadline).await
     }
 
-    /// Applies a command through this node or another leader, and returns the state machine's reply.
+    /// Submits a command to the leader, which may be this node, and returns the state machine's reply.
     ///
     /// Retries with the same request id until `deadline`. An attempt with an unknown outcome may have been applied; the request
     /// table then returns its reply to the next attempt.
     ///
     /// # Errors
-    /// [`Error::NoQuorum`] when the deadline passes; its text says whether the write may still take effect.
+    /// [`Error::NoQuorum`] if the deadline passes; the message says whether the write may still take effect.
     /// [`Error::ClusterState`] while the cluster has a node of an earlier version that does not support such a write.
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
         self.level_allows(&command, deadline).await?;
-        let (mut doubt, mut in_question) = (None, None);
+        let (mut unknown, mut divergence) = (None, None);
         loop {
             if let Err(fault) = self.in_service().and_then(|()| self.is_responsive()) {
-                return Err(if doubt.is_some() { out_of_time(doubt) } else { fault });
+                return Err(if unknown.is_some() { timeout_error(unknown) } else { fault });
             }
             match self.attempt(&command, deadline).await {
                 Ok(reply) => return Ok(reply),
-                Err(ProposeError::Overloaded) if doubt.is_none() => {
+                Err(ProposeError::Overloaded) if unknown.is_none() => {
                     return Err(Error::Overloaded { retry_after: RETRY_AFTER });
                 }
-                // A former leader may have appended it.
-                Err(ProposeError::TooNew) if doubt.is_none() => return Err(too_new()),
-                Err(ProposeError::Stopped(why)) if doubt.is_none() => return Err(Error::NotReady(why)),
-                Err(ProposeError::Stopped(_)) => return Err(out_of_time(doubt)),
-                Err(ProposeError::Unknown(why)) => doubt = Some(why),
-                // A majority may decide soon which state is right.
-                Err(ProposeError::InDoubt(why)) => in_question = Some(why),
+                // Only final if no earlier attempt has an unknown outcome, because a former leader may have appended the command.
+                Err(ProposeError::TooNew) if unknown.is_none() => return Err(too_new()),
+                Err(ProposeError::Stopped(why)) if unknown.is_none() => return Err(Error::NotReady(why)),
+                Err(ProposeError::Stopped(_)) => return Err(timeout_error(unknown)),
+                Err(ProposeError::Unknown(why)) => unknown = Some(why),
+                // A quorum may resolve the divergence soon.
+                Err(ProposeError::InDoubt(why)) => divergence = Some(why),
                 Err(ProposeError::NotLeader(_) | ProposeError::Overloaded | ProposeError::TooNew) => {}
             }
-            if Instant::now() + PAUSE >= deadline {
-                return Err(match (doubt, in_question) {
+            if Instant::now() + RETRY_DELAY >= deadline {
+                return Err(match (unknown, divergence) {
                     (None, Some(why)) => Error::NoQuorum(format!("{why}. Nothing of this write was applied")),
-                    (doubt, in_question) => out_of_time(in_question.or(doubt)),
+                    (unknown, divergence) => timeout_error(divergence.or(unknown)),
                 });
             }
-            leader::changed(&self.raft, PAUSE).await;
+            leader::changed(&self.raft, RETRY_DELAY).await;
         }
     }
 
@@ -313,12 +313,12 @@ impl Replica {
             let member = leader::member(&self.raft, id).ok_or(ProposeError::NotLeader(None))?;
             self.metrics.forwards_total.inc();
             let left = deadline.saturating_duration_since(Instant::now());
-            // The call's own timeout is slightly later than `deadline`, too late to report what it means for the write.
+            // The call's own timeout fires slightly after `deadline`, too late to tell the client what it means for the write.
             let forwarded = self.calls.forward(&member, command.clone(), left);
             let late = || ProposeError::Unknown("the leader did not answer in time".to_owned());
             tokio::time::timeout_at(deadline, forwarded).await.unwrap_or_else(|_| Err(late()))
         };
-        // A replaced leader may never answer; its successor will.
+        // A deposed leader may never respond, so give up and retry with its successor.
         tokio::select! {
             biased;
             result = done => result,
@@ -326,22 +326,22 @@ impl Replica {
         }
     }
 
-    /// The entry that a read of the node `from`, which has the vote `vote`, must wait for, if this node leads and a majority
-    /// confirms it in time. The entry is committed.
+    /// Returns the committed entry that a read on the node `from`, which holds `vote`, must wait for. `None` unless this node is
+    /// the leader and a quorum confirms that in time.
     pub async fn read_index(&self, from: u64, vote: Option<&Vote>) -> Option<LogId> {
         self.in_service().ok()?;
-        let standing = self.standing()?;
+        let claim = self.leader_claim()?;
         let me = self.identity.node_id;
         let two = |voter: &u64| *voter == me || *voter == from;
-        if standing.is_confirmed_by(vote) && leader::is_majority(&self.raft, two) {
-            return Some(standing.read_id());
+        if claim.is_confirmed_by(vote) && leader::is_majority(&self.raft, two) {
+            return Some(claim.read_id());
         }
         self.metrics.read_index_served_total.inc();
-        let passed = self.barrier.pass(Instant::now() + ATTEMPT).await;
+        let passed = self.barrier.pass(Instant::now() + ROUND_TIMEOUT).await;
         if passed { self.state.last_applied() } else { None }
     }
 
-    /// Milliseconds since the leader last confirmed this node; `u32::MAX` when never.
+    /// An upper bound on the age of the local state in milliseconds; `u32::MAX` before the first ReadIndex round.
     pub fn staleness_bound_ms(&self) -> u32 {
         self.barrier.age().map_or(u32::MAX, age::in_ms)
     }
@@ -351,10 +351,10 @@ impl Replica {
         self.stopping.cancel();
         self.timers.stop().await;
         self.barrier.stop().await;
-        // In its own task: if openraft's wait is cancelled, its next check whether it is running panics.
+        // Runs in its own task: if openraft's shutdown future is canceled, its next check of whether it is running panics.
         let raft = self.raft.clone();
         let stopping = tokio::spawn(async move { raft.shutdown().await });
-        match tokio::time::timeout(STOP, stopping).await {
+        match tokio::time::timeout(STOP_TIMEOUT, stopping).await {
             Ok(Ok(Ok(()))) => {}
             Ok(Ok(Err(error))) => tracing::warn!(%error, "Raft did not stop cleanly"),
             Ok(Err(error)) => tracing::warn!(%error, "Raft did not stop cleanly"),
@@ -377,8 +377,8 @@ fn too_new() -> Error {
     )
 }
 
-fn out_of_time(doubt: Option<String>) -> Error {
-    Error::NoQuorum(match doubt {
+fn timeout_error(unknown: Option<String>) -> Error {
+    Error::NoQuorum(match unknown {
         Some(why) => {
             format!(
                 "{why}; the write may still take effect: retry it with the same request_id to learn its outcome"
@@ -400,7 +400,7 @@ async fn start_raft(config: &RaftConfig, identity: &Identity, parts: &Parts) -> 
 
 fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Config, openraft::ConfigError> {
     // `timers` sends heartbeats and starts elections. openraft uses these values only for the leader lease, which is its
-    // `election_timeout_max`, and for the time limits of votes and heartbeats: the longest that it accepts.
+    // `election_timeout_max`, and as the timeouts of votes and heartbeats. Those are set as high as its validation allows.
     let lease = config.election_timeout_min_ms;
     Config {
         cluster_name: identity.cluster_id.clone(),
@@ -424,15 +424,16 @@ fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Config, o
     .validate()
 }
 
-/// The replica after a pause; `None` once it has ended, and with it the task that asks.
-pub async fn after(replica: &Weak<Replica>, pause: Duration) -> Option<Arc<Replica>> {
+/// Sleeps, then returns the replica. `None` means that the replica has been dropped and the calling task should end.
+pub async fn upgrade_after(replica: &Weak<Replica>, pause: Duration) -> Option<Arc<Replica>> {
     tokio::time::sleep(pause).await;
     replica.upgrade()
 }
 
-/// While the replica exists: confirms its age, updates its metrics, and declares a fault when Raft has ended.
+/// Runs as long as the replica exists. Refreshes its staleness bound, updates its metrics, and declares a fault if Raft has
+/// stopped.
 async fn supervise(replica: Weak<Replica>, fault: Fault) {
-    let mut tick = tokio::time::interval(REFRESH);
+    let mut tick = tokio::time::interval(REFRESH_INTERVAL);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let (mut known, mut presence) = (None, Presence::default());
     loop {
@@ -444,7 +445,7 @@ async fn supervise(replica: Weak<Replica>, fault: Fault) {
         if replica.fault.is_declared() {
             replica.metrics.storage_failed.set(1);
             replica.metrics.set_raft(leader::term(&replica.raft), false, &[]);
-            // It must not vote either, because its acknowledgements cannot be trusted.
+            // The node must not vote either, because its acknowledgments cannot be trusted.
             replica.stop().await;
             return;
         }
@@ -452,13 +453,13 @@ async fn supervise(replica: Weak<Replica>, fault: Fault) {
             if replica.stopping.is_cancelled() {
                 return;
             }
-            // The log has the first error; openraft may have received a consequence of it.
+            // Prefer the log store's error, which is the root cause. openraft may only have seen a consequence of it.
             replica.fault.declare(replica.log.failed().unwrap_or_else(|| fault::reason(fatal)));
             continue;
         }
         status::publish(&replica);
-        // Also reports it.
-        let _open = replica.agreement.doubt(&replica.raft);
+        // Called for its side effect: it logs a divergence that stays unresolved.
+        let _open = replica.agreement.unresolved_divergence(&replica.raft);
         let leads = leader::current(&replica.raft);
         if leads.is_some() && leads != known {
             replica.metrics.leader_changes_total.inc();
@@ -469,9 +470,9 @@ async fn supervise(replica: Weak<Replica>, fault: Fault) {
         presence.look(&replica);
         let barrier = replica.barrier.clone();
         drop(replica);
-        // Joins the read rounds: an idle node causes two a second, a busy one none.
+        // This shares the ReadIndex rounds of reads, so it adds two rounds a second on an idle node and none on a busy one.
         tokio::select! {
-            _ = barrier.pass(Instant::now() + REFRESH) => {}
+            _ = barrier.pass(Instant::now() + REFRESH_INTERVAL) => {}
             _ = fault.declared() => {}
         }
     }

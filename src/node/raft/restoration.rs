@@ -1,12 +1,12 @@
-//! Creates the first node of a cluster from a backup.
+//! Creates the first node of a new cluster from a backup.
 //!
-//! | step | a node started on the folder |
+//! | step | if a node is started on the data directory after this step |
 //! |---|---|
-//! | 1. `restoring` marks the folder | is refused |
-//! | 2. the state is restored into a snapshot; the log starts after it; `restoring` has the cluster of the backup | the same |
-//! | 3. IDENTITY has a new node id of that cluster | is refused; `recovery` accepts the folder as that of a stopped node |
-//! | 4. `recovery` makes the node the only voter of a new cluster | leads the new cluster |
-//! | 5. `restoring` is deleted | the same |
+//! | 1. the marker file `restoring` is created | it refuses to start |
+//! | 2. the state is restored into a snapshot, the log starts after it, and the marker records the backup's cluster | the same |
+//! | 3. IDENTITY gets a new node id in that cluster | the same; `recovery` now accepts the directory as that of a stopped node |
+//! | 4. `recovery` makes the node the only voter of a new cluster | the same, although the new cluster is complete |
+//! | 5. the marker is deleted | it becomes the leader of the new cluster |
 //!
 //! An interrupted restore resumes when it is run again.
 
@@ -26,34 +26,34 @@ use serde::{Deserialize, Serialize};
 
 use crate::backup::{self, BackupError, Progress, Restored, Since, Source, Target, Withdrawn};
 use crate::raft::recovery::{self, Recovered};
-use crate::raft::stores::Opening;
+use crate::raft::stores::StoreOpener;
 use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
 use crate::storage::error::StorageError;
 use crate::storage::files::{self, write_atomically};
 use crate::storage::lineage;
 
-/// The file that marks a folder with an unfinished restore.
+/// The file that marks a data directory with an unfinished restore.
 const MARKER: &str = "restoring";
 
-/// The same while it is written: see `write_atomically`.
+/// The marker's temporary name while it is being written: see `write_atomically`.
 const UNFINISHED_MARKER: &str = "restoring.tmp";
 
-/// What there is to know of a restored state. The content of the marker until the restore is finished.
+/// The report on a restored state. It is stored in the marker file until the restore is finished.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Noted {
     /// The cluster of the backup.
     cluster_id: String,
-    /// The changes after an earlier instant that must not be lost, and those that operators must examine.
+    /// The changes made after the restored point in time that must not be lost, and those that operators must review.
     pub withdrawn: Withdrawn,
-    /// The damaged objects of the backup, whose content others had too.
+    /// The damaged objects of the backup that were skipped because other objects had the same content.
     #[serde(default)]
     pub damaged: Vec<String>,
 }
 
-/// Restores the target into the data folder of a configuration, as the only node of a new cluster.
+/// Restores `target` into the configured data directory, as the only node of a new cluster.
 ///
 /// # Errors
-/// [`BackupError`]. The backup is unchanged, and so is any folder without an unfinished restore.
+/// [`BackupError`]. The backup is never modified, and neither is a directory that holds anything but an unfinished restore.
 pub async fn restore(
     config: &NodeConfig,
     source: &Source,
@@ -65,8 +65,8 @@ pub async fn restore(
     if !marker.exists() {
         check_empty(data)?;
     }
-    let folder = DataDir::open(data, &config.name)?;
-    let identity = match folder.identity() {
+    let dir = DataDir::open(data, &config.name)?;
+    let identity = match dir.identity() {
         Some(identity) => identity,
         None => {
             write_atomically(&marker, b"")?;
@@ -76,16 +76,16 @@ pub async fn restore(
             let (cluster_id, damaged) = (identity.cluster_id.clone(), source.left_out());
             let noted = Noted { cluster_id, withdrawn, damaged };
             write_atomically(&marker, &serde_json::to_vec(&noted).expect("texts can be written as JSON"))?;
-            folder.join(identity.clone())?;
+            dir.join(identity.clone())?;
             identity
         }
     };
-    drop(folder);
+    drop(dir);
     let noted = fs::read(&marker).map_err(StorageError::io("read", &marker))?;
     let noted: Noted = serde_json::from_slice(&noted)
         .map_err(|error| StorageError::corrupt(marker.display().to_string(), error.to_string()))?;
     let recovered = match lineage::read(data)?.forks.last() {
-        // Only the marker was left to delete.
+        // An earlier run finished everything except deleting the marker.
         Some(fork) if fork.cluster_id == noted.cluster_id && fork.revision.is_some() => {
             let (found, revision) = (recovery::look(config)?, fork.revision());
             Recovered { identity: found.identity, revision, persons: found.applied.persons }
@@ -101,7 +101,7 @@ pub async fn restore(
     Ok((recovered, noted))
 }
 
-/// The changes shown to an operator before agencies are admitted.
+/// The changes that an operator must review before agencies are served again.
 fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
     let Withdrawn {
         suspended_agencies,
@@ -131,7 +131,7 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
     policies.chain(papers).chain(agencies).chain(consents).chain(again).chain(rest).collect()
 }
 
-/// Refuses to start a node on a folder with an unfinished restore.
+/// Refuses to start a node on a data directory with an unfinished restore.
 ///
 /// # Errors
 /// [`StorageError::Identity`], with what to do.
@@ -144,14 +144,14 @@ pub fn check_finished(data: &Path) -> Result<(), StorageError> {
     Err(StorageError::Identity { path: data.to_owned(), detail })
 }
 
-/// Checks that the folder is empty: a restore never overwrites a node.
+/// Checks that the directory is empty, because a restore must never overwrite a node.
 fn check_empty(data: &Path) -> Result<(), BackupError> {
     let listed = match fs::read_dir(data) {
         Ok(listed) => listed,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(StorageError::io("list", data)(error).into()),
     };
-    // A separate file system has the second one.
+    // `lost+found` exists if the directory is the root of a file system.
     let ours = |name: &OsStr| ["LOCK", "lost+found", UNFINISHED_MARKER].iter().any(|it| name == *it);
     for entry in listed {
         let name = entry.map_err(StorageError::io("list", data))?.file_name();
@@ -166,19 +166,19 @@ fn check_empty(data: &Path) -> Result<(), BackupError> {
     Ok(())
 }
 
-/// Deletes the remains of an earlier attempt, except for transfers, which resume, and the keys for their values.
+/// Deletes what an earlier attempt left behind, except for partial transfers, which resume, and the keys that encrypt them.
 fn clear(data: &Path) -> Result<(), StorageError> {
     ["state", "snapshots", "raft", "raft.mark"].iter().try_for_each(|name| files::remove(&data.join(name)))
 }
 
-/// Restores the state into the stores of the folder. Also returns the next unused node id of that cluster.
+/// Restores the state into the stores of the data directory. Also returns the next unused node id of the backup's cluster.
 async fn restored_state(
     config: &NodeConfig,
     source: &Source,
     target: Target,
     mut progress: impl FnMut(Progress),
 ) -> Result<(Restored, u64, Withdrawn), BackupError> {
-    let opening = Opening::new(config, &Arc::new(Metrics::new())).await?;
+    let opening = StoreOpener::new(config, &Arc::new(Metrics::new())).await?;
     let since = since(config, &opening, source, target, &mut progress).await;
     if !matches!(since, Ok((None, _))) {
         clear(&config.data_dir)?;
@@ -199,7 +199,7 @@ async fn restored_state(
     withdrawn.unknown = unknown.join("; ");
     state.freeze()?.finish()?;
     let applied = state.applied();
-    // Not earlier, because the log of an interrupted attempt ends behind its state.
+    // The log is opened only now, because the log of an interrupted attempt ends at a different position than the state.
     let log = opening.log()?;
     if let Some(upto) = applied.log_id {
         log.purge(upto);
@@ -212,11 +212,12 @@ async fn restored_state(
     }
 }
 
-/// Changes in the newest state of the register that a restore of an earlier one must not lose; none when the newest one is restored. Also
-/// why there may be others. Uses the folder, which must then be cleared.
+/// Finds the changes in the registry's newest state that a restore of an earlier state must not lose. There are none if the
+/// newest state itself is being restored. Also returns the reasons why the result may be incomplete. Uses the data directory as
+/// scratch space, so the caller must clear it afterward.
 async fn since(
     config: &NodeConfig,
-    opening: &Opening,
+    opening: &StoreOpener,
     source: &Source,
     target: Target,
     progress: &mut impl FnMut(Progress),
@@ -229,7 +230,8 @@ async fn since(
     clear(&config.data_dir)?;
     let state = opening.state()?;
     if let Err(error) = backup::restore(newest, &state, Target::Newest, &mut *progress).await {
-        // The end may be damaged, which may be why an earlier instant is restored. What was withdrawn until then is known.
+        // The end of the backup may be damaged, which may be why an earlier point in time is being restored. The withdrawals up
+        // to the damage can still be found.
         unknown.push(error.to_string());
         let end = newest.end().await?.map(|end| end.index);
         if let Some(index) = end.filter(|end| state.last_applied().is_none_or(|id| id.index < *end)) {

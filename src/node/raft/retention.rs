@@ -1,10 +1,11 @@
-//! Retention: the leader proposes to delete versions that were superseded too long ago.
+//! History retention: the leader proposes the deletion of record versions that were superseded longer ago than the retention
+//! period.
 //!
-//! The leader decides only the instant; the versions to delete follow from the log on every node (`storage::state`,
-//! compaction). So a command that is proposed twice, or by a former leader, does no harm. Each command deletes few versions, so
-//! that writes do not wait long behind it. None is proposed while there is nothing to delete.
+//! The leader chooses only the cutoff time. Every node derives the versions to delete from the log (see compaction in
+//! `storage::state`), so a command that is proposed twice, or by a former leader, does no harm. Each command deletes only a few
+//! versions, so that it does not delay writes for long. No command is proposed while there is nothing to delete.
 //!
-//! The instant is derived from the time of the log, which no single clock can move: see `clocks`.
+//! The cutoff is derived from the log's time, which a single wrong clock cannot shift: see `clocks`.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -14,7 +15,7 @@ use dancu_proto::store::{CompactHistory, reply};
 use dancu_runtime::machine;
 
 use crate::raft::error::ProposeError;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 
 /// Maximum number of versions that one log entry deletes.
 const STEP: u32 = 128;
@@ -28,20 +29,20 @@ const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(100), Duratio
 /// Starts the task, unless the retention is unlimited. It ends with the replica.
 pub fn start(replica: &Arc<Replica>, retention_ms: u64) {
     if retention_ms > 0 {
-        tokio::spawn(keep_to(Arc::downgrade(replica), retention_ms));
+        tokio::spawn(enforce_retention(Arc::downgrade(replica), retention_ms));
     }
 }
 
-async fn keep_to(replica: Weak<Replica>, retention_ms: u64) {
-    // A tenth of the retention: short retentions occur in tests.
+async fn enforce_retention(replica: Weak<Replica>, retention_ms: u64) {
+    // Check every tenth of the retention period, because tests use very short periods.
     let look = Duration::from_millis(retention_ms / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1);
     let mut pause = Duration::ZERO;
-    while let Some(replica) = after(&replica, pause).await {
+    while let Some(replica) = upgrade_after(&replica, pause).await {
         pause = if step(&replica, retention_ms).await { PAUSE } else { look };
     }
 }
 
-/// Deletes some versions, if this node leads and there are any to delete. True when there may be more.
+/// Deletes one batch of versions, if this node is the leader and any are due. Returns true if there may be more.
 async fn step(replica: &Replica, retention_ms: u64) -> bool {
     if !replica.leads() || replica.in_service().is_err() {
         return false;

@@ -1,4 +1,4 @@
-//! Disk usage of a node's data folder and free space on its disk, measured periodically for status, metrics and log.
+//! Periodically measures the size of a node's data directory and the free space on its disk, for the status, metrics and log.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -12,29 +12,29 @@ use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-/// The interval of measurements, at first and later. A new node's folder grows at once; no disk fills up within the later
-/// interval.
+/// The initial and the maximum interval between measurements. A new node's data directory grows immediately, and no disk fills up
+/// within the maximum interval.
 const PERIODS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
 /// A measurement.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Room {
-    /// Bytes used by the data folder on the disk.
+    /// Bytes that the data directory occupies on the disk.
     pub data: u64,
     /// The disk's size and free space.
     pub disk: DiskSpace,
 }
 
 impl Room {
-    fn of(folder: &Path) -> io::Result<Self> {
-        Ok(Self { data: taken(folder)?, disk: disk_space(folder)? })
+    fn of(dir: &Path) -> io::Result<Self> {
+        Ok(Self { data: taken(dir)?, disk: disk_space(dir)? })
     }
 }
 
-/// Disk usage of a folder with everything in it, in bytes. Files deleted meanwhile count as zero.
-fn taken(folder: &Path) -> io::Result<u64> {
+/// The disk usage of a directory and everything in it, in bytes. Files that are deleted meanwhile count as zero.
+fn taken(dir: &Path) -> io::Result<u64> {
     let mut bytes = 0;
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let entry = entry?;
         match entry.metadata() {
             Ok(found) if found.is_dir() => bytes += taken(&entry.path()).unwrap_or(0),
@@ -45,7 +45,7 @@ fn taken(folder: &Path) -> io::Result<u64> {
     Ok(bytes)
 }
 
-/// The last measurement of a node's data folder.
+/// The last measurement of a node's data directory.
 #[derive(Default)]
 pub struct Measured(Mutex<Room>);
 
@@ -57,12 +57,12 @@ impl Measured {
 
     /// Measures the data directory until `end`.
     pub fn start(self: &Arc<Self>, config: &NodeConfig, metrics: Arc<Metrics>, end: CancellationToken) {
-        let (folder, low_percent) = (config.data_dir.clone(), config.storage.low_disk_percent);
+        let (dir, low_percent) = (config.data_dir.clone(), config.storage.low_disk_percent);
         let measured = self.clone();
         tokio::spawn(end.run_until_cancelled_owned(async move {
             let (mut was_low, mut pause) = (None, PERIODS.0);
             loop {
-                let looked_at = folder.clone();
+                let looked_at = dir.clone();
                 if let Ok(Ok(room)) = machine::blocking(move || Room::of(&looked_at)).await {
                     *measured.0.lock() = room;
                     metrics.data_bytes.set(room.data);
@@ -102,13 +102,13 @@ mod tests {
 
     #[test]
     fn disk_usage_includes_subfolders() {
-        let folder = tempfile::tempdir().unwrap();
-        fs::create_dir(folder.path().join("deep")).unwrap();
-        let before = taken(folder.path()).unwrap();
-        fs::write(folder.path().join("deep/file"), vec![1; 100_000]).unwrap();
-        let room = Room::of(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("deep")).unwrap();
+        let before = taken(dir.path()).unwrap();
+        fs::write(dir.path().join("deep/file"), vec![1; 100_000]).unwrap();
+        let room = Room::of(dir.path()).unwrap();
         assert!(room.data >= before + 100_000, "{room:?}");
         assert!(room.disk.size >= room.disk.free && room.disk.size > 0, "{room:?}");
-        assert!(Room::of(&folder.path().join("absent")).is_err());
+        assert!(Room::of(&dir.path().join("absent")).is_err());
     }
 }

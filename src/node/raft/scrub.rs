@@ -1,7 +1,8 @@
-//! The scrub: reads all table files of this node slowly, again and again, to find damage in files that no call reads.
+//! The scrubber, which slowly and repeatedly reads all table files of this node to find corruption in data that no request reads.
 //!
-//! A node with a damaged file leaves service, so that it is replaced before a second one fails. Each pass begins at a random file, so
-//! that a node that restarts often still covers all of them. Pages that the operating system has cached are not read from the disk.
+//! A node with a corrupt file stops serving, so that it is replaced before a second node fails. Each pass begins at a random
+//! file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread from
+//! disk.
 
 use std::fs::File;
 use std::io;
@@ -16,7 +17,7 @@ use dancu_runtime::metrics::Metrics;
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep_until};
 
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 use crate::raft::timers;
 use crate::storage::error::StorageError;
 use crate::storage::log::LogStore;
@@ -39,7 +40,7 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
     let (stopping, replica) = (replica.stopping.clone(), Arc::downgrade(replica));
     tokio::spawn(stopping.run_until_cancelled_owned(async move {
         let mut pause = FIRST;
-        while let Some(replica) = after(&replica, pause).await {
+        while let Some(replica) = upgrade_after(&replica, pause).await {
             let (begun, metrics, fault) = (Instant::now(), replica.metrics.clone(), replica.fault.clone());
             let (log, state) = (replica.log.clone(), replica.state.clone());
             drop(replica);
@@ -55,7 +56,7 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
     }));
 }
 
-/// Fails if a file that was found damaged before this start still is.
+/// Fails if a file that was found to be corrupt before this start is still corrupt.
 pub async fn check_known_damage(
     config: &NodeConfig,
     log: &LogStore,
@@ -96,7 +97,7 @@ async fn scrub(path: PathBuf, per_mb: Duration, metrics: &Metrics) -> Result<boo
         Ok(check) => check?,
         // A compaction or a newer snapshot has replaced it.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
-        // Such as too many open files, which says nothing about the disk.
+        // An error such as too many open files says nothing about the disk.
         Err(error) => {
             tracing::warn!(%error, "the scrub skips a table file that it cannot open");
             return Ok(false);

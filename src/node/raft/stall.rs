@@ -1,28 +1,31 @@
-//! Detects a node that runs but makes no progress, and replaces such a leader.
+//! Detects a node that is running but makes no progress, and replaces a leader in that condition.
 //!
-//! Heartbeats show only that a leader's process can send. Four times a second, each node also checks what it is waiting for. A wait that
-//! has not moved for the *limit*, two seconds or the longest election timeout, is a stall.
+//! Heartbeats only show that the leader's process can send messages. So four times a second, each node also checks what it is
+//! waiting for. A wait that has made no progress for the *limit* is a *stall*. The limit is two seconds or the maximum election
+//! timeout, whichever is longer.
 //!
-//! | cause | waits for | as the leader |
+//! | cause | the node is waiting for | a stalled leader |
 //! |---|---|---|
-//! | disk: log, state, audit | one operation, timed while in progress as in CockroachDB; or slow log writes in a row while the other voters are fast | yields |
-//! | commit | the commit of the next entry in its log; on other nodes, as the leader reports it | yields |
-//! | inbound | calls from a majority of the voters; on other nodes, from the leader | yields |
-//! | leader | an answer of a leader | |
+//! | disk: log, state, audit | a single operation, timed while in progress as in CockroachDB; or consecutive slow log writes while the other voters are fast | yields |
+//! | commit | the commit of the next entry in its log; followers and learners use the wait that the leader reports | yields |
+//! | inbound | incoming calls from a quorum; on followers and learners, from the leader | yields |
+//! | leader | a response from a leader | |
 //!
-//! **Yielding.** The leader sends no heartbeats and accepts no writes or reads for two election timeouts, so the other voters elect a
-//! successor as after a crash. Unlike a transfer, that needs no successor with the whole log, and undoes itself if nobody wins. It affects
-//! only timing, never safety.
+//! **Yielding.** The leader stops sending heartbeats and accepts no writes or reads for two election timeouts, so the other
+//! voters elect a successor as they would after a crash. Unlike a leadership transfer, this does not need a successor that has
+//! the whole log, and the leader simply resumes if nobody wins. Yielding affects only timing, never safety.
 //!
 //! **No flapping.**
-//! - A leader yields only while the other voters are a majority by themselves, answer it, and have not been waiting too. So nothing happens if
-//!   all disks are slow, or in a cluster that is overloaded but moves.
-//! - The limit doubles with each yield that no election follows.
-//! - Missing commits do not show that another leader would do better: all links may be slow. So each yield for them doubles their limit,
-//!   for ten minutes.
+//! - A leader yields only while the other voters form a quorum without it, respond to it, and are not waiting themselves. Nothing
+//!   happens if all disks are slow, or if the cluster is overloaded but making progress.
+//! - The limit doubles with each yield that does not lead to an election.
+//! - A lack of commits does not prove that another leader would do better, because all links may be slow. Each yield for that
+//!   cause therefore doubles the limit for that cause, for ten minutes.
 //!
-//! Deliberately absent: a probe of an idle disk, whose stall shows at the next write; any reaction to a disk whose writes
-//! take less than [`SLOW`]; ending the process, as CockroachDB does after 20 s: `/healthz` leaves that to the supervisor.
+//! Deliberately absent:
+//! - Probing an idle disk. Its stall shows at the next write.
+//! - Any reaction to a disk whose writes take less than [`SLOW`].
+//! - Exiting the process, as CockroachDB does after 20 s. `/healthz` leaves that decision to the supervisor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,19 +42,20 @@ use tokio::time::{Instant, sleep};
 use crate::raft::context::Context;
 use crate::raft::leader;
 
-/// The interval of checks. Each counts as this long, so that a process that was paused does not mistake the pause for a stall.
+/// The interval between checks. Each check counts as exactly this long, so that a paused process does not mistake the pause for a
+/// stall.
 const TICK: Duration = Duration::from_millis(250);
 
 /// The shortest limit.
-const LEAST_LIMIT: Duration = Duration::from_secs(2);
+const MIN_LIMIT: Duration = Duration::from_secs(2);
 
-/// A write that was seen in progress for this long is slow. Writes of 750 ms always are.
+/// A write counts as slow once the checks have seen it in progress for this long. A write that takes 750 ms always does.
 const SLOW: Duration = Duration::from_millis(500);
 
-/// The most times that a limit doubles.
+/// Maximum number of times that a limit doubles.
 const MAX_DOUBLINGS: u32 = 5;
 
-/// How long a yield for missing commits raises their limit.
+/// How long a yield for a lack of commits raises the limit for that cause.
 const REMEMBERED: Duration = Duration::from_mins(10);
 
 /// A cause with its metric label and its description.
@@ -91,7 +95,7 @@ const CAUSES: [Described; 6] = [
     ),
 ];
 
-/// The stall of this node, and its contact with others. Cheap to clone.
+/// This node's current stall, if any, and its contact with other nodes. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Stalls(Arc<Mutex<Shared>>);
 
@@ -103,15 +107,15 @@ struct Shared {
     is_audit_stalled: bool,
     /// See `ConfirmResponse::waiting_ms`.
     waiting: Duration,
-    /// The longest single disk operation in progress.
+    /// The duration of the longest disk operation in progress.
     hung_for: Duration,
     yields_until: Option<Instant>,
-    /// True while the other voters are a working majority without this node.
+    /// True while the other voters form a working quorum without this node.
     is_dispensable: bool,
 }
 
 impl Stalls {
-    /// Notes a call from another node.
+    /// Records a call from another node.
     pub fn called_by(&self, node: u64) {
         self.0.lock().callers.insert(node);
     }
@@ -121,18 +125,18 @@ impl Stalls {
         self.0.lock().stall.clone()
     }
 
-    /// The same, if it is one of this node's disk.
+    /// The current stall, if this node's disk is the cause.
     pub fn of_disk(&self) -> Option<Stall> {
         self.0.lock().stall.as_ref().filter(|stall| is_disk(stall.cause())).cloned()
     }
 
-    /// The reason why no read can be answered: each waits for the audit log, which is stalled.
+    /// The reason why no read can be served, if the audit log is stalled. Every read waits for the audit log.
     pub fn of_audit(&self) -> Option<String> {
         let shared = self.0.lock();
         shared.stall.as_ref().filter(|_| shared.is_audit_stalled).map(|stall| stall.detail.clone())
     }
 
-    /// The reason to send a client elsewhere at once: this node's disk is stalled, and the others can serve without it.
+    /// The reason for sending clients elsewhere immediately, if this node's disk is stalled and the others can serve without it.
     pub fn refusal(&self) -> Option<String> {
         self.of_disk().filter(|_| self.0.lock().is_dispensable).map(|stall| stall.detail)
     }
@@ -147,7 +151,7 @@ impl Stalls {
         millis(self.0.lock().waiting)
     }
 
-    /// True while this node, although it leads, lets the others elect a successor.
+    /// True while this leader is yielding, so that the other voters can elect a successor.
     pub fn is_yielding(&self) -> bool {
         self.0.lock().yields_until.is_some_and(|until| Instant::now() < until)
     }
@@ -161,24 +165,24 @@ fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The last answer of a voter to this node's `Confirm`.
+/// A voter's last response to a `Confirm` request from this node.
 #[derive(Clone, Copy)]
-pub struct LastAnswer {
+pub struct LastResponse {
     at: Instant,
     waiting: Duration,
-    /// True if it had voted for itself, as a leader has.
+    /// True if the voter had voted for itself, as a leader has.
     has_own_vote: bool,
 }
 
-impl LastAnswer {
-    /// An answer that has just arrived.
+impl LastResponse {
+    /// Records a response that has just arrived.
     pub fn new(voter: u64, answer: &ConfirmResponse) -> Self {
         let has_own_vote = answer.vote.is_some_and(|vote| vote.node_id == voter);
         Self { at: Instant::now(), waiting: Duration::from_millis(answer.waiting_ms), has_own_vote }
     }
 }
 
-/// For how long one thing has been awaited.
+/// Measures how long a node has been waiting for the same thing.
 #[derive(Clone, Copy, Default)]
 struct Wait {
     awaited: Option<(u64, u64)>,
@@ -186,7 +190,8 @@ struct Wait {
 }
 
 impl Wait {
-    /// Notes what is awaited at this check, by numbers that change with any progress.
+    /// Records what the node is waiting for at this check, identified by numbers that change with any progress. Returns how long
+    /// the wait has lasted.
     fn check(&mut self, awaited: Option<(u64, u64)>) -> Duration {
         self.lasted =
             if awaited.is_some() && awaited == self.awaited { self.lasted + TICK } else { Duration::ZERO };
@@ -195,7 +200,7 @@ impl Wait {
     }
 }
 
-/// The wait for a log, whose writes follow each other. Slow writes in a row count as one wait.
+/// The wait for a log, whose writes are sequential. Consecutive slow writes count as one wait.
 #[derive(Clone, Copy, Default)]
 struct LogWait {
     write: Wait,
@@ -215,9 +220,9 @@ impl LogWait {
 /// The past yields of this node, which raise the limit for the next one.
 #[derive(Default)]
 struct Backoff {
-    /// The term of the last yield, the number of yields in it, and the end of the last one.
+    /// The term of the last yield, the number of yields in that term, and when the last yield ends.
     last: Option<(u64, u32, Instant)>,
-    /// The times of the yields for missing commits.
+    /// The times of the yields caused by a lack of commits.
     for_commits: Vec<Instant>,
 }
 
@@ -226,7 +231,7 @@ impl Backoff {
         self.last.filter(|(then, ..)| *then == term).map(|(_, times, ended)| (times, ended))
     }
 
-    /// True if a leader that has waited so long must yield now.
+    /// True if a leader that has been waiting for `waited` must yield now.
     fn is_due(&self, term: u64, cause: StallCause, waited: Duration, limit: Duration) -> bool {
         let doubled = |times: u32| limit * (1 << times.min(MAX_DOUBLINGS));
         let recent =
@@ -236,7 +241,7 @@ impl Backoff {
         may_repeat && waited >= doubled(u32::try_from(recent.count()).unwrap_or(MAX_DOUBLINGS))
     }
 
-    fn note(&mut self, term: u64, cause: StallCause, until: Instant) {
+    fn record(&mut self, term: u64, cause: StallCause, until: Instant) {
         self.last = Some((term, self.in_term(term).map_or(1, |(times, _)| times.saturating_add(1)), until));
         self.for_commits.retain(|at| at.elapsed() < REMEMBERED);
         if cause == StallCause::Commit {
@@ -245,28 +250,28 @@ impl Backoff {
     }
 }
 
-/// The checks of one node.
+/// The state that a node's stall checks keep between ticks.
 #[derive(Default)]
 struct Monitor {
     log: LogWait,
     state: Wait,
-    /// For how long each read in progress has lasted.
+    /// How long each read in progress has lasted.
     reads: BTreeMap<(usize, u64), Duration>,
     audit: LogWait,
     commit: Wait,
     leader: Wait,
     inbound: Wait,
-    /// For how long the other voters have been a working majority, and a fast one.
+    /// How long the other voters have formed a working quorum, and (next field) a fast one.
     others_work: Wait,
     others_are_fast: Wait,
-    /// The nodes that have called during the present inbound wait.
+    /// The nodes that have called during the current inbound wait.
     callers: BTreeSet<u64>,
-    /// The last answer of the leader at the previous check.
+    /// The time of the leader's last response, as of the previous check.
     leader_answered: Option<Instant>,
     backoff: Backoff,
 }
 
-/// Checks this node until the task is aborted. `election_timeout` returns the longest one at the present round trips.
+/// Checks this node until the task is aborted. `election_timeout` returns the maximum timeout for the current round-trip times.
 pub async fn monitor(context: Context, election_timeout: impl Fn() -> Duration) {
     let mut monitor = Monitor::default();
     loop {
@@ -275,10 +280,10 @@ pub async fn monitor(context: Context, election_timeout: impl Fn() -> Duration) 
     }
 }
 
-/// Wakes a worker of `runtime` now and then; must run on another runtime.
+/// Periodically wakes a worker of `runtime`. Must run on a different runtime.
 ///
-/// The audit log is synced on a worker. If that one had been polling the sockets and timers, no other worker takes over until a task
-/// arrives, and the node could not report its stalled disk.
+/// The audit log is synced on a worker thread. If that worker was the one polling the sockets and timers, no other worker takes
+/// over until a task arrives, and the node could not report its stalled disk.
 pub async fn wake_workers(runtime: Handle) {
     loop {
         sleep(TICK).await;
@@ -288,9 +293,9 @@ pub async fn wake_workers(runtime: Handle) {
 
 impl Monitor {
     fn check(&mut self, context: &Context, election_timeout: Duration) {
-        let (me, limit) = (*context.raft.node_id(), LEAST_LIMIT.max(election_timeout));
-        let (leads, answers) = (leader::current(&context.raft) == Some(me), context.calls.last_answers());
-        // Voters are asked twice a second.
+        let (me, limit) = (*context.raft.node_id(), MIN_LIMIT.max(election_timeout));
+        let (leads, answers) = (leader::current(&context.raft) == Some(me), context.calls.last_responses());
+        // Voters are queried twice a second.
         let recent = |voter: &u64| answers.get(voter).filter(|answer| answer.at.elapsed() < limit / 2 + TICK);
         let wait_less_than = |most| {
             leader::is_majority(&context.raft, |voter| {
@@ -322,7 +327,7 @@ impl Monitor {
         if let Some(((cause, _, detail), _)) = due.filter(|_| leads && others_work) {
             tracing::warn!("this leader lets the other voters elect another one: {detail}");
             context.metrics.leadership_yields_total.inc();
-            self.backoff.note(term, *cause, Instant::now() + 2 * election_timeout);
+            self.backoff.record(term, *cause, Instant::now() + 2 * election_timeout);
         }
         let stall = stalls.first().map(|((cause, _, detail), waited)| Stall {
             cause: (*cause).into(),
@@ -346,7 +351,7 @@ impl Monitor {
         let lasted = |read| (read, self.reads.get(&read).map_or(Duration::ZERO, |lasted| *lasted + TICK));
         self.reads = activity::reads().into_iter().map(lasted).collect();
         let state = self.reads.values().copied().fold(applying, Duration::max);
-        // If all disks are slow, calls are slow everywhere: leaving this node out would help nobody.
+        // If all disks are slow, requests are slow everywhere, and excluding this node would not help.
         let waited = |wait: &mut LogWait, write| {
             let in_a_row = wait.check(write);
             if others_are_fast { in_a_row } else { wait.write.lasted }
@@ -354,12 +359,12 @@ impl Monitor {
         [waited(&mut self.log, disk.log.current()), state, waited(&mut self.audit, disk.audit.current())]
     }
 
-    /// The waits of a leader: for a commit, none for a leader, and for calls.
+    /// The commit, leader and inbound waits of a leader. The second is always zero.
     fn leader_waits(&mut self, context: &Context, is_dispensable: bool) -> [Duration; 3] {
         let (me, term) = (*context.raft.node_id(), leader::term(&context.raft));
         let [last, committed] =
             [context.log.last(), context.log.committed()].map(|id| id.map_or(0, |id| id.index));
-        // Voters that do not answer either are down or cut off, which is no fault of this node's port.
+        // Voters that neither call nor respond are down or partitioned, which says nothing about this node's port.
         let is_reached = !is_dispensable
             || leader::is_majority(&context.raft, |voter| *voter == me || self.callers.contains(voter));
         [
@@ -369,8 +374,8 @@ impl Monitor {
         ]
     }
 
-    /// The same for other nodes.
-    fn follower_waits(&mut self, context: &Context, answers: &BTreeMap<u64, LastAnswer>) -> [Duration; 3] {
+    /// The commit, leader and inbound waits of a follower or learner.
+    fn follower_waits(&mut self, context: &Context, answers: &BTreeMap<u64, LastResponse>) -> [Duration; 3] {
         let leader = leader::current(&context.raft);
         let answer = leader.and_then(|leader| answers.get(&leader)).filter(|answer| answer.has_own_vote);
         let answered = answer.map(|answer| answer.at);
@@ -379,7 +384,7 @@ impl Monitor {
         // A new member knows no addresses until it has the leader's membership.
         let can_call = leader::is_member(&context.raft, *context.raft.node_id());
         let unanswered = self.leader.check((can_call && !has_answered).then_some((0, 0)));
-        let answer = answer.filter(|_| unanswered < LEAST_LIMIT);
+        let answer = answer.filter(|_| unanswered < MIN_LIMIT);
         self.commit.check(None);
         let is_reached = answer.is_none() || leader.is_some_and(|leader| self.callers.contains(&leader));
         let commit = answer.map_or(Duration::ZERO, |answer| answer.waiting);
@@ -424,11 +429,11 @@ mod tests {
     async fn yields_without_an_election_become_rarer() {
         let mut backoff = Backoff::default();
         let is_due =
-            |backoff: &Backoff, term| backoff.is_due(term, StallCause::LogDisk, LEAST_LIMIT, LEAST_LIMIT);
+            |backoff: &Backoff, term| backoff.is_due(term, StallCause::LogDisk, MIN_LIMIT, MIN_LIMIT);
         for pause in [2, 4, 8] {
             assert!(is_due(&backoff, 1));
-            backoff.note(1, StallCause::LogDisk, Instant::now());
-            advance(pause * LEAST_LIMIT - TICK).await;
+            backoff.record(1, StallCause::LogDisk, Instant::now());
+            advance(pause * MIN_LIMIT - TICK).await;
             assert!(!is_due(&backoff, 1) && is_due(&backoff, 2));
             advance(TICK).await;
         }
@@ -437,12 +442,12 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn limit_for_commits_doubles_across_terms_and_recovers() {
         let mut backoff = Backoff::default();
-        backoff.note(1, StallCause::Commit, Instant::now());
-        assert!(!backoff.is_due(3, StallCause::Commit, LEAST_LIMIT, LEAST_LIMIT));
-        assert!(backoff.is_due(3, StallCause::Commit, 2 * LEAST_LIMIT, LEAST_LIMIT));
-        assert!(backoff.is_due(3, StallCause::LogDisk, LEAST_LIMIT, LEAST_LIMIT));
+        backoff.record(1, StallCause::Commit, Instant::now());
+        assert!(!backoff.is_due(3, StallCause::Commit, MIN_LIMIT, MIN_LIMIT));
+        assert!(backoff.is_due(3, StallCause::Commit, 2 * MIN_LIMIT, MIN_LIMIT));
+        assert!(backoff.is_due(3, StallCause::LogDisk, MIN_LIMIT, MIN_LIMIT));
         advance(REMEMBERED).await;
-        assert!(backoff.is_due(3, StallCause::Commit, LEAST_LIMIT, LEAST_LIMIT));
+        assert!(backoff.is_due(3, StallCause::Commit, MIN_LIMIT, MIN_LIMIT));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The state store behind openraft's interface. It applies an entry only when the log is durable up to it.
+//! Adapts the state store to openraft's state machine trait. An entry is applied only once the local log is durable up to it.
 
 use std::io;
 use std::sync::Arc;
@@ -23,11 +23,11 @@ use crate::storage::state::{Frozen, Snapshot, StateStore};
 /// Maximum number of entries in one write of the state store.
 const MAX_ENTRIES_PER_WRITE: usize = 256;
 
-/// Entries up to this size are applied on the current thread, because passing a write or two to another thread took as long as
-/// the write itself. Rows that are not in memory are then read from disk on a runtime thread.
-const AT_ONCE: usize = 16 << 10;
+/// Entries up to this total size are applied on the current thread, because handing one or two writes to another thread takes as
+/// long as the writes themselves. The cost is that rows that are not in memory are read from disk on a runtime thread.
+const MAX_INLINE_BYTES: usize = 16 << 10;
 
-/// How often a snapshot's wait for a majority is checked.
+/// How often a snapshot checks whether a quorum has confirmed its state.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state store as openraft's state machine.
@@ -51,7 +51,7 @@ impl StateMachine {
 
     /// Waits until the log is durable up to `id`.
     ///
-    /// openraft may apply an entry that a majority has but this node's disk does not. After a crash the state could then be
+    /// openraft may apply an entry that is durable on a quorum but not on this node's disk. After a crash the state could then be
     /// ahead of the log, and the node would not start.
     async fn wait_durable(&mut self, id: &store::LogId) -> io::Result<()> {
         let reached = |durable: &Option<store::LogId>| {
@@ -67,7 +67,7 @@ impl StateMachine {
         let Some(last) = some.last().map(|(entry, _)| convert::log_id(&entry.log_id)) else { return Ok(()) };
         self.wait_durable(&last).await?;
         let entries: Vec<store::Entry> = some.iter().map(|(entry, _)| convert::entry(entry)).collect();
-        let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= AT_ONCE;
+        let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= MAX_INLINE_BYTES;
         let state = self.state.clone();
         let _applying = self.metrics.disk.apply.begin();
         let at_once = if small { state.apply_at_once(&entries)? } else { None };
@@ -113,7 +113,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
-        // Frozen here, between two applies; the snapshot is built concurrently with later ones.
+        // The state is frozen here, between two applies. The snapshot is then built while later entries are applied.
         let state = self.state.clone();
         let (begun, _freezing) = (Instant::now(), self.metrics.disk.apply.begin());
         let frozen =
@@ -143,10 +143,10 @@ pub struct SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    /// Waits until a majority of the voters had the state after the entry `index`. While none has, nothing is committed either, so that the
-    /// log does not grow meanwhile.
-    async fn until_backed(&self, index: u64) -> io::Result<()> {
-        while !self.agreement.is_backed(index) {
+    /// Waits until a quorum is known to have had this node's state after the entry `index`. Without such a quorum nothing is
+    /// committed either, so the log does not grow during the wait.
+    async fn wait_for_quorum_match(&self, index: u64) -> io::Result<()> {
+        while !self.agreement.has_quorum_match(index) {
             if self.log.has_changed().is_err() {
                 return Err(io::Error::other("the node stops before a majority has compared this snapshot"));
             }
@@ -163,7 +163,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         let frozen =
             self.frozen.take().ok_or_else(|| io::Error::other("this snapshot is already built"))??;
         if let Some(last) = frozen.index() {
-            self.until_backed(last).await?;
+            self.wait_for_quorum_match(last).await?;
         }
         let snapshot = background::run(move || frozen.finish()).await??;
         self.metrics.observe_snapshot_build(self.begun.elapsed());
@@ -190,18 +190,18 @@ mod tests {
     }
 
     fn machine() -> (tempfile::TempDir, watch::Sender<Option<store::LogId>>, StateMachine) {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let state = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).expect("opens");
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let state = StateStore::open(dir.path(), &StateOptions::default(), Arc::new(())).expect("opens");
         let (disk, durable) = watch::channel(None);
         let agreement = Agreement::new(1, state.clone(), Fault::default());
-        (folder, disk, StateMachine::new(state, durable, agreement, Arc::default()))
+        (dir, disk, StateMachine::new(state, durable, agreement, Arc::default()))
     }
 
-    /// Apply waits for a committed entry that this node's disk does not have yet, and for one that replaces an entry of an
-    /// older term which the disk still has.
+    /// Apply waits for a committed entry that is not on this node's disk yet, even if the disk still has an entry of an older
+    /// term at that index.
     #[tokio::test]
     async fn apply_may_start_once_the_log_is_durable() {
-        let (_folder, disk, mut machine) = machine();
+        let (_dir, disk, mut machine) = machine();
         let wanted = id(2, 2);
         let mut gate = pin!(machine.wait_durable(&wanted));
         for not_yet in [None, Some(id(1, 1)), Some(id(1, 2)), Some(id(1, 3)), Some(id(2, 1))] {
@@ -214,7 +214,7 @@ mod tests {
 
     #[tokio::test]
     async fn apply_waits_for_a_durable_log() {
-        let (_folder, disk, mut machine) = machine();
+        let (_dir, disk, mut machine) = machine();
         let state = machine.state.clone();
         let blank = store::Entry {
             log_id: Some(id(1, 0)),

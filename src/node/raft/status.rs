@@ -39,13 +39,13 @@ impl Node {
         }
     }
 
-    /// The status of this node and of every other member, as far as it can be reached.
+    /// The status of this node and of every other member, including those that cannot be reached.
     pub async fn cluster_status(&self) -> Vec<NodeStatus> {
         let Ok(replica) = self.replica() else { return vec![self.status()] };
         let asked = leader::others(&replica.raft).map(|(member, voter)| async move {
             match replica.calls.status(&member).await {
                 Ok(status) => as_member(status, member, voter),
-                Err(error) => match replica.acquaintances.problem(member.node_id) {
+                Err(error) => match replica.incarnations.problem(member.node_id) {
                     Some(problem) => left(member, voter, problem),
                     None => unreachable(member, voter, error.message().to_owned()),
                 },
@@ -57,7 +57,7 @@ impl Node {
     }
 }
 
-/// The calls that a node has counted.
+/// The node's request counters.
 fn calls(metrics: &Metrics) -> CallCounters {
     let totals = &metrics.calls;
     CallCounters {
@@ -71,14 +71,14 @@ fn calls(metrics: &Metrics) -> CallCounters {
     }
 }
 
-/// The long work that is under way.
+/// The progress of long-running background tasks.
 fn background(metrics: &Metrics) -> Vec<BackgroundProgress> {
     let progress =
         |(task, done, size): (&str, _, _)| BackgroundProgress { task: task.to_owned(), done, size };
     metrics.background().into_iter().map(progress).collect()
 }
 
-/// The distances from a replica to the voters that it calls.
+/// The round-trip times from a replica to the voters that it calls.
 fn round_trips(replica: &Replica) -> Vec<RoundTrip> {
     let micros = |took: Duration| u32::try_from(took.as_micros()).unwrap_or(u32::MAX);
     let all = replica.calls.distances().into_iter();
@@ -100,13 +100,13 @@ fn unreachable(member: Member, voter: bool, problem: String) -> NodeStatus {
     NodeStatus { member: Some(member), voter, problem, staleness_bound_ms: u32::MAX, ..NodeStatus::default() }
 }
 
-/// The status of a member that reported why it left service and has not answered since.
+/// The status of a member that reported why it stopped serving and has not responded since.
 fn left(member: Member, voter: bool, problem: String) -> NodeStatus {
     NodeStatus { state: NodeState::OutOfService.into(), ..unreachable(member, voter, problem) }
 }
 
-/// The status returned from a member's address. A node that lost its folder waits there without an id, so the status gets the
-/// id that an operator needs to remove it.
+/// Checks the status returned from a member's address. A node that has lost its data directory waits there without an id, so its
+/// status is given the old id, which an operator needs in order to remove it.
 fn as_member(answer: NodeStatus, member: Member, voter: bool) -> NodeStatus {
     if answer.member.as_ref().is_some_and(|answering| answering.node_id == member.node_id) {
         return answer;

@@ -21,10 +21,11 @@ use crate::raft::types::{
 use crate::storage::log::{LogOptions, LogStore};
 use crate::storage::state::{Snapshot, StateOptions, StateStore};
 
-/// The state machine under test. The suite skips entries, which the store refuses, so blank entries fill the gaps.
-struct Filled(StateMachine);
+/// The state machine under test. The suite skips indexes, which the store rejects, so this wrapper fills the gaps with blank
+/// entries.
+struct GapFilling(StateMachine);
 
-impl RaftStateMachine<TypeConfig> for Filled {
+impl RaftStateMachine<TypeConfig> for GapFilling {
     type SnapshotData = Snapshot;
     type SnapshotBuilder = SnapshotBuilder;
 
@@ -72,21 +73,21 @@ impl RaftStateMachine<TypeConfig> for Filled {
 
 struct Builder;
 
-impl StoreBuilder<TypeConfig, LogStorage, Filled, TempDir> for Builder {
-    async fn build(&self) -> Result<(TempDir, LogStorage, Filled), openraft::StorageError<TypeConfig>> {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let log = LogStore::open(folder.path(), &LogOptions::default(), std::sync::Arc::new(()))
-            .expect("a new log");
-        let state = StateStore::open(folder.path(), &StateOptions::default(), std::sync::Arc::new(()))
+impl StoreBuilder<TypeConfig, LogStorage, GapFilling, TempDir> for Builder {
+    async fn build(&self) -> Result<(TempDir, LogStorage, GapFilling), openraft::StorageError<TypeConfig>> {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let log =
+            LogStore::open(dir.path(), &LogOptions::default(), std::sync::Arc::new(())).expect("a new log");
+        let state = StateStore::open(dir.path(), &StateOptions::default(), std::sync::Arc::new(()))
             .expect("a new state");
-        // The suite applies entries that it never appended, so the log counts as durable without end here. `state_machine`
-        // tests the wait for durability.
+        // The suite applies entries that it never appended, so every entry counts as durable here. `state_machine` tests the wait
+        // for durability.
         let (_, durable) =
             watch::channel(Some(LogId { term: u64::MAX, leader_id: u64::MAX, index: u64::MAX }));
         // The suite has no node 0, so no snapshot waits for other voters.
         let agreement = Agreement::new(0, state.clone(), Fault::default());
         let machine = StateMachine::new(state, durable, agreement, Default::default());
-        Ok((folder, LogStorage::new(log), Filled(machine)))
+        Ok((dir, LogStorage::new(log), GapFilling(machine)))
     }
 }
 
@@ -94,6 +95,6 @@ impl StoreBuilder<TypeConfig, LogStorage, Filled, TempDir> for Builder {
 fn stores_pass_openrafts_suite() {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime
-        .block_on(Suite::<TypeConfig, LogStorage, Filled, Builder, TempDir>::test_all(Builder))
+        .block_on(Suite::<TypeConfig, LogStorage, GapFilling, Builder, TempDir>::test_all(Builder))
         .expect("passes");
 }

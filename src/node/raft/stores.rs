@@ -17,49 +17,50 @@ use crate::storage::log::{LogOptions, LogStore};
 use crate::storage::sealing::{Keyring, Masters};
 use crate::storage::state::{StateOptions, StateStore};
 
-/// The most open files of the state: a terabyte, at 64 MiB each.
+/// Maximum number of files that the state keeps open: a terabyte of data at 64 MiB per file.
 const MAX_OPEN_FILES: i32 = 16_384;
 
-/// The identity in the audit log and in receipts: it keeps the id of the first cluster.
+/// The identity used in the audit log and in receipts. It carries the id of the first cluster in the lineage.
 pub fn signer(identity: &Identity, lineage: &Lineage) -> Identity {
     Identity { cluster_id: lineage.origin(&identity.cluster_id).to_owned(), ..identity.clone() }
 }
 
-/// The log and the state, checked against each other.
+/// Opens the log and the state, and checks that they are consistent with each other.
 ///
 /// # Errors
-/// When one cannot be opened or a part of the folder is missing.
+/// If either cannot be opened, or a part of the data directory is missing.
 pub async fn open(
     config: &NodeConfig,
     metrics: &Arc<Metrics>,
 ) -> Result<(LogStore, StateStore), StorageError> {
-    let opening = Opening::new(config, metrics).await?;
+    let opening = StoreOpener::new(config, metrics).await?;
     let opening = machine::blocking(move || {
         let (log, state) = (opening.log()?, opening.state()?);
-        fit_together(&opening.folder, &log, &state)?;
+        check_consistent(&opening.dir, &log, &state)?;
         Ok((log, state))
     });
     opening.await?
 }
 
-/// How many files the state keeps open: a quarter of the descriptors that clients leave, because two states are open while a snapshot is
-/// installed. A country takes thousands of files, and a look-up in a closed one first reads its footer, index and dictionary.
+/// How many files the state keeps open: a quarter of the descriptors that client connections leave over, because two states are
+/// open while a snapshot is installed. A whole country's data takes thousands of files, and a lookup in a closed file must first
+/// read its footer, index and dictionary.
 fn open_files(connections: usize) -> i32 {
     let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     let quarter = i32::try_from(descriptors.saturating_sub(connections as u64) / 4).unwrap_or(i32::MAX);
     quarter.clamp(StateOptions::default().max_open_files, MAX_OPEN_FILES)
 }
 
-/// The stores of a folder before they are opened, with its encryption keys.
-pub struct Opening {
-    folder: PathBuf,
+/// Everything needed to open the stores of a data directory, including its encryption keys.
+pub struct StoreOpener {
+    dir: PathBuf,
     log: LogOptions,
     state: StateOptions,
     observer: Arc<Observer>,
 }
 
-impl Opening {
-    /// From the configuration.
+impl StoreOpener {
+    /// Derives the options from the configuration and opens the keyring.
     ///
     /// # Errors
     /// When the keys cannot be used.
@@ -77,12 +78,7 @@ impl Opening {
             keyring,
             ..StateOptions::default()
         };
-        Ok(Self {
-            folder: config.data_dir.clone(),
-            log,
-            state,
-            observer: Arc::new(Observer(metrics.clone())),
-        })
+        Ok(Self { dir: config.data_dir.clone(), log, state, observer: Arc::new(Observer(metrics.clone())) })
     }
 
     /// Opens the log. Blocks.
@@ -90,7 +86,7 @@ impl Opening {
     /// # Errors
     /// See [`LogStore::open`].
     pub fn log(&self) -> Result<LogStore, StorageError> {
-        LogStore::open(&self.folder, &self.log, self.observer.clone())
+        LogStore::open(&self.dir, &self.log, self.observer.clone())
     }
 
     /// Opens the state. Blocks.
@@ -98,14 +94,14 @@ impl Opening {
     /// # Errors
     /// See [`StateStore::open`].
     pub fn state(&self) -> Result<StateStore, StorageError> {
-        StateStore::open(&self.folder, &self.state, self.observer.clone())
+        StateStore::open(&self.dir, &self.state, self.observer.clone())
     }
 }
 
 async fn open_keyring(config: &NodeConfig) -> Result<Arc<Keyring>, StorageError> {
-    let (folder, settings) = (config.data_dir.clone(), config.encryption.clone());
+    let (dir, settings) = (config.data_dir.clone(), config.encryption.clone());
     let opening = machine::blocking(move || {
-        Keyring::open(&folder, Masters::of(&settings)?, settings.data_key_days, now_ms())
+        Keyring::open(&dir, Masters::of(&settings)?, settings.data_key_days, now_ms())
     });
     let keyring = opening.await??;
     if !keyring.seals() {
@@ -117,7 +113,7 @@ async fn open_keyring(config: &NodeConfig) -> Result<Arc<Keyring>, StorageError>
     Ok(keyring)
 }
 
-/// The audit log; `None` when auditing is off.
+/// Opens the audit log; `None` if auditing is off.
 ///
 /// # Errors
 /// When the thread that opens it panics. An unusable log reports its error itself.
@@ -140,7 +136,7 @@ pub async fn open_audit(
 }
 
 /// Checks that the state reaches back to the start of the log and is not ahead of its end.
-fn fit_together(folder: &Path, log: &LogStore, state: &StateStore) -> Result<(), StorageError> {
+fn check_consistent(dir: &Path, log: &LogStore, state: &StateStore) -> Result<(), StorageError> {
     let applied = state.applied().log_id.map(|id| id.index);
     let (purged, last) = (log.purged().map(|id| id.index), log.last().map(|id| id.index));
     // After a crash between the installation of a snapshot and the purge of the log, openraft completes the purge.
@@ -152,7 +148,7 @@ fn fit_together(folder: &Path, log: &LogStore, state: &StateStore) -> Result<(),
     } else {
         return Ok(());
     };
-    let what = format!("the data folder {}", folder.display());
+    let what = format!("the data folder {}", dir.display());
     Err(StorageError::corrupt(what, format!("parts of it are missing: {detail}")))
 }
 
@@ -163,11 +159,11 @@ mod tests {
     use super::*;
 
     fn stores() -> (tempfile::TempDir, LogStore, StateStore) {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let log = LogStore::open(folder.path(), &LogOptions::default(), Arc::new(())).expect("a new log");
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let log = LogStore::open(dir.path(), &LogOptions::default(), Arc::new(())).expect("a new log");
         let state =
-            StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).expect("a new state");
-        (folder, log, state)
+            StateStore::open(dir.path(), &StateOptions::default(), Arc::new(())).expect("a new state");
+        (dir, log, state)
     }
 
     fn id(index: u64) -> LogId {
@@ -181,24 +177,24 @@ mod tests {
 
     #[test]
     fn folder_with_missing_parts_is_refused() {
-        let (folder, log, state) = stores();
-        let folder = folder.path();
-        fit_together(folder, &log, &state).expect("both are empty");
+        let (dir, log, state) = stores();
+        let dir = dir.path();
+        check_consistent(dir, &log, &state).expect("both are empty");
         apply(&state, 0);
-        fit_together(folder, &log, &state).expect_err("the state is ahead of the log");
+        check_consistent(dir, &log, &state).expect_err("the state is ahead of the log");
         log.purge(id(0));
-        fit_together(folder, &log, &state).expect("the log begins where the state ends");
+        check_consistent(dir, &log, &state).expect("the log begins where the state ends");
         log.purge(id(7));
-        fit_together(folder, &log, &state).expect_err("entries between the state and the log are missing");
+        check_consistent(dir, &log, &state).expect_err("entries between the state and the log are missing");
     }
 
     #[test]
     fn crash_between_snapshot_installation_and_purge_is_tolerated() {
-        let (folder, log, state) = stores();
-        let folder = folder.path();
+        let (dir, log, state) = stores();
+        let dir = dir.path();
         (0..=5).for_each(|index| apply(&state, index));
-        fit_together(folder, &log, &state).expect_err("the state has no source for entry 5");
+        check_consistent(dir, &log, &state).expect_err("the state has no source for entry 5");
         state.freeze().expect("freezes").finish().expect("a snapshot");
-        fit_together(folder, &log, &state).expect("the snapshot includes it");
+        check_consistent(dir, &log, &state).expect("the snapshot includes it");
     }
 }

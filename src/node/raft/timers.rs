@@ -1,19 +1,19 @@
-//! Heartbeats of a leader and elections of voters. openraft has both, but with fixed timeouts, while the round trip between
-//! nodes is known only after they have communicated. So this module triggers them.
+//! Triggers the leader's heartbeats and the voters' elections. openraft has its own timers, but their timeouts are fixed at
+//! startup, whereas the round-trip time between nodes is known only after they have communicated.
 //!
 //! ```text
-//! leader     a heartbeat each heartbeat_interval_ms
+//! leader     sends a heartbeat every heartbeat_interval_ms
 //! follower   no message from the leader for T -> pre-vote -> vote       T: random in election_timeout_min_ms..max_ms,
-//! voters     call Confirm on each other twice a second                   but at least 8..16 round trips to a majority
+//! voters     call Confirm on each other twice a second                   but at least 8..16 round trips to a quorum
 //! ```
 //!
-//! The Confirm calls also keep the connection for votes open (`peer::client`), and give a new leader the voters' clocks before
-//! its first write.
+//! The `Confirm` calls measure the round-trip times. They also keep the connection for votes open (`peer::client`), and give a
+//! new leader the voters' clocks before its first write.
 //!
-//! openraft's lease stays fixed: for `election_timeout_min_ms` after a message from the leader, a voter refuses other
-//! candidates, and a leader without responses from a majority for that long accepts no writes. It is also the time limit for a
-//! heartbeat or a vote. It must be longer than two round trips and a heartbeat, which the default is up to round trips of 250
-//! ms.
+//! openraft's lease stays fixed at `election_timeout_min_ms`. For that long after a message from the leader, a voter rejects
+//! other candidates, and a leader that has had no responses from a quorum for that long accepts no writes. The lease is also the
+//! timeout for a heartbeat or a vote. It must exceed two round trips plus a heartbeat interval, which the default does for round
+//! trips of up to 250 ms.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -32,20 +32,20 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::raft::context::{Context, Parts};
-use crate::raft::read_index::ATTEMPT;
+use crate::raft::read_index::ROUND_TIMEOUT;
 use crate::raft::types::{Raft, TypeConfig};
 use crate::raft::{leader, stall};
 
-/// Minimum timeout of a follower in round trips: one heartbeat arrives per round trip, and some may be late.
+/// Minimum election timeout, in round trips. One heartbeat arrives per round trip, and some may be late.
 const ROUND_TRIPS: u32 = 8;
 
-/// The interval at which voters call each other if nothing else does.
-const MEASURED: Duration = Duration::from_millis(500);
+/// The interval at which voters call each other, independently of any reads.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A node that does not vote checks again after this time, unless its state changes sooner.
+/// A learner checks again after this time, unless its Raft state changes sooner.
 const IDLE: Duration = Duration::from_secs(1);
 
-/// The tasks for a node's heartbeats and elections. They end with it.
+/// The tasks that trigger a node's heartbeats and elections. Dropping this value aborts them.
 pub struct Timers {
     tasks: Mutex<JoinSet<()>>,
 }
@@ -57,7 +57,7 @@ impl Timers {
         let mut tasks = JoinSet::new();
         tasks.spawn(measure(context.clone(), limits));
         let parts = context.clone();
-        tasks.spawn(stall::monitor(context.clone(), move || limits.at(round_trip(&parts)).most));
+        tasks.spawn(stall::monitor(context.clone(), move || limits.at(round_trip(&parts)).max));
         tasks.spawn_on(stall::wake_workers(Handle::current()), &background::handle());
         tasks.spawn(Timer { context: context.clone(), limits }.run());
         Self { tasks: Mutex::new(tasks) }
@@ -71,35 +71,35 @@ impl Timers {
     }
 }
 
-/// The configured limits.
+/// The heartbeat interval, and the minimum and maximum election timeout.
 #[derive(Clone, Copy, Debug)]
 struct Limits {
     heartbeat: Duration,
-    least: Duration,
-    most: Duration,
+    min: Duration,
+    max: Duration,
 }
 
 impl Limits {
     fn of(config: &RaftConfig) -> Self {
         Self {
             heartbeat: Duration::from_millis(config.heartbeat_interval_ms),
-            least: Duration::from_millis(config.election_timeout_min_ms),
-            most: Duration::from_millis(config.election_timeout_max_ms),
+            min: Duration::from_millis(config.election_timeout_min_ms),
+            max: Duration::from_millis(config.election_timeout_max_ms),
         }
     }
 
-    /// The limits adapted to a round trip, as far as the configuration permits.
+    /// Adapts the timeouts to a round-trip time, as far as the configuration permits.
     fn at(self, round_trip: Duration) -> Self {
-        let round_trip = round_trip.min(self.least / 2);
-        let least = self.least.max(ROUND_TRIPS * round_trip);
-        Self { least, most: self.most.max(2 * ROUND_TRIPS * round_trip), ..self }
+        let round_trip = round_trip.min(self.min / 2);
+        let min = self.min.max(ROUND_TRIPS * round_trip);
+        Self { min, max: self.max.max(2 * ROUND_TRIPS * round_trip), ..self }
     }
 
-    /// The timeout: `share` of the way from the minimum to the maximum. After an election without a leader, or while another
-    /// candidate has this node's vote, it is half of that and then doubles with each try, because a slow disk may need the
-    /// time.
+    /// The election timeout, which lies `share` of the way from the minimum to the maximum. After an election that produced no
+    /// leader, or while another candidate holds this node's vote, the timeout starts at half that value. It then doubles with
+    /// further attempts, because a slow disk may need the time.
     fn wait(self, share: f64, tries: Option<u32>) -> Duration {
-        let whole = self.least + (self.most - self.least).mul_f64(share);
+        let whole = self.min + (self.max - self.min).mul_f64(share);
         match tries {
             None => whole,
             Some(0 | 1) => whole / 2,
@@ -108,20 +108,21 @@ impl Limits {
         }
     }
 
-    /// True if a leader must pause its heartbeats after no majority has answered for this long. It may still reach some voters
-    /// and prevent them from electing a leader that has a majority (openraft #2080). Pauses and attempts alternate.
+    /// True if a leader that has had no response from a quorum for this long must pause its heartbeats. It may still reach some
+    /// voters and keep them from electing a leader that does have a quorum (openraft #2080). Pauses alternate with periods of
+    /// heartbeats.
     fn is_silent(self, unanswered: Duration) -> bool {
-        let beyond = unanswered.saturating_sub(self.most);
-        !beyond.is_zero() && (beyond.as_millis() / (2 * self.most).as_millis().max(1)).is_multiple_of(2)
+        let beyond = unanswered.saturating_sub(self.max);
+        !beyond.is_zero() && (beyond.as_millis() / (2 * self.max).as_millis().max(1)).is_multiple_of(2)
     }
 
-    /// The reason why elections cannot work with this round trip and configuration.
+    /// A warning if elections cannot work with this round-trip time and configuration.
     fn problem(self, round_trip: Duration) -> Option<String> {
-        (2 * round_trip + self.heartbeat > self.least).then(|| {
+        (2 * round_trip + self.heartbeat > self.min).then(|| {
             format!(
                 "raft.election_timeout_min_ms is {}, and a round trip to another voter takes {} ms: votes and heartbeats \
                  come too late, and the cluster may stay without a leader. Set it to {} or more, on all central nodes",
-                self.least.as_millis(),
+                self.min.as_millis(),
                 round_trip.as_millis(),
                 4 * round_trip.as_millis()
             )
@@ -130,7 +131,7 @@ impl Limits {
 }
 
 /// The last message that a voter received.
-struct Heard {
+struct LastMessage {
     /// The time since then.
     quiet: Duration,
     /// True if it came from a leader and not from a candidate.
@@ -155,7 +156,8 @@ impl Timer {
                     self.beat(since).await;
                     self.limits.heartbeat
                 }
-                // Until the removal of a voter is committed, it may have to lead: perhaps no other node has the last entries.
+                // A removed voter may have to lead until its removal is committed, because no other node may have the last
+                // entries.
                 ServerState::Learner if !self.may_lead().await => IDLE,
                 ServerState::Follower | ServerState::Candidate | ServerState::Learner => {
                     if leads_since.take().is_some() {
@@ -177,7 +179,7 @@ impl Timer {
         }
     }
 
-    /// Sends a heartbeat, unless this leader pauses or yields.
+    /// Sends a heartbeat, unless this leader is pausing or yielding.
     async fn beat(&self, leads_since: Instant) {
         if self.context.stalls.is_yielding() {
             return;
@@ -194,7 +196,7 @@ impl Timer {
 
     /// Starts an election if it is due; returns the time until the next check.
     async fn follow(&self, campaign: &mut Campaign) -> Duration {
-        // The only known voter would elect itself without asking any other node.
+        // Before it knows the new cluster's membership, a node that is the only voter it knows of would simply elect itself.
         if !self.context.has_begun() {
             return IDLE;
         }
@@ -207,45 +209,45 @@ impl Timer {
         }
         tracing::info!(quiet_ms = heard.quiet.as_millis(), "no message from a leader: starting an election");
         campaign.ask();
-        // Fails only when Raft has ended. With a pre-vote, so nothing changes unless a majority misses the leader too.
+        // Fails only if Raft has stopped. Pre-vote ensures that nothing changes unless a quorum has lost the leader too.
         let _asked = self.context.raft.trigger().elect(true).await;
         self.limits.heartbeat
     }
 
-    /// True for a voter of the committed membership, even if the newest one lacks it.
+    /// True if this node is a voter in the committed membership, even if the newest membership excludes it.
     async fn may_lead(&self) -> bool {
-        let (tell, told) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let me = *self.context.raft.node_id();
         let asked = self.context.raft.external_request(move |state| {
             let committed = state.membership_state.committed().membership().clone();
             // This node may be stopping.
-            let _ = tell.send(committed.voter_ids().any(|voter| voter == me));
+            let _ = sender.send(committed.voter_ids().any(|voter| voter == me));
         });
-        asked.await.is_ok() && told.await.unwrap_or(false)
+        asked.await.is_ok() && receiver.await.unwrap_or(false)
     }
 
-    /// The last message that this node received as a voter; the time since `begun` if there was none.
-    async fn heard(&self, begun: Instant) -> Option<Heard> {
-        let (tell, told) = oneshot::channel();
+    /// The last message that this node received as a voter. If there was none, the silence counts from `begun`.
+    async fn heard(&self, begun: Instant) -> Option<LastMessage> {
+        let (sender, receiver) = oneshot::channel();
         let asked = self.context.raft.external_request(move |state| {
             let quiet = state.vote_last_modified().map(|at| at.elapsed());
             // This node may be stopping.
-            let _ = tell.send((quiet, state.vote_ref().committed));
+            let _ = sender.send((quiet, state.vote_ref().committed));
         });
         asked.await.ok()?;
-        let (quiet, of_leader) = told.await.ok()?;
-        Some(Heard { quiet: quiet.unwrap_or_else(|| begun.elapsed()), of_leader })
+        let (quiet, of_leader) = receiver.await.ok()?;
+        Some(LastMessage { quiet: quiet.unwrap_or_else(|| begun.elapsed()), of_leader })
     }
 }
 
 /// The elections that a node started since the last message from a leader.
 struct Campaign {
     begun: Instant,
-    /// The time of the last one.
+    /// When the last election was started.
     asked: Option<Instant>,
     tries: u32,
-    /// The position of the timeout between minimum and maximum. Random each time, so that two nodes do not keep starting
-    /// elections simultaneously.
+    /// Where the timeout lies between the minimum and the maximum. It is drawn anew for each election, so that two nodes do not
+    /// keep starting elections simultaneously.
     share: f64,
 }
 
@@ -259,7 +261,7 @@ impl Campaign {
     }
 
     /// The time until the next election.
-    fn left(&mut self, heard: &Heard, limits: Limits) -> Duration {
+    fn left(&mut self, heard: &LastMessage, limits: Limits) -> Duration {
         let asked = self.asked.map(|asked| asked.elapsed());
         if heard.of_leader && asked.is_none_or(|asked| heard.quiet < asked) {
             (self.asked, self.tries) = (None, 0);
@@ -269,35 +271,35 @@ impl Campaign {
         limits.wait(self.share, Some(self.tries)).saturating_sub(since)
     }
 
-    /// The same for the only voter: at once, and soon again if it does not lead then.
+    /// The time until the next election on a sole voter: none at first, and a short delay if that election failed.
     fn only_voter_left(&self) -> Duration {
         const AGAIN: Duration = Duration::from_millis(250);
         self.asked.map_or(Duration::ZERO, |asked| AGAIN.saturating_sub(asked.elapsed()))
     }
 }
 
-/// The time in which a majority of the voters answers this node.
+/// The time that it takes for a quorum to respond to this node.
 fn round_trip(context: &Context) -> Duration {
-    majority_answers_in(leader::voters(&context.raft).len(), &context.calls.round_trips())
+    quorum_round_trip(leader::voters(&context.raft).len(), &context.calls.round_trips())
 }
 
-/// The time in which a majority of this many voters answers, from the round trips to the others, the shortest first. A single
-/// distant voter does not delay the answer.
-fn majority_answers_in(voters: usize, round_trips: &[Duration]) -> Duration {
+/// The time that it takes for a majority of `voters` to respond, given the round-trip times to the other voters in ascending
+/// order. A single distant voter does not affect the result.
+fn quorum_round_trip(voters: usize, round_trips: &[Duration]) -> Duration {
     round_trips.iter().copied().take(voters / 2).next_back().unwrap_or_default()
 }
 
-/// The random numbers of this thread; a simulation seeds them.
+/// This thread's random number generator, which a simulation seeds.
 pub(super) fn random() -> impl rand::Rng {
     <TypeConfig as RaftTypeConfig>::AsyncRuntime::thread_rng()
 }
 
-/// A random number from 0 to below 1.
+/// A random number in `0.0..1.0`.
 fn draw() -> f64 {
     random().random_range(0.0..1.0)
 }
 
-/// Calls the other voters repeatedly. A leader does so too, because it runs no read rounds while it is stalled.
+/// Periodically calls `Confirm` on the other voters. The leader does so too, because it runs no ReadIndex rounds while stalled.
 async fn measure(context: Context, limits: Limits) {
     let Context { raft, parts } = context;
     let mut reported = false;
@@ -309,19 +311,19 @@ async fn measure(context: Context, limits: Limits) {
             let others = others.into_iter().filter(|voter| *voter != me);
             join_all(others.map(|voter| ask(&raft, &parts, voter))).await;
         }
-        let problem = limits.problem(majority_answers_in(voters, &parts.calls.round_trips()));
+        let problem = limits.problem(quorum_round_trip(voters, &parts.calls.round_trips()));
         if let Some(problem) = problem.as_ref().filter(|_| !reported) {
             tracing::warn!("{problem}");
         }
         reported = problem.is_some();
-        sleep(MEASURED).await;
+        sleep(MEASURE_INTERVAL).await;
     }
 }
 
 async fn ask(raft: &Raft, parts: &Parts, voter: u64) {
     if let Some(member) = leader::member(raft, voter)
         && let Ok(Ok(answer)) =
-            timeout(ATTEMPT, parts.calls.confirm(&member, ConfirmRequest::default())).await
+            timeout(ROUND_TIMEOUT, parts.calls.confirm(&member, ConfirmRequest::default())).await
         && let Some(mark) = &answer.state
     {
         parts.agreement.compare(raft, voter, mark);
@@ -343,22 +345,22 @@ mod tests {
     #[test]
     fn timeouts_grow_with_the_round_trip_time_and_never_shrink() {
         let cases = [(0, 600, 1200), (75, 600, 1200), (100, 800, 1600), (200, 1600, 3200), (900, 2400, 4800)];
-        for (round_trip, least, most) in cases {
+        for (round_trip, min, max) in cases {
             let limits = usual().at(ms(round_trip));
-            assert_eq!((limits.least, limits.most), (ms(least), ms(most)), "{round_trip} ms");
+            assert_eq!((limits.min, limits.max), (ms(min), ms(max)), "{round_trip} ms");
         }
         let slow = RaftConfig { election_timeout_min_ms: 2000, ..RaftConfig::default() };
-        assert_eq!(Limits::of(&slow).at(ms(40)).least, ms(2000));
+        assert_eq!(Limits::of(&slow).at(ms(40)).min, ms(2000));
     }
 
     #[test]
     fn one_distant_voter_does_not_delay_elections() {
         let far = [1, 2, 150, 200].map(ms);
-        assert_eq!(majority_answers_in(3, &far[1..3]), ms(2), "of three, one other is enough");
-        assert_eq!(majority_answers_in(3, &far[2..]), ms(150), "the one that is far away waits longer");
-        assert_eq!(majority_answers_in(5, &far), ms(2));
-        assert_eq!(majority_answers_in(5, &far[3..]), ms(200), "what is known");
-        assert_eq!(majority_answers_in(1, &[]), Duration::ZERO);
+        assert_eq!(quorum_round_trip(3, &far[1..3]), ms(2), "of three, one other is enough");
+        assert_eq!(quorum_round_trip(3, &far[2..]), ms(150), "the one that is far away waits longer");
+        assert_eq!(quorum_round_trip(5, &far), ms(2));
+        assert_eq!(quorum_round_trip(5, &far[3..]), ms(200), "what is known");
+        assert_eq!(quorum_round_trip(1, &[]), Duration::ZERO);
     }
 
     #[test]
@@ -390,7 +392,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn follower_counts_from_the_last_message_of_its_leader() {
-        let heard = |quiet| Heard { quiet: ms(quiet), of_leader: true };
+        let heard = |quiet| LastMessage { quiet: ms(quiet), of_leader: true };
         let mut campaign = Campaign { share: 0.0, ..Campaign::new() };
         assert_eq!(campaign.left(&heard(100), usual()), ms(500));
         campaign.ask();

@@ -1,5 +1,7 @@
-//! Decides when this node makes a snapshot, and how much of the log to purge afterwards. openraft only counts entries, but an
-//! entry of an import has hundreds of people in it, and openraft does not consider nodes that are still receiving a snapshot.
+//! Log compaction: decides when this node takes a snapshot, and how much of the log it purges afterward.
+//!
+//! openraft's own policy is not sufficient. It only counts entries, although one entry of an import holds hundreds of people, and
+//! it does not consider nodes that are still receiving a snapshot.
 //!
 //! ```text
 //!                keep_entries, and at most half of snapshot_every_mb
@@ -9,11 +11,11 @@
 //!   node needs it            |
 //! ```
 //!
-//! - Nodes take turns. A snapshot delays `apply` while RocksDB flushes its memtables. Most of that is flushed earlier, and
-//!   never at the same entry on all nodes.
-//! - The leader keeps entries that another node lacks, or will lack after receiving its current snapshot. When that takes more
-//!   than `catch_up_mb`, or more than the free disk space, the leader gives up on the node's transfer, and the node gets a new
-//!   snapshot.
+//! - Snapshots are staggered across nodes, because a snapshot delays `apply` while RocksDB flushes its memtables. Most of that
+//!   data is flushed beforehand, and the nodes never all flush at the same entry.
+//! - The leader retains the entries that another node lacks, or will still lack after installing the snapshot that it is
+//!   receiving. If that takes more than `catch_up_mb`, or more than the free disk space, the leader aborts the transfer to that
+//!   node and sends it a newer snapshot.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -26,14 +28,14 @@ use dancu_runtime::machine::disk_space;
 use openraft::async_runtime::watch::WatchReceiver;
 
 use crate::raft::leader;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 use crate::storage::state::Snapshot;
 
 /// The interval of checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Number of marks within the log of one snapshot, which determines how precisely its size is known.
-const MARKS: u64 = 16;
+/// Number of size samples taken between two snapshots, which determines how precisely the log's size is known.
+const SAMPLES: u64 = 16;
 
 /// Starts the task; it ends with the replica.
 pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
@@ -45,13 +47,13 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
     };
     let upto = |index: Option<u64>| index.map_or(0, |index| replica.log.bytes_upto(index));
     let all = upto(replica.log.last().map(|id| id.index));
-    let now = look(replica, all);
-    let found = Found {
+    let now = log_status(replica, all);
+    let initial = InitialLog {
         purged: replica.log.purged().map(|id| id.index),
         upto_snapshot: upto(now.snapshot).min(all),
         all,
     };
-    let trimming = Trimming::new(limits, &now, found);
+    let trimming = Trimming::new(limits, &now, initial);
     tokio::spawn(trim_log(Arc::downgrade(replica), trimming, config.data_dir.clone()));
 }
 
@@ -64,9 +66,9 @@ struct Limits {
     catch_up_bytes: u64,
 }
 
-/// The log as it was found at the start of this node. Its sizes are in bytes.
+/// The log as it was when this node started. Sizes are in bytes.
 #[derive(Clone, Copy, Default)]
-struct Found {
+struct InitialLog {
     purged: Option<u64>,
     upto_snapshot: u64,
     all: u64,
@@ -74,19 +76,20 @@ struct Found {
 
 /// The current state of the log.
 #[derive(Clone, Copy)]
-struct Now {
+struct LogStatus {
     applied: Option<u64>,
     snapshot: Option<u64>,
-    /// Bytes found in the log at the start of this node, and logged since.
+    /// The bytes that were in the log when this node started, plus those appended since.
     logged: u64,
-    /// This node's position among all members, and their number.
+    /// This node's position among the members, and the number of members. Used to stagger snapshots.
     turn: (u64, u64),
 }
 
-/// Another node as known to the leader; on other nodes, the one that lags most, as reported by the leader.
+/// A node for which the log may have to be retained. The leader tracks every other node. The other central nodes track only the
+/// one that lags most, as reported by the leader.
 struct Follower {
     id: u64,
-    /// The last entry that it has, or will have after its current snapshot transfer.
+    /// The last entry that the node has, or will have after its current snapshot transfer.
     has: Option<u64>,
     /// Disk space used only by the snapshot being sent to it.
     snapshot_bytes: u64,
@@ -94,14 +97,14 @@ struct Follower {
 
 struct Trimming {
     limits: Limits,
-    found: Found,
-    marks: Marks,
+    initial: InitialLog,
+    samples: SizeSamples,
     snapshot: Option<u64>,
     /// Bytes logged when the last snapshot was first seen; `None` for one from before this node started.
     begin: Option<u64>,
     /// True while a snapshot is being made.
     asked: bool,
-    /// The entry up to which a purge was requested; openraft may take a while.
+    /// The entry up to which a purge was requested. openraft may take a while to carry it out.
     purged: Option<u64>,
     /// The first entry kept only for lagging nodes.
     kept_from: Option<u64>,
@@ -109,12 +112,12 @@ struct Trimming {
 
 impl Trimming {
     /// The state at the start of the node.
-    fn new(limits: Limits, now: &Now, found: Found) -> Self {
-        let snapshot = (now.snapshot.max(found.purged), found.upto_snapshot);
+    fn new(limits: Limits, now: &LogStatus, initial: InitialLog) -> Self {
+        let snapshot = (now.snapshot.max(initial.purged), initial.upto_snapshot);
         Self {
             limits,
-            found,
-            marks: Marks([(found.purged, 0), snapshot, (now.applied, now.logged)].into()),
+            initial,
+            samples: SizeSamples([(initial.purged, 0), snapshot, (now.applied, now.logged)].into()),
             snapshot: now.snapshot,
             begin: None,
             asked: false,
@@ -124,80 +127,81 @@ impl Trimming {
     }
 
     /// True when a snapshot is due.
-    fn is_due(&mut self, now: &Now) -> bool {
-        self.marks.note(now.applied, now.logged, self.limits.every_bytes / MARKS);
+    fn is_due(&mut self, now: &LogStatus) -> bool {
+        self.samples.record(now.applied, now.logged, self.limits.every_bytes / SAMPLES);
         if now.snapshot != self.snapshot {
             (self.snapshot, self.begin, self.asked) = (now.snapshot, Some(now.logged), false);
         }
         let (mine, all) = now.turn;
-        // Counted in entries, the turns are at fixed positions, whichever node made the last snapshot.
+        // By entries, each node's snapshots fall on fixed indexes, regardless of which node built the last snapshot.
         let (every, made) = (self.limits.every_entries, count(now.snapshot));
         let next = made + every - (made + every * mine / all) % every;
-        // Counted in bytes, nodes that start together begin at different offsets.
+        // By bytes, nodes that start together begin at different offsets.
         let since = match self.begin {
             Some(begin) => now.logged - begin,
-            None => now.logged - self.found.upto_snapshot + self.limits.every_bytes * mine / all,
+            None => now.logged - self.initial.upto_snapshot + self.limits.every_bytes * mine / all,
         };
         count(now.applied) >= next || since >= self.limits.every_bytes
     }
 
-    /// The last entry that no node that keeps up needs any more.
-    fn spare(&self, now: &Now) -> Option<u64> {
+    /// The last entry that could be purged if no node were lagging.
+    fn purgeable(&self, now: &LogStatus) -> Option<u64> {
         let snapshot = now.snapshot?;
         let by_entries = snapshot.checked_sub(self.limits.keep_entries);
-        by_entries.max(self.marks.before(snapshot, self.limits.every_bytes / 2))
+        by_entries.max(self.samples.before(snapshot, self.limits.every_bytes / 2))
     }
 
-    /// The entry up to which to purge the log now, if any, and the nodes whose transfer must be aborted for that, because
-    /// keeping the log for them would take more than `room` bytes.
-    fn purge(&mut self, now: &Now, followers: &[Follower], room: u64) -> Option<(u64, Vec<u64>)> {
-        let spare = self.spare(now);
-        let mut upto = spare;
+    /// Returns the entry up to which the log should be purged now, if any. Also returns the nodes whose transfers must be
+    /// aborted, because retaining the log for them would take more than `room` bytes.
+    fn purge(&mut self, now: &LogStatus, followers: &[Follower], room: u64) -> Option<(u64, Vec<u64>)> {
+        let purgeable = self.purgeable(now);
+        let mut upto = purgeable;
         let mut aborted = Vec::new();
         // A node that lacks purged entries would not benefit from the rest.
-        for follower in followers.iter().filter(|it| it.has >= self.purged && it.has < spare) {
-            if self.marks.since(follower.has, now.logged) + follower.snapshot_bytes > room {
+        for follower in followers.iter().filter(|it| it.has >= self.purged && it.has < purgeable) {
+            if self.samples.since(follower.has, now.logged) + follower.snapshot_bytes > room {
                 aborted.push((follower.id, follower.has));
             } else {
                 upto = upto.min(follower.has);
             }
         }
-        self.kept_from = (upto < spare).then(|| count(upto));
-        // Entries kept for a lagging node are purged in batches; otherwise at once, because single entries may be large.
-        let batch = if upto == spare { 1 } else { self.limits.keep_entries.clamp(1, 1024) };
+        self.kept_from = (upto < purgeable).then(|| count(upto));
+        // Entries retained for a lagging node are purged in batches. Others are purged immediately, because one entry may be
+        // large.
+        let batch = if upto == purgeable { 1 } else { self.limits.keep_entries.clamp(1, 1024) };
         if count(upto) < count(self.purged) + batch {
             return None;
         }
         self.purged = upto;
-        self.marks.forget(upto);
+        self.samples.forget(upto);
         let aborted = aborted.into_iter().filter(|(_, has)| *has < upto).map(|(id, _)| id);
         Some((upto?, aborted.collect()))
     }
 }
 
-/// Number of entries up to this one.
+/// The number of entries up to and including this index.
 fn count(index: Option<u64>) -> u64 {
     index.map_or(0, |index| index + 1)
 }
 
-/// The log's size in bytes at some entries, in order.
-struct Marks(VecDeque<(Option<u64>, u64)>);
+/// Samples of the log's cumulative size in bytes, as pairs of entry index and size, in order.
+struct SizeSamples(VecDeque<(Option<u64>, u64)>);
 
-impl Marks {
-    fn note(&mut self, applied: Option<u64>, logged: u64, step: u64) {
+impl SizeSamples {
+    fn record(&mut self, applied: Option<u64>, logged: u64, step: u64) {
         if self.0.back().is_none_or(|(_, last)| logged - last >= step.max(1)) {
             self.0.push_back((applied, logged));
         }
     }
 
-    /// Bytes logged after an entry. Entries before the first mark count as zero.
+    /// The bytes logged after an entry. Entries before the first sample count as empty.
     fn since(&self, index: Option<u64>, logged: u64) -> u64 {
         let mark = self.0.iter().rev().find(|(at, _)| *at <= index).or(self.0.front());
         mark.map_or(0, |(_, then)| logged - then)
     }
 
-    /// The last entry with at least this many bytes of log between it and the entry `index`. Entries between two marks are
-    /// assumed to have equal sizes, although a whole import may lie there.
+    /// The last entry with at least `bytes` of log between it and the entry `index`. Entries between two samples are assumed to
+    /// be of equal size. A whole import may lie between two samples.
     fn before(&self, index: u64, bytes: u64) -> Option<u64> {
         let (_, end) = self.0.iter().rev().find(|(at, _)| *at <= Some(index))?;
         let begin = end.checked_sub(bytes)?;
@@ -209,7 +213,7 @@ impl Marks {
         (count(at) + u64::try_from(passed).unwrap_or(0)).checked_sub(1)
     }
 
-    /// Removes marks up to an entry, except for the last one.
+    /// Removes the samples up to an entry, except for the last of them.
     fn forget(&mut self, upto: Option<u64>) {
         while self.0.get(1).is_some_and(|(at, _)| *at <= upto) {
             self.0.pop_front();
@@ -217,9 +221,9 @@ impl Marks {
     }
 }
 
-async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBuf) {
-    while let Some(replica) = after(&replica, POLL_INTERVAL).await {
-        let now = look(&replica, trimming.found.all);
+async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, dir: PathBuf) {
+    while let Some(replica) = upgrade_after(&replica, POLL_INTERVAL).await {
+        let now = log_status(&replica, trimming.initial.all);
         if trimming.is_due(&now) {
             if !std::mem::replace(&mut trimming.asked, true) {
                 replica.flush().await;
@@ -240,7 +244,7 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBu
             let archive = |has| Follower { id: me.node_id, has, snapshot_bytes: 0 };
             followers.extend(archiving.has().map(archive));
         }
-        let free = disk_space(&folder).map_or(u64::MAX, |disk| disk.free);
+        let free = disk_space(&dir).map_or(u64::MAX, |disk| disk.free);
         let room = trimming.limits.catch_up_bytes.min(free);
         let purge = trimming.purge(&now, &followers, room);
         replica.catching_up.set_kept_from(trimming.kept_from.filter(|_| replica.leads()));
@@ -248,7 +252,7 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBu
         if replica.raft.trigger().purge_log(upto).await.is_err() {
             return;
         }
-        // After the purge, so that the new transfer does not start from the purged log.
+        // Abort only after the purge, so that the new transfer does not start from entries that are about to be purged.
         for node in aborted.into_iter().filter(|node| *node != me.node_id) {
             tracing::warn!(
                 node,
@@ -262,18 +266,18 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, folder: PathBu
     }
 }
 
-fn look(replica: &Replica, found_bytes: u64) -> Now {
+fn log_status(replica: &Replica, initial_bytes: u64) -> LogStatus {
     let members = leader::members(&replica.raft);
     let mine = members.iter().position(|(member, _)| member.node_id == replica.identity.node_id);
-    Now {
+    LogStatus {
         applied: replica.state.last_applied().map(|id| id.index),
         snapshot: replica.state.snapshot().and_then(|snapshot| snapshot.index()),
-        logged: found_bytes + replica.metrics.log_bytes_total.get(),
+        logged: initial_bytes + replica.metrics.log_bytes_total.get(),
         turn: (mine.unwrap_or(0) as u64, members.len().max(1) as u64),
     }
 }
 
-/// The other nodes, if this one leads.
+/// The other nodes, if this node is the leader.
 fn followers(replica: &Replica, newest: Option<u64>) -> Vec<Follower> {
     let metrics = replica.raft.metrics();
     let metrics = metrics.borrow_watched();
@@ -297,16 +301,16 @@ mod tests {
     const MB: u64 = 1 << 20;
 
     fn trimming(every_entries: u64, every_bytes: u64, keep_entries: u64) -> Trimming {
-        let start = Now { applied: None, snapshot: None, logged: 0, turn: (0, 1) };
+        let start = LogStatus { applied: None, snapshot: None, logged: 0, turn: (0, 1) };
         Trimming::new(
             Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: 0 },
             &start,
-            Found::default(),
+            InitialLog::default(),
         )
     }
 
-    fn now(applied: u64, snapshot: Option<u64>, logged: u64) -> Now {
-        Now { applied: Some(applied), snapshot, logged, turn: (0, 1) }
+    fn now(applied: u64, snapshot: Option<u64>, logged: u64) -> LogStatus {
+        LogStatus { applied: Some(applied), snapshot, logged, turn: (0, 1) }
     }
 
     /// The entries, up to 1000, after which a node makes its snapshots.
@@ -315,7 +319,7 @@ mod tests {
         trimming.snapshot = snapshot;
         let mut made = Vec::new();
         for applied in snapshot.unwrap_or(0)..1000 {
-            if trimming.is_due(&Now { turn: (mine, 3), ..now(applied, snapshot, 0) }) {
+            if trimming.is_due(&LogStatus { turn: (mine, 3), ..now(applied, snapshot, 0) }) {
                 snapshot = Some(applied);
                 made.push(applied + 1);
             }
@@ -343,7 +347,7 @@ mod tests {
         assert!(first.is_due(&now(6, Some(3), 190)));
         // Nodes that start together make their snapshots at different times.
         let mut second = trimming(1 << 40, 90, 0);
-        let later = |logged| Now { turn: (1, 3), ..now(2, None, logged) };
+        let later = |logged| LogStatus { turn: (1, 3), ..now(2, None, logged) };
         assert!(!second.is_due(&later(59)));
         assert!(second.is_due(&later(60)));
     }
@@ -401,11 +405,11 @@ mod tests {
     fn log_from_before_a_restart_counts() {
         let limits =
             Limits { every_entries: 1 << 40, every_bytes: 90, keep_entries: 1000, catch_up_bytes: 0 };
-        let found = Found { purged: None, upto_snapshot: 20, all: 100 };
-        let mut restarted = Trimming::new(limits, &now(99, Some(19), 100), found);
+        let initial = InitialLog { purged: None, upto_snapshot: 20, all: 100 };
+        let mut restarted = Trimming::new(limits, &now(99, Some(19), 100), initial);
         assert!(!restarted.is_due(&now(100, Some(19), 109)));
         assert!(restarted.is_due(&now(101, Some(19), 110)));
         // All but half of `every_bytes` can then be purged.
-        assert_eq!(restarted.spare(&now(101, Some(99), 110)), Some(54));
+        assert_eq!(restarted.purgeable(&now(101, Some(99), 110)), Some(54));
     }
 }

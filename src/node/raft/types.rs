@@ -14,7 +14,8 @@ type Runtime = openraft_rt_tokio::TokioRuntime;
 #[cfg(test)]
 type Runtime = crate::testing::simulated::Runtime;
 
-/// The payload of a log entry. Bytes, so that the proposer encodes it once and the log, the network and apply share it.
+/// The payload of a log entry. It is kept as bytes, so that the proposer encodes it once and the log, the network and the state
+/// machine share the buffer.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Proposal {
     /// An encoded `store::Batch`: commands that every node decides.
@@ -38,7 +39,7 @@ impl fmt::Display for Proposal {
     }
 }
 
-/// The error text of a store: openraft's own type would add type names around it.
+/// The error message of a store. openraft's own error type would wrap it in type names.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Reason(String);

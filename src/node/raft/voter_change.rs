@@ -1,6 +1,8 @@
-//! Completes an interrupted change of voters. A change takes two entries: after the first one both the former and the new
-//! voters must agree, after the second one only the new voters. The request writes both, but it may have ended in between,
-//! because of its deadline or a change of leader. The current leader then writes the second one.
+//! Completes an interrupted change of voters.
+//!
+//! A change takes two entries (joint consensus). After the first entry, a quorum needs majorities of both the old and the new
+//! voters. After the second, it needs only the new voters. The admin request writes both entries, but its deadline or a leader
+//! change may end it in between. The current leader then writes the second entry.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -9,9 +11,9 @@ use std::time::Duration;
 use openraft::ChangeMembers;
 
 use crate::raft::leader;
-use crate::raft::replica::{Replica, after};
+use crate::raft::replica::{Replica, upgrade_after};
 
-/// The interval of checks. A change seen at two checks is no longer being completed by its request.
+/// The interval between checks. A change that two consecutive checks see is considered abandoned by its request.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the task; it ends with the replica.
@@ -21,15 +23,15 @@ pub fn start(replica: &Arc<Replica>) {
 
 async fn finish(replica: Weak<Replica>) {
     let mut seen = None;
-    while let Some(replica) = after(&replica, POLL_INTERVAL).await {
+    while let Some(replica) = upgrade_after(&replica, POLL_INTERVAL).await {
         let unfinished = leader::voter_change(&replica.raft).filter(|_| replica.leads());
-        // The entry that started it.
+        // The entry that started the change.
         let begun = unfinished.and_then(|_| leader::membership_id(&replica.raft));
         if begun.is_none() || begun != seen {
             seen = begun;
             continue;
         }
-        // Adds no voter: openraft takes the next step towards the voters already decided.
+        // Adding no voters makes openraft take the next step toward the set of voters that was already chosen.
         let next = ChangeMembers::AddVoterIds(BTreeSet::new());
         match replica.raft.change_membership(next, true).await {
             Ok(_) => tracing::info!("completed an interrupted change of voters"),

@@ -1,13 +1,13 @@
-//! Incoming append requests: decoded, or refused after deciding which node is at fault.
+//! Decodes incoming append requests. If an entry cannot be decoded, this file determines which node is at fault.
 //!
-//! | unreadable entry | fault | this node |
+//! | the unreadable entry is | at fault | this node |
 //! |---|---|---|
-//! | of a kind unknown to this version, and committed | this node's: its version is too old to continue | leaves service |
-//! | of an unknown kind, not committed | undecided: another leader may still replace it | refuses the request |
-//! | anything else | the sender's | refuses the request |
+//! | of a kind unknown to this version, and committed | this node, whose version is too old to continue | stops serving |
+//! | of an unknown kind, and not committed | undecided, because another leader may still overwrite it | rejects the request |
+//! | anything else | the sender | rejects the request |
 //!
-//! A node that refuses a request stays in service and keeps voting, so that a broken leader does not take healthy nodes out of
-//! service. An entry that most nodes refuse is never committed.
+//! A node that rejects a request keeps serving and voting, so that a broken leader cannot take healthy nodes down. An entry that
+//! a majority rejects is never committed.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -24,7 +24,7 @@ use crate::raft::convert::{self, Malformed};
 use crate::raft::replica::Replica;
 use crate::raft::types::{self, TypeConfig};
 
-/// The last refusal and its sender. A leader repeats the request, but the refusal is logged only once.
+/// The last rejection and the sender of that request. The leader keeps retrying, but the rejection is logged only once.
 #[derive(Clone, Default)]
 pub struct Refusals(Arc<Mutex<Option<(u64, Refused)>>>);
 
@@ -44,12 +44,13 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// For a stream from the node `from`.
+    /// Creates a reader for a stream from the node `from`.
     pub fn new(replica: Arc<Replica>, from: u64, refusals: Refusals) -> Self {
         Self { replica, from, refusals, refusal: OnceLock::new() }
     }
 
-    /// The request and the leader's state, or `None` at the end of the stream: the connection broke, or the request is refused.
+    /// Returns the decoded request and the leader's state hash. `None` ends the stream: either the connection broke, or the
+    /// request is rejected.
     pub fn read(
         &self,
         request: Result<AppendRequest, Status>,
@@ -63,7 +64,7 @@ impl Reader {
             Err(malformed) => malformed,
         };
         let refused = Refused::of(&request, &malformed);
-        // The commit index of a former leader is not used.
+        // The commit index of a deposed leader is not trusted.
         let leads = convert::required_vote(request.vote.as_ref())
             .is_ok_and(|vote| vote >= self.replica.raft.metrics().borrow_watched().vote);
         if refused.is_final() && leads {
@@ -76,7 +77,7 @@ impl Reader {
         None
     }
 
-    /// The reason why the stream ended, if a request was refused.
+    /// The reason why the stream ended, if a request was rejected.
     pub fn refusal(&self) -> Option<Status> {
         self.refusal.get().cloned()
     }
@@ -89,7 +90,7 @@ impl Reader {
 pub fn decode(request: &AppendRequest) -> Result<AppendEntriesRequest<TypeConfig>, Malformed> {
     let entries =
         request.entries.iter().cloned().map(convert::decode_entry).collect::<Result<Vec<_>, _>>()?;
-    // openraft does not check this, and the log ends when it cannot append what openraft has accepted.
+    // openraft does not check for gaps, and the log store fails permanently if it cannot append what openraft has accepted.
     let first = request.prev.as_ref().map_or(0, |prev| prev.index.saturating_add(1));
     let is_next = |(entry, place): (&types::Entry, u64)| entry.log_id.index.checked_sub(first) == Some(place);
     if !entries.iter().zip(0..).all(is_next) {
@@ -103,7 +104,7 @@ pub fn decode(request: &AppendRequest) -> Result<AppendEntriesRequest<TypeConfig
     })
 }
 
-/// The reason for refusing a request.
+/// The reason for rejecting a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
     /// The entry at this index is of a kind unknown to this version.
@@ -112,12 +113,12 @@ pub enum Refused {
         /// True when the cluster has committed it, so that it cannot be replaced.
         committed: bool,
     },
-    /// The sender made a malformed request.
+    /// The sender's request is malformed.
     Malformed(&'static str),
 }
 
 impl Refused {
-    /// The problem of a request that does not decode.
+    /// Classifies a request that failed to decode.
     pub fn of(request: &AppendRequest, malformed: &Malformed) -> Self {
         let unread = request.entries.iter().position(|bytes| convert::decode_entry(bytes.clone()).is_err());
         // protobuf skips unknown fields: such an entry has an id but no payload.
@@ -136,7 +137,7 @@ impl Refused {
         }
     }
 
-    /// True when this node can never continue.
+    /// True if this node cannot continue with its current version.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Newer { committed: true, .. })
     }

@@ -1,5 +1,5 @@
-//! Identification of peer calls: the caller states its cluster, its id and the receiver's id in the metadata, and the receiver
-//! checks them on every call.
+//! Identification of peer calls. The caller puts its cluster id, its node id and the receiver's node id into the gRPC metadata,
+//! and the receiver checks them on every call.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use tonic::service::Interceptor;
 use tonic::transport::server::TcpConnectInfo;
 use tonic::{Extensions, Request, Status};
 
-use crate::raft::acquaintances::{Acquaintances, Claimed};
+use crate::raft::peer_incarnations::{Claimed, PeerIncarnations};
 use crate::storage::data_dir::Identity;
 
 /// The cluster's id.
@@ -22,7 +22,7 @@ const FROM: &str = "dancu-from";
 /// The id of the intended receiver.
 const TO: &str = "dancu-to";
 
-/// The incarnation of the sender's start.
+/// The incarnation that the sender generated when it started.
 const INCARNATION: &str = "dancu-incarnation";
 /// The newest incarnation of the receiver known to the sender.
 const REMEMBERED: &str = "dancu-remembered";
@@ -37,19 +37,19 @@ pub struct Claim {
     from: MetadataValue<tonic::metadata::Ascii>,
     to: MetadataValue<tonic::metadata::Ascii>,
     receiver: u64,
-    acquaintances: Option<Arc<Acquaintances>>,
+    incarnations: Option<Arc<PeerIncarnations>>,
 }
 
 impl Claim {
     /// The identification of `me` for calls to the node `to`.
-    pub fn new(me: &Identity, to: u64, acquaintances: Option<Arc<Acquaintances>>) -> Self {
+    pub fn new(me: &Identity, to: u64, incarnations: Option<Arc<PeerIncarnations>>) -> Self {
         let ascii = |text: &str| MetadataValue::try_from(text).expect("ids are digits and a UUID: ASCII");
         Self {
             cluster: ascii(&me.cluster_id),
             from: me.node_id.into(),
             to: to.into(),
             receiver: to,
-            acquaintances,
+            incarnations,
         }
     }
 }
@@ -61,8 +61,8 @@ impl Interceptor for Claim {
         metadata.insert(GROUP, MetadataValue::from_static(GROUP_ID));
         metadata.insert(FROM, self.from.clone());
         metadata.insert(TO, self.to.clone());
-        if let Some(acquaintances) = &self.acquaintances {
-            let claimed = acquaintances.claim(self.receiver);
+        if let Some(incarnations) = &self.incarnations {
+            let claimed = incarnations.claim(self.receiver);
             metadata.insert(INCARNATION, claimed.caller.into());
             metadata.insert(REMEMBERED, claimed.receiver.into());
         }
@@ -95,14 +95,14 @@ pub fn check(metadata: &MetadataMap, me: &Identity) -> Result<u64, Status> {
     }
 }
 
-/// The incarnations in a call; empty from earlier versions.
+/// The incarnations in a call's metadata; zero if the caller runs an earlier version.
 pub fn claimed(metadata: &MetadataMap) -> Claimed {
     let id = |key| metadata.get(key).and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default();
     Claimed { caller: id(INCARNATION), receiver: id(REMEMBERED) }
 }
 
-/// Checks that the connection's certificate belongs to the node that the call names as its sender. Without TLS (`secure` is
-/// false) there is no certificate.
+/// Checks that the connection's certificate belongs to the node that the call claims to come from. Without TLS (`secure` is
+/// false) there is no certificate to check.
 ///
 /// # Errors
 /// `PERMISSION_DENIED`, with both names.
@@ -120,9 +120,9 @@ pub fn check_holder(extensions: &Extensions, secure: bool, from: &Member) -> Res
     }
 }
 
-/// Checks a call from a node unknown here, as the leader is to a new node. The certificate must belong to a node, but not to a
-/// provincial one with another id. It may belong to a central one: that node may have been replaced under the same name, and
-/// lead now.
+/// Checks a call from a node that this node does not know, such as the leader calling a new node. The certificate must belong to
+/// a node, but not to a provincial member, which has a different id. It may belong to a central member, because that node may
+/// have been replaced under the same name and be the leader now.
 ///
 /// # Errors
 /// `PERMISSION_DENIED`.

@@ -1,4 +1,4 @@
-//! Connections to peers: opened on demand, separate for each purpose, closed when the peer is silent.
+//! Connections to peers. They are opened on demand, are separate for each purpose, and are closed when the peer stops responding.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use dancu_runtime::tls::Tls;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 
-use crate::raft::acquaintances::Acquaintances;
 use crate::raft::peer::auth::Claim;
 use crate::raft::peer::route::{Addresses, Route};
+use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::storage::data_dir::Identity;
 
 pub type Client = PeerClient<InterceptedService<Route, Claim>>;
@@ -21,14 +21,14 @@ pub type Client = PeerClient<InterceptedService<Route, Claim>>;
 /// Maximum size of a message between peers: a replication request is about 1 MiB, a single entry may be larger.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
-/// Time limit for establishing a TCP connection.
+/// Timeout for establishing a TCP connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The interval of keepalive pings on a silent connection, and the time limit for the response. TCP alone would let a paused or
-/// cut-off peer hold a stream for many minutes.
+/// The interval of keepalive pings on an idle connection, and the timeout for the response. With TCP alone, a paused or
+/// partitioned peer could hold a stream open for many minutes.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(2);
 
-/// The same for a connection that carries snapshots: over a slow line a ping waits behind the data.
+/// The keepalive timeout for a connection that carries snapshots. On a slow link, a ping is queued behind the data.
 pub const BULK_KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Bytes of entries in flight on one append stream before HTTP/2 flow control stops the sender.
@@ -37,19 +37,19 @@ const WINDOW_BYTES: u32 = 4 << 20;
 /// This node as its peers see it.
 #[derive(Clone)]
 pub struct Me {
-    /// The earlier clusters of this node's cluster, for nodes that join it.
+    /// The earlier clusters from which this node's cluster descends. Sent to nodes that join it.
     pub lineage: Arc<Lineage>,
     pub identity: Identity,
     /// Its certificate; `None` without TLS.
     pub tls: Option<Arc<Tls>>,
-    /// Its knowledge of other members' pasts; `None` before it belongs to a cluster.
-    pub acquaintances: Option<Arc<Acquaintances>>,
+    /// The incarnations of this node and its peers; `None` until it belongs to a cluster.
+    pub acquaintances: Option<Arc<PeerIncarnations>>,
     /// The peers' addresses.
     pub addresses: Addresses,
 }
 
 impl Me {
-    /// A node that knows nothing of other members, with its certificate.
+    /// Describes a node that does not know any other members yet.
     pub fn new(identity: Identity, tls: Option<Arc<Tls>>) -> Self {
         let addresses = Addresses::default();
         Self { identity, lineage: Arc::default(), tls, acquaintances: None, addresses }
@@ -61,7 +61,7 @@ impl Me {
 pub struct To<'a> {
     /// The node's id; 0 before it has one.
     pub id: u64,
-    /// The name that its certificate must have; any node's name while it is unknown.
+    /// The name that its certificate must have. `None` accepts the certificate of any node.
     pub name: Option<&'a str>,
     /// host:port.
     pub address: &'a str,
@@ -79,8 +79,8 @@ impl<'a> To<'a> {
     }
 }
 
-/// Creates a client for a node, which follows the node to a new address. It connects at the first call and reconnects when
-/// necessary. The connection ends when a ping is not answered `within` this time.
+/// Creates a client for a node. The client connects at the first call, reconnects when necessary, and follows the node to a new
+/// address. The connection is closed if a ping gets no response `within` the given time.
 ///
 /// # Errors
 /// When the address is invalid.

@@ -1,4 +1,5 @@
-//! Open connections to other members, and calls outside of openraft's interface: read index, forwarded writes, status.
+//! The client side of the peer protocol: open connections to other members, and the calls that do not go through openraft, such
+//! as read indexes, forwarded writes and status requests.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -23,30 +24,30 @@ use crate::raft::levels::Offers;
 use crate::raft::peer::channel::{self, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
-use crate::raft::stall::LastAnswer;
+use crate::raft::stall::LastResponse;
 
-/// Metadata of a refusal by a node that does not lead: the leader's id, if known.
+/// The metadata key under which a node that is not the leader returns the leader's id, if it knows it.
 pub const LEADER_HINT: &str = "dancu-leader";
 
-/// Metadata of a refusal by the leader itself, before it appended anything. Without it the status may come from the transport,
-/// and the outcome of the write is unknown.
+/// The metadata key that marks a rejection by the leader itself, before it appended anything. A status without this key may come
+/// from the transport, in which case the outcome of the write is unknown.
 const REFUSED: &str = "dancu-refused";
 
-/// Time limit for a node's status.
+/// Timeout for a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Time limit for comparing pasts. It allows for a new connection to a distant node, or over a busy line.
+/// Timeout for `Identify`. It allows for opening a connection to a distant node or over a busy link.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Time limit for a node to store its identity.
+/// Timeout for a node to store its new identity.
 const ADOPT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Calls of this node to its peers: two connections to each, opened at the first call.
+/// The client for this node's calls to its peers. It keeps two connections to each peer, opened at the first call.
 pub struct PeerCalls {
     me: Me,
     peers: Mutex<HashMap<(u64, String), Peer>>,
-    last_answers: Mutex<BTreeMap<u64, LastAnswer>>,
-    /// The levels that the members offer, from their responses to this node as leader.
+    last_responses: Mutex<BTreeMap<u64, LastResponse>>,
+    /// The cluster versions that the members offer, taken from their responses to this node as the leader.
     pub offers: Offers,
     /// The voters' clocks, from their responses.
     pub clocks: Clocks,
@@ -56,7 +57,7 @@ pub struct PeerCalls {
 struct Peer {
     client: Client,
     read_index: Vec<PersistentStream<ReadIndexRequest, ReadIndexResponse>>,
-    /// Only for heartbeats, votes and `confirm`: small messages that must not wait behind others.
+    /// Only for heartbeats, votes and `confirm`, which are small messages that must not be queued behind others.
     urgent: Client,
     confirm: Vec<PersistentStream<ConfirmRequest, ConfirmResponse>>,
     round_trips: RoundTrips,
@@ -79,7 +80,7 @@ fn put_back<Req, Res>(
     }
 }
 
-/// A request with a time limit.
+/// A request with a timeout.
 fn timed<T>(message: T, limit: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(limit);
@@ -91,12 +92,12 @@ fn bad_address(error: &tonic::transport::Error) -> Status {
 }
 
 impl PeerCalls {
-    /// For calls by `me`.
+    /// Creates the client for calls from `me`.
     pub fn new(me: Me) -> Self {
         Self {
             me,
             peers: Mutex::default(),
-            last_answers: Mutex::default(),
+            last_responses: Mutex::default(),
             offers: Offers::default(),
             clocks: Clocks::default(),
         }
@@ -135,12 +136,12 @@ impl PeerCalls {
         self.with(member, |peer| peer.urgent.clone())
     }
 
-    /// The round trips to the voters that answer, the shortest first.
+    /// The round-trip times to the responding voters, in ascending order.
     pub fn round_trips(&self) -> Vec<Duration> {
         self.distances().into_iter().map(|(round_trip, _)| round_trip).collect()
     }
 
-    /// The round trips to the voters that answer, with their ids, the shortest first.
+    /// The round-trip times to the responding voters with their ids, in ascending order.
     pub fn distances(&self) -> Vec<(Duration, u64)> {
         let peers = self.peers.lock();
         let known = peers.iter().filter_map(|((id, _), peer)| Some((peer.round_trips.median()?, *id)));
@@ -149,12 +150,12 @@ impl PeerCalls {
         known
     }
 
-    /// The last answer of each voter to [`PeerCalls::confirm`].
-    pub(in crate::raft) fn last_answers(&self) -> BTreeMap<u64, LastAnswer> {
-        self.last_answers.lock().clone()
+    /// Each voter's last response to [`PeerCalls::confirm`].
+    pub(in crate::raft) fn last_responses(&self) -> BTreeMap<u64, LastResponse> {
+        self.last_responses.lock().clone()
     }
 
-    /// Asks the leader for a confirmed index. The caller sets the time limit; cancelling the request closes its stream.
+    /// Requests a confirmed read index from the leader. The caller applies the timeout. Canceling the request closes its stream.
     ///
     /// # Errors
     /// The stream's status. The caller must send a new request and never use an old response.
@@ -173,7 +174,7 @@ impl PeerCalls {
         self.with(leader, |peer| put_back(&mut peer.read_index, asked))?
     }
 
-    /// Asks a voter for its vote, and for a read if the request says so. The caller sets the time limit, as for
+    /// Requests a voter's vote and, if `request.read` is set, its part of a quorum read. The caller applies the timeout, as for
     /// [`PeerCalls::read_index`].
     ///
     /// # Errors
@@ -187,12 +188,12 @@ impl PeerCalls {
             None => PersistentStream::open(|asked| async move { client.confirm(asked).await }, request).await,
         };
         if let Ok((answer, _)) = &asked {
-            self.clocks.note(voter.node_id, answer.clock_ms);
-            self.last_answers.lock().insert(voter.node_id, LastAnswer::new(voter.node_id, answer));
+            self.clocks.record(voter.node_id, answer.clock_ms);
+            self.last_responses.lock().insert(voter.node_id, LastResponse::new(voter.node_id, answer));
         }
         self.with(voter, |peer| {
             if is_open && asked.is_ok() {
-                peer.round_trips.note(begun.elapsed());
+                peer.round_trips.record(begun.elapsed());
             }
             put_back(&mut peer.confirm, asked)
         })?
@@ -201,7 +202,7 @@ impl PeerCalls {
     /// Forwards a command to the leader, within `timeout`. Commands are not batched, because batching did not make them faster.
     ///
     /// # Errors
-    /// Only after a refusal by the leader itself is it certain that nothing was appended.
+    /// Only a rejection by the leader itself guarantees that nothing was appended.
     pub async fn forward(
         &self,
         leader: &Member,
@@ -232,7 +233,7 @@ impl PeerCalls {
         Ok(self.to(leader)?.admin(request).await?.into_inner())
     }
 
-    /// Has a member hold the level of the cluster, or lift that; returns the highest level that it offers then.
+    /// Sets or releases a member's hold on the cluster version. Returns the highest version that the member then offers.
     ///
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
@@ -265,10 +266,10 @@ impl PeerCalls {
         call.into_inner().status.ok_or_else(|| Status::internal("a response without a status"))
     }
 
-    /// Compares pasts with a member.
+    /// Exchanges incarnations with a member: see `identify`.
     ///
     /// # Errors
-    /// The call's status; `UNIMPLEMENTED` of earlier versions.
+    /// The call's status; `UNIMPLEMENTED` from earlier versions.
     pub async fn identify(
         &self,
         member: &Member,
@@ -281,15 +282,15 @@ impl PeerCalls {
     /// Sends this node's addresses to a voter, and asks whether this node is a member.
     ///
     /// # Errors
-    /// The call's status; `UNIMPLEMENTED` of earlier versions.
+    /// The call's status; `UNIMPLEMENTED` from earlier versions.
     pub async fn announce(&self, voter: &Member, me: Member) -> Result<AnnounceResponse, Status> {
         let request = timed(AnnounceRequest { member: Some(me) }, STATUS_TIMEOUT);
         Ok(self.to(voter)?.announce(request).await?.into_inner())
     }
 }
 
-/// Asks a node for its description, when `to` has no id, or assigns it this identity. It works for nodes without a cluster:
-/// they do not check the identification that other peer calls carry.
+/// Requests a node's description if `to` has no id, and otherwise assigns that identity to the node. The receiver does not check
+/// the identification that other peer calls carry, so this also works for nodes without a cluster.
 ///
 /// # Errors
 /// The call's status; `ALREADY_EXISTS` when the node has another identity.
@@ -301,10 +302,11 @@ pub async fn adopt(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptRespons
     Ok(client.adopt(request).await?.into_inner())
 }
 
-/// Tells a node that its cluster has ended. It is of another cluster, so that this call carries no claim that it checks.
+/// Tells a node that a recovered cluster has replaced its own. The receiver belongs to a different cluster, so it does not check
+/// the call's identification metadata.
 ///
 /// # Errors
-/// The call's status; `PERMISSION_DENIED` when it does not take this node's word, `UNIMPLEMENTED` of earlier versions.
+/// The call's status; `PERMISSION_DENIED` if this node is not authorized to fence it; `UNIMPLEMENTED` from earlier versions.
 pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceResponse, Status> {
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
     let request = timed(request, ADOPT_TIMEOUT);
@@ -324,7 +326,7 @@ fn refused(status: &Status) -> ProposeError {
     }
 }
 
-/// The opposite conversion: the status that `Forward` returns for an error.
+/// The status that `Forward` returns for an error. The client converts it back.
 pub fn refusal(error: &ProposeError) -> Status {
     let stated = |mut status: Status| {
         status.metadata_mut().insert(REFUSED, 1.into());

@@ -1,11 +1,12 @@
 //! Piggybacks the commit index on the next AppendEntries.
 //!
-//! openraft notifies each follower of a commit at once, in a separate request when there are no entries to send. That doubles
-//! the number of messages, and each one wakes a connection, a core task and a disk queue on both sides. Here such a request
-//! waits briefly for the next entries, which include the same or a higher commit index. Reads are not delayed, because a
-//! follower gets the commit index together with its read index (`barrier`).
+//! openraft notifies each follower of a commit immediately, in a separate request if there are no entries to send. That doubles
+//! the number of messages, and each message wakes a connection, a core task and a disk queue on both sides. This adapter briefly
+//! holds such a request back in case entries follow, which carry the same or a higher commit index. Reads are not delayed,
+//! because a follower gets the commit index together with its read index (`barrier`).
 //!
-//! An omitted request has no response. openraft identifies responses by the entry that they name and does not count them.
+//! A dropped request gets no response. That is safe, because openraft identifies a response by its log id and does not count
+//! responses.
 
 use std::time::Duration;
 
@@ -15,17 +16,17 @@ use openraft::raft::AppendEntriesRequest;
 use crate::raft::types::TypeConfig;
 
 /// How long a commit index may wait for entries. A follower that serves no reads lags by at most this long.
-const MOMENT: Duration = Duration::from_millis(10);
+const MAX_DELAY: Duration = Duration::from_millis(10);
 
 type Request = AppendEntriesRequest<TypeConfig>;
 
-/// The requests without those made redundant by the next one. The first one is sent at once, because it may serve to find the
+/// Drops each request that the next one makes redundant. The first request is sent immediately, because it may be a probe for the
 /// end of the follower's log.
-pub fn along(requests: impl Stream<Item = Request> + Unpin) -> impl Stream<Item = Request> {
+pub fn coalesce(requests: impl Stream<Item = Request> + Unpin) -> impl Stream<Item = Request> {
     futures::stream::unfold((requests.fuse(), false), |(mut requests, begun)| async move {
         let mut request = requests.next().await?;
         if begun && request.entries.is_empty() {
-            let moment = tokio::time::sleep(MOMENT);
+            let moment = tokio::time::sleep(MAX_DELAY);
             tokio::pin!(moment);
             while request.entries.is_empty() {
                 tokio::select! {
@@ -82,7 +83,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn commit_index_waits_briefly_for_entries() {
         let (send, requests) = mpsc::unbounded_channel();
-        let mut riding = pin!(along(UnboundedReceiverStream::new(requests)));
+        let mut riding = pin!(coalesce(UnboundedReceiverStream::new(requests)));
         let begun = Instant::now();
         send.send(request(None, 1)).unwrap();
         assert_eq!(seen(riding.next().await), Some((None, 1)), "the first goes at once");
@@ -97,7 +98,7 @@ mod tests {
 
         send.send(request(None, 3)).unwrap();
         assert_eq!(seen(riding.next().await), Some((None, 3)), "alone, when nothing else comes");
-        assert!(begun.elapsed() >= MOMENT);
+        assert!(begun.elapsed() >= MAX_DELAY);
 
         send.send(request(None, 4)).unwrap();
         drop(send);

@@ -1,9 +1,9 @@
-//! openraft's network interface.
+//! Implements openraft's network traits over gRPC.
 //!
-//! Each [`Network`] serves one purpose towards one node. The append stream has its own connection and lives as long as openraft
-//! keeps it; requests are sent while earlier responses are pending. For openraft a heartbeat is a separate call; here it uses a
-//! stream that stays open between heartbeats, which saves the cost of a call. openraft creates a new network for each vote; all
-//! share the node's urgent connection, because otherwise each vote would first wait for a handshake.
+//! Each [`Network`] serves one purpose for one target node. The append stream has its own connection, lives as long as openraft
+//! keeps it, and pipelines its requests. openraft treats each heartbeat as a separate call, but here heartbeats use a persistent
+//! stream, which saves the cost of setting up a call. openraft creates a new network for each vote request. These all share the
+//! urgent connection to the node, because each vote would otherwise wait for a handshake.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ use crate::storage::state::Snapshot;
 use crate::testing::defect::{self, Defect};
 
 /// A follower's response.
-pub(super) type AppendAnswer = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// Creates the networks of this node.
 pub struct NetworkFactory(pub Parts);
@@ -69,7 +69,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_snapshot_client(&mut self, target: u64, node: &Member) -> Network {
         let network = self.network(target, node, Appends::Streamed);
-        // The tasks of a connection run where it is made.
+        // A connection's tasks run on the runtime on which it is created.
         let _background = background::handle().enter();
         let client = channel::client(self.0.calls.me(), To::member(target, node), BULK_KEEP_ALIVE);
         Network { client: client.map_err(|error| error.to_string()), ..network }
@@ -79,16 +79,16 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 /// How a network sends append requests.
 #[derive(Clone, Copy)]
 enum Appends {
-    /// Many requests on one stream.
+    /// Pipelined on one stream.
     Streamed,
-    /// One at a time: heartbeats.
+    /// One at a time, for heartbeats.
     OneByOne,
 }
 
 /// The connection to one node.
 pub struct Network {
     target: u64,
-    /// Its own connection, for entries and snapshots.
+    /// A dedicated connection, for entries and snapshots.
     client: Result<Client, String>,
     /// The node's shared connection, for heartbeats and votes.
     urgent: Result<Client, String>,
@@ -117,8 +117,8 @@ impl Network {
         Err(RPCError::Unreachable(Unreachable::from_string(why)))
     }
 
-    /// One request and its response on the kept stream.
-    async fn exchange(&mut self, request: peer::AppendRequest) -> AppendAnswer {
+    /// Sends one request on the persistent stream and waits for its response.
+    async fn exchange(&mut self, request: peer::AppendRequest) -> AppendResult {
         let exchanged = match self.kept.take() {
             Some(stream) => stream.exchange(request).await,
             None => {
@@ -127,10 +127,10 @@ impl Network {
             }
         };
         let (answer, stream) = exchanged.map_err(|status| failed(&status))?;
-        self.parts.calls.offers.note(self.target, answer.level);
+        self.parts.calls.offers.record(self.target, answer.level);
         let answer = append_answer(answer)?;
         if answer.is_ok() {
-            // After a refusal the peer closes its side.
+            // After a rejection the peer closes its side, so only a successful stream is kept.
             self.kept = Some(stream);
         }
         Ok(answer)
@@ -141,7 +141,7 @@ fn usable(client: &Result<Client, String>) -> Result<Client, RPCError<TypeConfig
     client.clone().map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))
 }
 
-/// The response of a unary call. openraft limits its time.
+/// Awaits the response of a unary call. openraft applies the timeout.
 async fn answered<T>(
     call: impl Future<Output = Result<tonic::Response<T>, Status>>,
 ) -> Result<T, RPCError<TypeConfig>> {
@@ -165,7 +165,7 @@ fn append_request(
     request: &AppendEntriesRequest<TypeConfig>,
     advertised: &AdvertisedCommit,
 ) -> peer::AppendRequest {
-    advertised.note(request.leader_commit.as_ref().map(|id| id.index));
+    advertised.record(request.leader_commit.as_ref().map(|id| id.index));
     let entries = request.entries.iter().map(|entry| convert::entry(entry).encode_to_vec().into());
     peer::AppendRequest {
         vote: Some(convert::vote(&request.vote)),
@@ -177,7 +177,7 @@ fn append_request(
     }
 }
 
-fn append_answer(response: peer::AppendResponse) -> AppendAnswer {
+fn append_answer(response: peer::AppendResponse) -> AppendResult {
     use peer::append_response::Result as Answer;
     Ok(match response.result {
         Some(Answer::Done(done)) => Ok(done.log_id.as_ref().map(convert::raft_log_id)),
@@ -192,7 +192,7 @@ impl NetStreamAppend<TypeConfig> for Network {
         &'s mut self,
         input: S,
         _option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendAnswer>, RPCError<TypeConfig>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendResult>, RPCError<TypeConfig>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
@@ -201,36 +201,36 @@ impl NetStreamAppend<TypeConfig> for Network {
                 Appends::Streamed => {
                     let log = self.parts.log.clone();
                     let mut input = until_purged(input, move || log.purged().map(|id| id.index));
-                    // openraft waits for its back-off before it yields the first request. The call starts only then, or this
-                    // node would connect to an unreachable one without any pause.
+                    // openraft waits out its backoff before it yields the first request. Start the call only then, or this node
+                    // would reconnect to an unreachable node in a tight loop.
                     let Some(first) = input.next().await else {
-                        return Ok(Box::pin(futures::stream::empty()) as BoxStream<'s, AppendAnswer>);
+                        return Ok(Box::pin(futures::stream::empty()) as BoxStream<'s, AppendResult>);
                     };
-                    // Retries of a refused or broken stream would act as heartbeats.
+                    // A yielding leader must stay silent, and retries of a rejected or broken stream would act as heartbeats.
                     if self.parts.stalls.is_yielding() {
                         return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
                     }
                     let vote = convert::vote(&first.vote);
                     let outgoing = futures::stream::iter([first]).chain(input);
                     if defect::has(Defect::AckBeforeCommit) {
-                        return Ok(unasked_answers(self.client()?, outgoing, self.parts.advertised.clone()));
+                        return Ok(premature_acks(self.client()?, outgoing, self.parts.advertised.clone()));
                     }
                     let (advertised, sent) = (self.parts.advertised.clone(), Arc::new(AtomicU64::new(0)));
                     let (counted, agreement) = (sent.clone(), self.parts.agreement.clone());
-                    let outgoing = commit_piggyback::along(outgoing).map(move |request| {
+                    let outgoing = commit_piggyback::coalesce(outgoing).map(move |request| {
                         counted.fetch_add(1, Ordering::Relaxed);
                         let state = agreement.mark();
                         peer::AppendRequest { state, ..append_request(&request, &advertised) }
                     });
                     let answers = self.client()?.append(outgoing).await.map_err(|status| failed(&status))?;
-                    let (acquaintances, calls) = (self.parts.acquaintances.clone(), self.parts.calls.clone());
+                    let (incarnations, calls) = (self.parts.incarnations.clone(), self.parts.calls.clone());
                     let target = self.target;
                     let answers = answers.into_inner().map(move |answer| match answer {
                         Ok(answer) => {
-                            calls.offers.note(target, answer.level);
+                            calls.offers.record(target, answer.level);
                             append_answer(answer).inspect(|answer| {
                                 if let Ok(Some(id)) = answer {
-                                    acquaintances.acknowledged(target, vote, convert::log_id(id));
+                                    incarnations.acknowledged(target, vote, convert::log_id(id));
                                 }
                             })
                         }
@@ -238,7 +238,7 @@ impl NetStreamAppend<TypeConfig> for Network {
                     });
                     let answers = with_response_limit(answers, sent);
                     let aborted = self.parts.catching_up.aborted(self.target);
-                    Ok(Box::pin(until_aborted(answers, aborted)) as BoxStream<'s, AppendAnswer>)
+                    Ok(Box::pin(until_aborted(answers, aborted)) as BoxStream<'s, AppendResult>)
                 }
                 Appends::OneByOne => {
                     let answers = futures::stream::unfold((self, input), |(network, mut input)| async move {
@@ -250,19 +250,20 @@ impl NetStreamAppend<TypeConfig> for Network {
                         let answer = network.exchange(request).await;
                         Some((answer, (network, input)))
                     });
-                    Ok(Box::pin(answers) as BoxStream<'s, AppendAnswer>)
+                    Ok(Box::pin(answers) as BoxStream<'s, AppendResult>)
                 }
             }
         })
     }
 }
 
-/// [`Defect::AckBeforeCommit`]: acknowledges each request when it is sent; only a follower's refusals are used.
-fn unasked_answers(
+/// The injected bug [`Defect::AckBeforeCommit`]: acknowledges each request as soon as it is sent, and passes on only the
+/// follower's rejections.
+fn premature_acks(
     mut client: Client,
     requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static,
     advertised: AdvertisedCommit,
-) -> BoxStream<'static, AppendAnswer> {
+) -> BoxStream<'static, AppendResult> {
     let (answered, answers) = tokio::sync::mpsc::unbounded_channel();
     let sent = answered.clone();
     tokio::spawn(async move {

@@ -1,7 +1,7 @@
-//! A call over a stream that stays open, which saves the headers and tasks of separate calls.
+//! Request-response calls over a stream that stays open, which saves the headers and tasks of separate gRPC calls.
 //!
-//! One request, one response at a time. An exchange takes ownership of the stream and returns it together with the response. If
-//! the exchange is cancelled, the stream is dropped, so that a later request cannot receive this one's response.
+//! One request is in flight at a time. An exchange takes ownership of the stream and returns it together with the response. If
+//! the exchange is canceled, the stream is dropped, so that a later request cannot receive the response to this one.
 
 use std::future::Future;
 
@@ -16,7 +16,7 @@ pub struct PersistentStream<Req, Res> {
 }
 
 impl<Req, Res> PersistentStream<Req, Res> {
-    /// Opens a stream by the call `start` and sends the first request with it, which saves a round trip.
+    /// Opens a stream with the call `start` and sends the first request along with it, which saves a round trip.
     ///
     /// # Errors
     /// The error of the call, or as for [`PersistentStream::exchange`].

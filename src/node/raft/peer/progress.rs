@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Minimum time between two log lines about a transfer.
-const SAID_EVERY: Duration = Duration::from_secs(30);
+const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The progress of a transfer.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// For a transfer that starts or resumes, with this many bytes of each file present.
+    /// The progress of a transfer that starts or resumes. `have` is the number of bytes of each file that the receiver has.
     pub fn new(manifest: &SnapshotManifest, have: &[u64]) -> Self {
         let index = manifest.applied.as_ref().and_then(|applied| applied.log_id).map_or(0, |id| id.index);
         let total = manifest.files.iter().map(|file| file.size).sum();
@@ -32,14 +32,14 @@ impl Progress {
     /// Adds received bytes. True when a log line is due.
     pub fn add(&mut self, bytes: usize) -> bool {
         self.have += bytes as u64;
-        let due = self.said.elapsed() >= SAID_EVERY;
+        let due = self.said.elapsed() >= LOG_INTERVAL;
         if due {
             self.said = Instant::now();
         }
         due
     }
 
-    /// For a log line: `35 % of 10240 MiB`.
+    /// Formats the progress for a log line, such as `35 % of 10240 MiB`.
     pub fn said(&self) -> String {
         let percent = u128::from(self.have) * 100 / u128::from(self.total.max(1));
         format!("{percent} % of {} MiB", self.total.div_ceil(1 << 20))
@@ -51,7 +51,7 @@ impl Progress {
 pub struct Receiving(Mutex<Option<Progress>>);
 
 impl Receiving {
-    /// Notes that a transfer starts or resumes.
+    /// Records that a transfer starts or resumes.
     pub fn begins(&self, progress: Progress) {
         *self.0.lock() = Some(progress);
     }
@@ -61,8 +61,8 @@ impl Receiving {
         self.0.lock().as_mut().and_then(|progress| progress.add(bytes).then(|| progress.clone()))
     }
 
-    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None` once it has everything in
-    /// the snapshot, from whatever source.
+    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None` once the node has applied
+    /// everything that the snapshot contains, from whatever source.
     pub fn now(&self, applied: u64) -> Option<Progress> {
         self.0.lock().clone().filter(|progress| progress.index > applied)
     }
@@ -81,7 +81,7 @@ mod tests {
         let mut progress = Progress::new(&manifest, &[100, 0]);
         assert_eq!(progress.said(), "25 % of 1 MiB");
         assert!(!progress.add(99));
-        tokio::time::advance(SAID_EVERY).await;
+        tokio::time::advance(LOG_INTERVAL).await;
         assert!(progress.add(1));
         assert!(!progress.add(0));
         assert_eq!(progress.said(), "50 % of 1 MiB");

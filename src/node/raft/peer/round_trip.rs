@@ -1,17 +1,17 @@
-//! Round trips to a peer, measured by calls on open streams.
+//! The round-trip time to a peer, measured on calls over streams that are already open.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Number of samples. There are at least two calls a second, so a new distance shows within two seconds.
+/// Number of samples. There are at least two calls a second, so the median reflects a change within two seconds.
 const SAMPLES: usize = 7;
 
-/// How long the samples are valid after the last call: an unreachable peer has no round trip.
+/// How long the samples stay valid after the last call, so that an unreachable peer has no round-trip time.
 const FRESH: Duration = Duration::from_secs(10);
 
-/// The last round trips.
+/// The most recent round-trip times.
 #[derive(Debug, Default)]
 pub struct RoundTrips {
     samples: VecDeque<Duration>,
@@ -20,13 +20,13 @@ pub struct RoundTrips {
 
 impl RoundTrips {
     /// Adds the duration of a call.
-    pub fn note(&mut self, took: Duration) {
+    pub fn record(&mut self, took: Duration) {
         self.samples.truncate(SAMPLES - 1);
         self.samples.push_front(took);
         self.last = Some(Instant::now());
     }
 
-    /// The median, which a single late response does not change; `None` for a peer that has not answered recently.
+    /// The median, which is robust against a single late response; `None` if the peer has not responded recently.
     pub fn median(&self) -> Option<Duration> {
         self.last.filter(|last| last.elapsed() < FRESH)?;
         let mut sorted: Vec<Duration> = self.samples.iter().copied().collect();
@@ -45,11 +45,11 @@ mod tests {
         let mut trips = RoundTrips::default();
         assert_eq!(trips.median(), None);
         for took in [1, 1, 400, 1] {
-            trips.note(ms(took));
+            trips.record(ms(took));
         }
         assert_eq!(trips.median(), Some(ms(1)), "one late answer");
         for _call in 0..4 {
-            trips.note(ms(80));
+            trips.record(ms(80));
         }
         assert_eq!(trips.median(), Some(ms(80)), "the node is farther away now");
         tokio::time::advance(FRESH).await;

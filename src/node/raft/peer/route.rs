@@ -1,8 +1,9 @@
-//! Addresses of the other nodes, and connections that follow address changes.
+//! The addresses of the other nodes, and connections that follow address changes.
 //!
-//! The members' addresses are a part of the membership, which the cluster agrees on. If a majority moved at once, the cluster
-//! cannot agree on new addresses before the nodes reach each other. So an address found otherwise is used until the next
-//! agreement. When only a member's address changes, openraft keeps its network, so connections look up the address themselves.
+//! The members' addresses are part of the replicated membership. If a majority moves at once, the cluster cannot commit the new
+//! addresses until the nodes can reach each other. An address discovered in another way is therefore used until the membership
+//! has a new address for that node. openraft keeps its network when only a member's address changes, so each connection looks up
+//! the address itself.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -17,16 +18,16 @@ use tower::Service;
 
 /// The addresses of the other nodes, by id. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Addresses(Arc<Book>);
+pub struct Addresses(Arc<AddressTable>);
 
 #[derive(Default)]
-struct Book {
-    /// Counts the changes.
+struct AddressTable {
+    /// Incremented at every change.
     version: AtomicU64,
-    known: Mutex<BTreeMap<u64, Known>>,
+    known: Mutex<BTreeMap<u64, NodeAddress>>,
 }
 
-struct Known {
+struct NodeAddress {
     /// The address in the membership.
     agreed: String,
     /// The address in use.
@@ -34,16 +35,16 @@ struct Known {
 }
 
 impl Addresses {
-    /// Sets the address that the cluster has agreed on. Has no effect if it is the same as before.
+    /// Sets the address from the membership. Has no effect if that address is unchanged.
     pub fn agree(&self, id: u64, address: &str) {
         let mut known = self.0.known.lock();
         if known.get(&id).is_none_or(|known| known.agreed != address) {
-            known.insert(id, Known { agreed: address.to_owned(), now: address.to_owned() });
+            known.insert(id, NodeAddress { agreed: address.to_owned(), now: address.to_owned() });
             self.0.version.fetch_add(1, Ordering::Release);
         }
     }
 
-    /// Sets an address at which the node was found. True when another one was in use before.
+    /// Sets an address at which the node was discovered. Returns true if a different address was in use before.
     pub fn find(&self, id: u64, address: &str) -> bool {
         let mut known = self.0.known.lock();
         let Some(known) = known.get_mut(&id).filter(|known| known.now != address) else { return false };
@@ -69,7 +70,7 @@ type Connect = dyn Fn(&str) -> Result<Channel, Error> + Send + Sync;
 #[derive(Clone)]
 pub struct Route {
     target: Arc<Target>,
-    /// The version of the addresses when `channel` was taken.
+    /// The version of the address table when `channel` was chosen.
     version: u64,
     channel: Channel,
 }
@@ -83,7 +84,7 @@ struct Target {
 }
 
 impl Route {
-    /// To the node `id`, at `address` until another one is known.
+    /// Creates a route to the node `id`, which uses `address` until a different one is known.
     ///
     /// # Errors
     /// When the address is invalid.

@@ -1,4 +1,4 @@
-//! The receiving side of [`super`]: checks each call's identification and passes it to Raft.
+//! The server side of the [peer protocol](super). It checks the identification of each call and passes the call to Raft.
 
 mod acknowledging;
 mod admission;
@@ -33,7 +33,7 @@ use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::cork::Corked;
 use dancu_runtime::machine::Connection;
 
-use self::acknowledging::{AwaitedAnswers, Unanswered, with_commit};
+use self::acknowledging::{DrainOnDrop, PendingAppends, with_commit};
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 use crate::raft::identify::Admitted;
@@ -51,15 +51,16 @@ use crate::storage::state::{Incoming, Snapshot};
 /// Bytes of entries in flight on one append stream.
 const WINDOW_BYTES: u32 = 4 << 20;
 
-/// The interval of keepalive pings on a silent connection. On a slow line a ping waits behind a snapshot, so the time limit for
-/// its response is longer.
+/// The interval of keepalive pings on an idle connection. The timeout for the response is longer, because on a slow link a ping
+/// is queued behind snapshot data.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
-/// Maximum number of cancelled requests that wait to be read; with more the connection ends. A node that was paused finds all that its
-/// peers have sent and cancelled meanwhile. The default, 20, protects from strangers, and peers have certificates.
-const CANCELLED: usize = 10_000;
+/// Maximum number of canceled requests waiting to be read before the connection is closed. A node that resumes after a pause
+/// finds everything that its peers have sent and canceled meanwhile. The default of 20 protects against untrusted clients,
+/// whereas peers have certificates.
+const MAX_CANCELED: usize = 10_000;
 
-/// Serves peers until `end`, which also ends their append streams, because those never end by themselves.
+/// Serves peers until `end` is canceled. That also closes their append streams, which would otherwise never end.
 pub async fn serve<I: Connection>(
     node: Arc<Node>,
     incoming: impl Stream<Item = io::Result<I>> + Send,
@@ -79,7 +80,7 @@ pub async fn serve<I: Connection>(
         .initial_connection_window_size(2 * WINDOW_BYTES)
         .http2_keepalive_interval(Some(KEEP_ALIVE))
         .http2_keepalive_timeout(Some(4 * KEEP_ALIVE))
-        .http2_max_pending_accept_reset_streams(Some(CANCELLED))
+        .http2_max_pending_accept_reset_streams(Some(MAX_CANCELED))
         .add_service(service)
         .serve_with_incoming_shutdown(incoming.map_ok(Corked::new), end.cancelled_owned());
     if let Err(error) = served.await {
@@ -88,7 +89,7 @@ pub async fn serve<I: Connection>(
 }
 
 /// The responses on a stream.
-type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 struct PeerService {
     node: Arc<Node>,
@@ -98,15 +99,15 @@ struct PeerService {
     installing: Arc<tokio::sync::Mutex<()>>,
     /// Append requests that were unreadable.
     refusals: Refusals,
-    /// Cancelled when the node stops.
+    /// Canceled when the node stops.
     end: CancellationToken,
 }
 
 /// A snapshot offered by the leader.
 enum Offered {
-    /// Its data is still to come.
+    /// Its data has yet to arrive.
     Arriving(Box<Incoming>),
-    /// It is complete here: the response to an earlier transfer was lost.
+    /// This node already has the whole snapshot, because only the response to an earlier transfer was lost.
     Here(Snapshot),
 }
 
@@ -159,26 +160,26 @@ fn vote_response(response: &openraft::raft::VoteResponse<TypeConfig>) -> Respons
 
 #[tonic::async_trait]
 impl Peer for PeerService {
-    type AppendStream = Answers<AppendResponse>;
+    type AppendStream = ResponseStream<AppendResponse>;
 
     async fn append(
         &self,
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let (replica, from) = self.admit_central(&request)?.recognised().await?;
+        let (replica, from) = self.admit_central(&request)?.verified().await?;
         let receiver = replica.clone();
         let (catching_up, stalls) = (replica.catching_up.clone(), replica.stalls.clone());
         let requests = request.into_inner().inspect_ok(move |request| {
             stalls.called_by(from);
             if let Some(index) = request.keep_from {
-                catching_up.note_kept_by_leader(index);
+                catching_up.record_kept_by_leader(index);
             }
         });
         let reader = Arc::new(Reader::new(replica.clone(), from, self.refusals.clone()));
         let read = reader.clone();
         let requests = requests
             .scan((), move |(), request| ready(read.read(request).filter(|(it, _)| receiver.accepts(it))));
-        let unanswered = Arc::new(Unanswered::default());
+        let unanswered = Arc::new(PendingAppends::default());
         let (adding, installing) = (unanswered.clone(), replica.installing.clone());
         let requests = requests.then(move |(request, state)| {
             let (adding, installing) = (adding.clone(), installing.clone());
@@ -200,11 +201,11 @@ impl Peer for PeerService {
                 Ok(append_response(answer, follower.offered_level()))
             }
         });
-        let answers = AwaitedAnswers::new(answers, gone);
-        // The leader gets the reason for the missing responses.
+        let answers = DrainOnDrop::new(answers, gone);
+        // Tell the leader why the remaining requests get no response.
         let refusal = futures::stream::once(async move { reader.refusal() });
         let answers = answers.chain(refusal.filter_map(|refusal| ready(refusal.map(Err))));
-        // A node that leaves service acknowledges nothing more.
+        // A node that stops serving acknowledges nothing more.
         let (stopping, fault) = (replica.stopping.clone(), replica.fault.clone());
         let answers = answers.take_until(async move {
             tokio::select! {
@@ -216,13 +217,13 @@ impl Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let (replica, _) = self.admit_central(&request)?.verified().await?;
         let response = replica.raft.vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
         Ok(vote_response(&response))
     }
 
     async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let (replica, _) = self.admit_central(&request)?.verified().await?;
         let response = replica.raft.pre_vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
         Ok(vote_response(&response))
     }
@@ -231,7 +232,7 @@ impl Peer for PeerService {
         &self,
         request: Request<dancu_proto::peer::TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let (replica, _) = self.admit_central(&request)?.verified().await?;
         let message = request.get_ref();
         let from = convert::required_vote(message.from_leader.as_ref()).map_err(|e| malformed(&e))?;
         let last = message.last_log_id.as_ref().map(convert::raft_log_id);
@@ -245,7 +246,7 @@ impl Peer for PeerService {
         &self,
         request: Request<OfferSnapshotRequest>,
     ) -> Result<Response<OfferSnapshotResponse>, Status> {
-        let (replica, from) = self.admit_central(&request)?.recognised().await?;
+        let (replica, from) = self.admit_central(&request)?.verified().await?;
         let OfferSnapshotRequest { vote, manifest } = request.into_inner();
         let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
         if vote < replica.raft.metrics().borrow_watched().vote {
@@ -282,7 +283,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<SnapshotChunk>>,
     ) -> Result<Response<SendSnapshotResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.recognised().await?;
+        let (replica, _) = self.admit_central(&request)?.verified().await?;
         let mut chunks = request.into_inner();
         let Some(snapshot_chunk::Part::Start(start)) = chunks.message().await?.and_then(|first| first.part)
         else {
@@ -316,40 +317,40 @@ impl Peer for PeerService {
         installed.await.map_err(fatal)?.map(Response::new)
     }
 
-    type ReadIndexStream = Answers<ReadIndexResponse>;
+    type ReadIndexStream = ResponseStream<ReadIndexResponse>;
 
     async fn read_index(
         &self,
         request: Request<Streaming<ReadIndexRequest>>,
     ) -> Result<Response<Self::ReadIndexStream>, Status> {
-        let (replica, from) = self.admit_member(&request)?.recognised().await?;
-        let questions = request.into_inner().take_until(self.end.clone().cancelled_owned());
-        let answers = questions.then(move |asked| {
+        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let requests = request.into_inner().take_until(self.end.clone().cancelled_owned());
+        let answers = requests.then(move |asked| {
             let replica = replica.clone();
             async move { reading::read_index(&replica, from, &asked?).await }
         });
         Ok(Response::new(Box::pin(answers)))
     }
 
-    type ConfirmStream = Answers<ConfirmResponse>;
+    type ConfirmStream = ResponseStream<ConfirmResponse>;
 
     async fn confirm(
         &self,
         request: Request<Streaming<ConfirmRequest>>,
     ) -> Result<Response<Self::ConfirmStream>, Status> {
-        let (replica, from) = self.admit_member(&request)?.recognised().await?;
-        let questions = request.into_inner().take_until(self.end.clone().cancelled_owned());
-        let answers = questions.map(move |asked| reading::confirm(&replica, from, &asked?));
+        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let requests = request.into_inner().take_until(self.end.clone().cancelled_owned());
+        let answers = requests.map(move |asked| reading::confirm(&replica, from, &asked?));
         Ok(Response::new(Box::pin(answers)))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.recognised().await?;
+        let (replica, _) = self.admit_member(&request)?.verified().await?;
         forwarding::propose(&replica, request).await
     }
 
     async fn admin(&self, request: Request<AdminRequest>) -> Result<Response<AdminResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.recognised().await?;
+        let (replica, _) = self.admit_member(&request)?.verified().await?;
         if !replica.leads() {
             return Err(Status::failed_precondition("this node does not lead"));
         }
@@ -384,7 +385,7 @@ impl Peer for PeerService {
         &self,
         request: Request<HoldLevelRequest>,
     ) -> Result<Response<HoldLevelResponse>, Status> {
-        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let (replica, from) = self.admit_member(&request)?.verified().await?;
         let hold = request.into_inner().hold;
         tracing::info!(from, hold, "an operator holds the level of the cluster, or ends that");
         let level = replica.hold_level(hold).await.map_err(fatal)?;
@@ -395,7 +396,7 @@ impl Peer for PeerService {
         &self,
         request: Request<ReadAuditRequest>,
     ) -> Result<Response<ReadAuditResponse>, Status> {
-        let (replica, from) = self.admit_member(&request)?.recognised().await?;
+        let (replica, from) = self.admit_member(&request)?.verified().await?;
         let position = request.into_inner().from;
         audit_sync::read(&replica, from, position).await.map(Response::new)
     }
@@ -405,7 +406,7 @@ impl Peer for PeerService {
         request: Request<IdentifyRequest>,
     ) -> Result<Response<IdentifyResponse>, Status> {
         let Admitted { replica, from, claimed } = self.admit_to_any(&request)?;
-        replica.answer_identify(from, claimed, request.into_inner()).await.map(Response::new)
+        replica.handle_identify(from, claimed, request.into_inner()).await.map(Response::new)
     }
 
     async fn node_status(
@@ -424,14 +425,14 @@ impl Peer for PeerService {
     ) -> Result<Response<AnnounceResponse>, Status> {
         let (replica, from, known) = self.admit_former(&request)?;
         match request.into_inner().member {
-            Some(member) if !known.retired => replica.hear(from, member),
+            Some(member) if !known.retired => replica.handle_announcement(from, member),
             _ => {}
         }
         Ok(Response::new(AnnounceResponse { removed: known.retired }))
     }
 
     async fn fence(&self, request: Request<FenceRequest>) -> Result<Response<FenceResponse>, Status> {
-        // A node that waits for a cluster is of none that could have ended.
+        // A node that waits for a cluster has no cluster that could have been replaced.
         let Ok(replica) = self.node.replica() else { return Ok(Response::new(FenceResponse::default())) };
         if request.get_ref().cluster_id != replica.identity.cluster_id {
             self.check_central(replica, &request)?;
@@ -442,7 +443,8 @@ impl Peer for PeerService {
     }
 }
 
-/// Takes this node out of service if its version does not support the level of a snapshot, which has committed entries only.
+/// Makes this node stop serving if it does not support the cluster version of a snapshot. A snapshot contains only committed
+/// entries, so the node could never continue.
 fn supported(replica: &Replica, manifest: &SnapshotManifest) -> Result<(), Status> {
     let Some(applied) = &manifest.applied else { return Ok(()) };
     let checked = StorageError::check_level("the snapshot of the leader", applied.level, &applied.raised_by);
@@ -468,7 +470,7 @@ async fn install(replica: &Replica, vote: Vote, received: Offered) -> Result<Sen
     Ok(SendSnapshotResponse { vote: Some(convert::vote(&response.vote)) })
 }
 
-/// Notes a request on an open stream, and checks what may have changed since the stream was opened.
+/// Records a request on an open stream, and repeats the checks whose result may have changed since the stream was opened.
 fn still_admitted(replica: &Replica, from: u64) -> Result<(), Status> {
     replica.stalls.called_by(from);
     replica.in_service().map_err(|error| not_ready(&error))?;

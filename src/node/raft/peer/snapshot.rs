@@ -1,10 +1,11 @@
-//! Snapshot transfer: the manifest first, then the parts that the receiver lacks, in chunks.
+//! Snapshot transfer. The sender first offers the manifest, then streams the parts that the receiver lacks in chunks.
 //!
-//! The receiver reports how much of each file it has, so a broken connection costs only the chunks in flight. The sender
-//! continues with the same snapshot until it has arrived, however many connections and hours that takes and however many newer
-//! snapshots exist by then. Only silence ends an attempt. The receiver verifies the length and checksum of every file before it
-//! installs the snapshot, and the sender while it reads. Damage on the sender's disk takes it out of service, so that it does
-//! not send the same damaged data forever.
+//! The receiver reports how much of each file it has, so a broken connection loses only the chunks in flight. The sender keeps
+//! sending the same snapshot until it has arrived, regardless of how many connections or hours that takes and how many newer
+//! snapshots exist by then. An attempt has no overall deadline and times out only if the receiver is silent.
+//!
+//! The receiver verifies the length and checksum of every file before it installs the snapshot, and the sender verifies them as
+//! it reads. A sender that finds corruption on its disk stops serving, so that it does not send the same corrupt data forever.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -37,18 +38,18 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Number of messages read ahead of the network. With the one being sent, this bounds the memory of a transfer.
 const CHUNKS_AHEAD: usize = 4;
 
-/// How long the receiver may accept no chunk. A line with 35 kbit/s is fast enough.
-const SILENCE: Duration = Duration::from_secs(60);
+/// How long the sender waits for the receiver to accept a chunk. A link of 35 kbit/s is fast enough.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The minimum speed, in bytes a second, at which the receiver verifies its files before the installation: a slow disk, and a node that
-/// rests while callers wait.
-const READ_BACK: u64 = 1 << 20;
+/// The lowest speed, in bytes per second, at which the receiver is expected to verify its files before the installation. It
+/// allows for a slow disk and for a node that throttles background work while callers wait.
+const MIN_VERIFY_RATE: u64 = 1 << 20;
 
-/// Pause before the next attempt: after one that transferred data, and after one that did not.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+/// The delay before the next attempt: the first value after an attempt that transferred data, the second after one that did not.
+const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
-/// How long a snapshot is kept for a node that receives nothing. After that it is sent the newest one.
-const KEPT: Duration = Duration::from_hours(24);
+/// How long a snapshot is kept for a transfer that makes no progress. After that, the node is sent the newest snapshot.
+const GIVE_UP_AFTER: Duration = Duration::from_hours(24);
 
 /// A snapshot transfer to a node.
 pub struct Transfer {
@@ -67,18 +68,18 @@ pub struct Transfer {
     pub pace: Pace,
 }
 
-/// The pace of a transfer to the node `to`, on both sides. A voter's snapshot never pauses: the calls that it would yield to may be
-/// waiting for that voter.
+/// The throttling of a transfer to the node `to`, on both sides. A voter's snapshot is never throttled, because the requests to
+/// which it would give way may be waiting for that very voter.
 pub(in crate::raft) fn pace_for(to: u64, state: &StateStore) -> Pace {
     let membership = state.applied().membership.and_then(|stored| stored.membership).unwrap_or_default();
     if leader::voters_of(&membership).contains(&to) { Pace::urgent() } else { Pace::default() }
 }
 
 /// The reason why an attempt ended early.
-enum Broken {
-    /// The connection or the receiver failed. The received data is kept. Contains how many bytes the receiver had before, if
-    /// known.
-    Off(Status, Option<u64>),
+enum AttemptError {
+    /// The connection or the receiver failed, and the data received so far is kept. Contains the number of bytes that the
+    /// receiver had before this attempt, if known.
+    Interrupted(Status, Option<u64>),
     /// This snapshot cannot be sent.
     Final(Status),
 }
@@ -87,23 +88,23 @@ impl Transfer {
     /// Sends the snapshot. Returns the receiver's vote once it has installed it.
     ///
     /// # Errors
-    /// When the receiver refuses this snapshot, when it received nothing for a day, or when the snapshot is damaged, which is
-    /// declared as a fault of this node.
+    /// If the receiver rejects this snapshot, if it has received nothing for a day, or if the snapshot is corrupt. Corruption is
+    /// also declared as a fault of this node.
     pub async fn run(&self) -> Result<store::Vote, Status> {
         let (mut had, mut moved) = (None, Instant::now());
         loop {
             let (status, has) = match self.attempt().await {
                 Ok(vote) => return Ok(vote),
-                Err(Broken::Final(status)) => return Err(status),
-                Err(Broken::Off(status, has)) => (status, has),
+                Err(AttemptError::Final(status)) => return Err(status),
+                Err(AttemptError::Interrupted(status, has)) => (status, has),
             };
             let pause = if has > had {
                 (had, moved) = (has, Instant::now());
-                PAUSE.0
+                RETRY_DELAY.0
             } else {
-                PAUSE.1
+                RETRY_DELAY.1
             };
-            if moved.elapsed() > KEPT {
+            if moved.elapsed() > GIVE_UP_AFTER {
                 return Err(status);
             }
             tracing::debug!(to = self.to, why = status.message(), "a snapshot transfer was interrupted");
@@ -111,16 +112,17 @@ impl Transfer {
         }
     }
 
-    async fn attempt(&self) -> Result<store::Vote, Broken> {
+    async fn attempt(&self) -> Result<store::Vote, AttemptError> {
         let mut client = self.client.clone();
         let manifest = self.snapshot.offer();
         let start = SnapshotStart { id: manifest.id.clone(), vote: Some(self.vote) };
         let offer = OfferSnapshotRequest { vote: Some(self.vote), manifest: Some(manifest) };
-        let offered = timeout(SILENCE, client.offer_snapshot(offer)).await.unwrap_or_else(|_| Err(silent()));
+        let offered =
+            timeout(IDLE_TIMEOUT, client.offer_snapshot(offer)).await.unwrap_or_else(|_| Err(silent()));
         let have = match offered {
             Ok(answer) => answer.into_inner().have,
-            Err(status) if is_refusal(&status) => return Err(Broken::Final(status)),
-            Err(status) => return Err(Broken::Off(status, None)),
+            Err(status) if is_refusal(&status) => return Err(AttemptError::Final(status)),
+            Err(status) => return Err(AttemptError::Interrupted(status, None)),
         };
         let mut progress = Progress::new(self.snapshot.manifest(), &have);
         let had = Some(progress.have);
@@ -132,19 +134,21 @@ impl Transfer {
         let answer = match select(reading, calling).await {
             Either::Left((Ok(true), calling)) => {
                 let total = self.snapshot.manifest().files.iter().map(|file| file.size).sum::<u64>();
-                let patience = SILENCE + Duration::from_secs(total / READ_BACK);
-                timeout(patience, calling).await.unwrap_or_else(|_| Err(silent()))
+                let limit = IDLE_TIMEOUT + Duration::from_secs(total / MIN_VERIFY_RATE);
+                timeout(limit, calling).await.unwrap_or_else(|_| Err(silent()))
             }
             Either::Left((Ok(false), _)) => Err(silent()),
             Either::Left((Err(error), _)) => {
                 self.fault.declare(format!("a snapshot of its state could not be read: {error}"));
-                return Err(Broken::Final(Status::internal("the sender's snapshot is damaged")));
+                return Err(AttemptError::Final(Status::internal("the sender's snapshot is damaged")));
             }
             // The receiver or the connection ended the call early.
             Either::Right((answer, _)) => answer,
         };
-        let vote = answer.map_err(|status| Broken::Off(status, had))?.into_inner().vote;
-        vote.ok_or_else(|| Broken::Off(Status::internal("snapshot response without a vote"), had))
+        let vote = answer.map_err(|status| AttemptError::Interrupted(status, had))?.into_inner().vote;
+        vote.ok_or_else(|| {
+            AttemptError::Interrupted(Status::internal("snapshot response without a vote"), had)
+        })
     }
 
     /// Reads the parts that the receiver lacks and passes them to the connection. False when the connection accepted nothing
@@ -163,7 +167,7 @@ impl Transfer {
                     std::future::pending::<()>().await;
                 }
             };
-            timeout(SILENCE, sending).await.is_ok()
+            timeout(IDLE_TIMEOUT, sending).await.is_ok()
         };
         if !taken(snapshot_chunk::Part::Start(start)).await {
             return Ok(false);
@@ -201,12 +205,12 @@ fn silent() -> Status {
     Status::deadline_exceeded("the receiver was silent for too long")
 }
 
-/// True when the receiver refuses this particular snapshot, in response to an offer.
+/// True if this response to an offer means that the receiver rejects this particular snapshot.
 fn is_refusal(status: &Status) -> bool {
     matches!(status.code(), Code::Internal | Code::InvalidArgument | Code::PermissionDenied)
 }
 
-/// Reads a whole file, for its checksum, and returns the part after `have`.
+/// Reads a whole file in order to verify its checksum, but returns only the part after the offset `have`.
 struct FileReader {
     path: PathBuf,
     described: SnapshotFile,
@@ -294,8 +298,8 @@ mod tests {
 
     #[test]
     fn missing_parts_are_sent_and_damage_is_detected() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let path = folder.path().join("000007.sst");
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let path = dir.path().join("000007.sst");
         let content: Vec<u8> = (0..3 * CHUNK_BYTES + 5).map(|i| (i / 7) as u8).collect();
         fs::write(&path, &content).expect("written");
         let described = SnapshotFile {
@@ -337,8 +341,8 @@ mod tests {
     #[test]
     fn only_snapshots_for_voters_are_urgent() {
         use dancu_proto::store::{Entry, LogId, Membership, VoterSet, entry};
-        let folder = tempfile::tempdir().unwrap();
-        let state = StateStore::open(folder.path(), &Default::default(), Arc::new(())).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let state = StateStore::open(dir.path(), &Default::default(), Arc::new(())).unwrap();
         let membership =
             Membership { voter_sets: vec![VoterSet { node_ids: vec![1, 2, 3] }], ..Membership::default() };
         state

@@ -1,5 +1,5 @@
-//! The conditions under which the leader ends the stream of entries to a follower. openraft then begins another one, or sends
-//! a snapshot.
+//! Stream adapters with which the leader ends the append stream to a follower. openraft then opens a new stream or sends a
+//! snapshot.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -11,23 +11,23 @@ use openraft::errors::{RPCError, Unreachable};
 use openraft::raft::AppendEntriesRequest;
 use tokio_util::sync::CancellationToken;
 
-use crate::raft::peer::network::AppendAnswer;
+use crate::raft::peer::network::AppendResult;
 use crate::raft::types::TypeConfig;
 
-/// How long a follower's response may be pending. A follower with a hanging disk keeps its connection, and openraft would keep
-/// the whole log for it until this leader's disk is full.
-const OWED: Duration = Duration::from_secs(30);
+/// How long a follower's response may be pending. A follower with a hung disk keeps its connection open, and openraft would
+/// retain the whole log for it until the leader's disk is full.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The error that ends a transfer to a node when the log that it needs is purged.
 pub fn too_far_behind() -> Unreachable<TypeConfig> {
     Unreachable::from_string("the follower is too far behind and gets the newest snapshot")
 }
 
-/// The requests up to one without entries because those that follow its previous one are purged.
+/// Ends the stream at the first request that is empty because the entries that it should carry have been purged.
 ///
-/// This happens when `trimming` has given up on a follower. openraft then sends a snapshot. But it may also resume what it sent
-/// before, and would go on with that forever, also when the follower has the snapshot and needs the entries after it. When the
-/// stream ends, openraft looks for something newer to send, and pauses if there is nothing.
+/// This happens when `trimming` has given up on a follower. openraft then sends a snapshot. But it may also resume the old stream
+/// and continue with it forever, even after the follower has the snapshot and needs the entries after it. When the stream ends,
+/// openraft looks for something newer to send, and pauses if there is nothing.
 pub fn until_purged(
     requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
     purged: impl Fn() -> Option<u64>,
@@ -38,17 +38,17 @@ pub fn until_purged(
     })
 }
 
-/// The responses, and an error when one is pending for too long. Requests are counted as they are sent.
+/// Passes on the responses, and ends with an error if one is pending for too long. `sent` counts the requests sent so far.
 pub fn with_response_limit(
-    answers: impl Stream<Item = AppendAnswer> + Send,
+    answers: impl Stream<Item = AppendResult> + Send,
     sent: Arc<AtomicU64>,
-) -> impl Stream<Item = AppendAnswer> + Send {
+) -> impl Stream<Item = AppendResult> + Send {
     let answers = Box::pin(answers);
     futures::stream::unfold(Some((answers, sent, 0)), |state| async move {
         let (mut answers, sent, answered) = state?;
         loop {
             let is_owed = sent.load(Ordering::Relaxed) > answered;
-            match tokio::time::timeout(OWED, answers.next()).await {
+            match tokio::time::timeout(RESPONSE_TIMEOUT, answers.next()).await {
                 Ok(answer) => return answer.map(|answer| (answer, Some((answers, sent, answered + 1)))),
                 Err(_) if is_owed => {
                     let why = "the follower accepts entries without responding: its disk may hang";
@@ -60,12 +60,12 @@ pub fn with_response_limit(
     })
 }
 
-/// The responses, and an error when the leader gives up on the follower: openraft keeps the log for a stream as long as it
-/// continues.
+/// Passes on the responses, and ends with an error when the leader gives up on the follower. This is necessary because openraft
+/// retains the log for a stream as long as the stream is open.
 pub fn until_aborted(
-    answers: impl Stream<Item = AppendAnswer> + Send,
+    answers: impl Stream<Item = AppendResult> + Send,
     aborted: CancellationToken,
-) -> impl Stream<Item = AppendAnswer> + Send {
+) -> impl Stream<Item = AppendResult> + Send {
     let end = aborted.clone();
     let last = async move { end.is_cancelled().then(|| Err(RPCError::Unreachable(too_far_behind()))) };
     answers.take_until(aborted.cancelled_owned()).chain(futures::stream::once(last).filter_map(ready))
@@ -104,12 +104,15 @@ mod tests {
         let sent = Arc::new(AtomicU64::new(0));
         let answers = tokio_stream::wrappers::UnboundedReceiverStream::new(answers);
         let mut answers = std::pin::pin!(with_response_limit(answers, sent.clone()));
-        assert!(tokio::time::timeout(10 * OWED, answers.next()).await.is_err(), "nothing was asked");
+        assert!(
+            tokio::time::timeout(10 * RESPONSE_TIMEOUT, answers.next()).await.is_err(),
+            "nothing was asked"
+        );
         sent.store(1, Ordering::Relaxed);
         answer.send(Ok(Ok(None))).unwrap();
         assert!(matches!(answers.next().await, Some(Ok(Ok(None)))));
         sent.store(2, Ordering::Relaxed);
-        let owed = tokio::time::timeout(3 * OWED, answers.next()).await;
+        let owed = tokio::time::timeout(3 * RESPONSE_TIMEOUT, answers.next()).await;
         assert!(matches!(owed, Ok(Some(Err(RPCError::Unreachable(_))))));
         assert!(answers.next().await.is_none());
     }

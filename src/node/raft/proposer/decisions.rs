@@ -1,17 +1,18 @@
-//! The leader's decisions, in the order of its log.
+//! Decides writes on the leader, in log order. To *decide* a command is to evaluate it against the state, which yields the rows
+//! to write and the reply. The log entry then carries the rows.
 //!
 //! ```text
-//! commands -> decided on all entries in flight -> appended in this order -> committed, applied here -> the replies
-//!                       ^                                |                            |
-//!                       +---- the next commands ---------+                            +- without effect: decided again
+//! commands -> decided on top of the entries in flight -> appended in this order -> committed and applied here -> replies
+//!                       ^                                       |                            |
+//!                       +---- the next commands ----------------+                            +- had no effect: decided again
 //! ```
 //!
-//! A leader begins to decide once it has applied an entry of its own leadership and that entry is the last one in the log.
-//! Everything that earlier leaders could still commit comes before it. Its decisions end with the leadership: a [`Decider`] is
-//! dropped as soon as one of its entries was refused, had no effect, or was lost.
+//! A leader starts deciding once it has applied an entry of its own leadership and that entry is the last one in the log.
+//! Everything that earlier leaders could still commit precedes that entry. Decisions never outlive the leadership: a [`Decider`]
+//! is dropped as soon as one of its entries is rejected, has no effect, or is lost.
 //!
-//! Replies, rejections included, are held back until their entry has taken effect, because they describe a state that must be
-//! committed.
+//! Replies, including rejections, are held back until their entry has taken effect, because the state that they describe must be
+//! committed first.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,25 +29,25 @@ use crate::raft::leader;
 use crate::storage::state::{Commands, Decided, Decider, Making, Readiness};
 use crate::testing::defect::{self, Defect};
 
-/// Commands up to this size are decided on the current thread, for the reason given at `state_machine::AT_ONCE`.
-const AT_ONCE: usize = 4 << 10;
+/// Commands up to this size are decided on the current thread, for the reason given at `state_machine::MAX_INLINE_BYTES`.
+const MAX_INLINE_BYTES: usize = 4 << 10;
 
-/// The interval at which a leader that waits for its state checks whether it still leads.
+/// The interval at which a leader that is waiting for its state checks whether it is still the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Decides the writes of a leader.
 pub struct Decisions {
     context: Context,
     making: Making,
-    /// One entry in this many carries an account.
+    /// One entry in this many carries an account of its decision, with which other nodes check the decision.
     account_every: u64,
-    /// `None` until this node leads.
+    /// `None` until this node is the leader.
     current: Option<Current>,
 }
 
 struct Current {
     decider: Decider,
-    /// Set when one of its entries did not take effect.
+    /// Set when one of the decider's entries did not take effect.
     is_over: Arc<AtomicBool>,
 }
 
@@ -54,14 +55,14 @@ struct Current {
 pub struct Ready {
     /// The entry.
     pub decided: Decided,
-    /// The commands as submitted; those that fitted into the entry come first.
+    /// The commands as submitted. Those that fit into the entry come first.
     pub commands: Vec<Command>,
     /// To be set if the entry does not take effect.
     pub is_over: Arc<AtomicBool>,
 }
 
 impl Decisions {
-    /// Without a decider.
+    /// Starts without a decider, which is created on first use.
     pub fn new(context: Context, config: &RaftConfig) -> Self {
         let making = Making { max_bytes: config.max_entry_bytes, with_account: false };
         Self { context, making, account_every: config.check_every_entries, current: None }
@@ -77,7 +78,7 @@ impl Decisions {
             let Current { mut decider, is_over } = self.current(&commands).await?;
             let next = decider.last().map_or(0, |last| last.index + 1);
             let making = Making { with_account: next.is_multiple_of(self.account_every), ..self.making };
-            let at_once = commands.size() <= AT_ONCE;
+            let at_once = commands.size() <= MAX_INLINE_BYTES;
             let work = move || {
                 let decided = decider.decide(&commands, making);
                 (decider, commands, decided)
@@ -110,7 +111,7 @@ impl Decisions {
         machine::blocking(work).await.map_err(|error| ProposeError::Stopped(error.to_string()))
     }
 
-    /// The decider for these commands, when it is ready.
+    /// Waits until a decider is ready for these commands, and returns it.
     async fn current(&mut self, commands: &Commands) -> Result<Current, ProposeError> {
         let mut applied = self.context.state.watch();
         loop {
@@ -130,7 +131,7 @@ impl Decisions {
                     Readiness::Astray => continue,
                 }
             }
-            if let Some(why) = self.context.agreement.doubt(&self.context.raft) {
+            if let Some(why) = self.context.agreement.unresolved_divergence(&self.context.raft) {
                 return Err(ProposeError::InDoubt(why));
             }
             tokio::select! {

@@ -1,19 +1,21 @@
-//! Turns waiting commands into log entries: commands that arrive while an entry is in flight are collected for the next one.
+//! The leader's write queue, which batches commands into log entries. Commands that arrive while an entry is in flight are
+//! collected for the next entry.
 //!
 //! ```text
 //! submit -> bounded queue -> [permit of max_entries_in_flight] -> decided -> one store::Changes -> openraft -> replies, one each
 //!             mod                                                 decisions                        worker
 //! ```
 //!
-//! There is no timer: an idle leader proposes the first command at once, and a busy one proposes all commands collected
-//! meanwhile. If the voters are far away, the next entry does not wait for the response: it leaves 10 ms after the previous
-//! one. A command is dropped if its caller disconnects before it is proposed.
+//! There is no batching timer. An idle leader proposes the first command immediately, and a busy leader proposes all commands
+//! that have accumulated. If the voters are far away, entries are pipelined: the next one is sent 10 ms after the previous one,
+//! without waiting for the response. A command is dropped if its caller disconnects before it is proposed.
 //!
-//! The queue is limited by commands, by bytes, and by time. Under overload the accepted writes still get their replies soon,
-//! and the others are refused at once with a retry delay.
+//! The queue is bounded by number of commands, by bytes and by waiting time. Under overload, accepted writes still get their
+//! replies quickly, and the rest are rejected immediately with a retry delay.
 //!
-//! Until all members support entries of changes ([`CHANGES`](dancu_domain::level::CHANGES)), an entry contains the commands,
-//! as a `store::Batch`, and every node decides them.
+//! Normally the leader evaluates (*decides*) the commands, and the entry carries the resulting rows. Below the cluster version
+//! [`CHANGES`](dancu_domain::level::CHANGES), an entry instead carries the commands, as a `store::Batch`, and every node decides
+//! them.
 
 mod decisions;
 mod worker;
@@ -37,26 +39,26 @@ use self::worker::{Inbox, Worker};
 use crate::raft::context::Context;
 use crate::raft::error::ProposeError;
 
-/// This many writes may always wait, however long: as many single writes as fit into one entry. With fewer, the measured rate
-/// would be that of small entries, which says little about larger ones. A leader without any measurement accepts only this
-/// many.
-const ALWAYS: usize = 256;
+/// This many writes may always be queued, regardless of the expected wait. It is the number of single writes that fit into one
+/// entry. With fewer, the measured throughput would be that of small entries, which says little about larger ones. A leader that
+/// has no measurement yet accepts only this many.
+const MIN_QUEUE_WRITES: usize = 256;
 
-struct Waiting {
+struct QueuedCommand {
     command: Command,
     bytes: usize,
     reply: oneshot::Sender<Result<Reply, ProposeError>>,
-    /// Its position in the queue, and its share of `write_queue_bytes`; none for the cluster's own commands.
+    /// The command's position in the queue and its share of `write_queue_bytes`; `None` for the cluster's internal commands.
     place: Option<(Ticket, OwnedSemaphorePermit)>,
 }
 
-impl Waiting {
+impl QueuedCommand {
     fn units(&self) -> usize {
         self.place.as_ref().map_or(0, |(ticket, _)| ticket.units())
     }
 
     fn answer(self, answer: Result<Reply, ProposeError>) {
-        // First, because the caller may send its next write before this thread continues.
+        // Release the slot first, because the caller may send its next write before this thread continues.
         drop(self.place);
         // The caller may have disconnected.
         drop(self.reply.send(answer));
@@ -66,7 +68,7 @@ impl Waiting {
 /// The write queue in front of the leader's log.
 #[derive(Clone)]
 pub struct Proposer {
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<QueuedCommand>,
     room: Arc<Semaphore>,
     delay: Arc<QueueDelay>,
     max_wait: Duration,
@@ -78,7 +80,7 @@ impl Proposer {
     pub fn start(context: &Context, config: RaftConfig, stopping: CancellationToken) -> Self {
         let (queue, waiting) = mpsc::channel(config.write_queue_commands);
         let room = Arc::new(Semaphore::new(config.write_queue_bytes.min(Semaphore::MAX_PERMITS)));
-        let delay = QueueDelay::new(ALWAYS);
+        let delay = QueueDelay::new(MIN_QUEUE_WRITES);
         let max_wait = Duration::from_millis(config.write_queue_ms);
         let worker = Worker {
             decisions: Decisions::new(context.clone(), &config),
@@ -92,8 +94,8 @@ impl Proposer {
         Self { queue, room, delay, max_wait, metrics: context.metrics.clone() }
     }
 
-    /// Proposes a command of the cluster itself and waits for its reply. It is accepted even if the queue is full. It has no
-    /// request id, so its reply is not stored.
+    /// Proposes an internal command and waits for its reply. The command is accepted even if the queue is full. It has no request
+    /// id, so its reply is not stored.
     ///
     /// # Errors
     /// `NotLeader`, `Unknown`, `Stopped`.
@@ -101,7 +103,10 @@ impl Proposer {
         let (reply, answer) = oneshot::channel();
         let command = Command { op: op.into(), ..Command::default() };
         let bytes = command.encoded_len();
-        self.queue.send(Waiting { command, bytes, reply, place: None }).await.map_err(|_| stopping())?;
+        self.queue
+            .send(QueuedCommand { command, bytes, reply, place: None })
+            .await
+            .map_err(|_| stopping())?;
         answer.await.unwrap_or_else(|_| Err(unanswered()))
     }
 
@@ -117,7 +122,7 @@ impl Proposer {
         let share = share.ok_or_else(|| self.overloaded())?;
         let ticket =
             self.delay.ticket(writes_of(&command), self.max_wait).ok_or_else(|| self.overloaded())?;
-        let waiting = Waiting { command, bytes, reply, place: Some((ticket, share)) };
+        let waiting = QueuedCommand { command, bytes, reply, place: Some((ticket, share)) };
         self.queue.try_send(waiting).map_err(|refused| match refused {
             mpsc::error::TrySendError::Full(_) => self.overloaded(),
             mpsc::error::TrySendError::Closed(_) => stopping(),
@@ -156,7 +161,7 @@ fn writes_of(command: &Command) -> usize {
     }
 }
 
-/// The command with as many random bytes as its decision needs. They come only from here.
+/// Adds as many random bytes to the command as deciding it needs. This is the only source of randomness for decisions.
 #[expect(clippy::disallowed_methods, reason = "random bytes that go into the log")]
 fn with_entropy(command: Command) -> Command {
     let entropy: Vec<u8> = (0..entropy_bytes(&command)).map(|_| rand::random()).collect();

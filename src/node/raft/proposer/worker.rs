@@ -1,4 +1,5 @@
-//! The task behind the write queue: it makes entries of waiting commands, and replies of the entries' results.
+//! The task that drains the write queue. It builds entries from the queued commands, and sends the replies once an entry's result
+//! is known.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -19,7 +20,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::decisions::{Decisions, Ready};
-use super::{Waiting, unanswered, with_entropy};
+use super::{QueuedCommand, unanswered, with_entropy};
 use crate::raft::context::Context;
 use crate::raft::convert;
 use crate::raft::error::ProposeError;
@@ -27,13 +28,13 @@ use crate::raft::types::{Proposal, TypeConfig};
 use crate::storage::state::Outcome;
 use crate::testing::defect::{self, Defect};
 
-/// An entry in flight for this long has a long round trip, and the next one is sent without waiting for it.
-const LONG: Duration = Duration::from_millis(10);
+/// If an entry has been in flight for this long, the round trip is considered long, and the next entry is pipelined.
+const PIPELINE_AFTER: Duration = Duration::from_millis(10);
 
-/// Maximum number of entries in flight over a long round trip: with one per [`LONG`], enough for a round trip of 600 ms.
-const ON_THE_LINE: usize = 64;
+/// Maximum number of pipelined entries. At one entry per [`PIPELINE_AFTER`], this is enough for a round trip of 600 ms.
+const MAX_PIPELINED: usize = 64;
 
-/// Makes entries, one after the other.
+/// Builds and appends entries, one at a time.
 pub struct Worker {
     pub context: Context,
     /// Aborts writes in progress.
@@ -46,21 +47,21 @@ pub struct Worker {
 
 /// The commands to be proposed.
 pub struct Inbox {
-    queue: mpsc::Receiver<Waiting>,
+    queue: mpsc::Receiver<QueuedCommand>,
     /// Commands that did not fit into an entry; they come first.
-    held: VecDeque<Waiting>,
+    held: VecDeque<QueuedCommand>,
     /// Commands whose entry had no effect, to be decided again.
-    again: (mpsc::UnboundedSender<Waiting>, mpsc::UnboundedReceiver<Waiting>),
+    again: (mpsc::UnboundedSender<QueuedCommand>, mpsc::UnboundedReceiver<QueuedCommand>),
 }
 
 impl Inbox {
-    /// Empty.
-    pub fn new(queue: mpsc::Receiver<Waiting>) -> Self {
+    /// Wraps the receiving end of the write queue.
+    pub fn new(queue: mpsc::Receiver<QueuedCommand>) -> Self {
         Self { queue, held: VecDeque::new(), again: mpsc::unbounded_channel() }
     }
 
     /// The next command; `None` once the proposer is dropped.
-    async fn next(&mut self) -> Option<Waiting> {
+    async fn next(&mut self) -> Option<QueuedCommand> {
         if let Some(waiting) = self.held.pop_front() {
             return Some(waiting);
         }
@@ -71,14 +72,14 @@ impl Inbox {
         }
     }
 
-    fn next_now(&mut self) -> Option<Waiting> {
+    fn next_now(&mut self) -> Option<QueuedCommand> {
         let taken = self.held.pop_front().or_else(|| self.again.1.try_recv().ok());
         taken.or_else(|| self.queue.try_recv().ok())
     }
 }
 
 /// An entry to be appended.
-struct Made {
+struct NewEntry {
     proposal: Proposal,
     /// The position at which the entry takes effect, if it depends on one.
     id: Option<LogId>,
@@ -89,20 +90,20 @@ struct Made {
 }
 
 /// The commands of an entry that was appended.
-struct UnderWay {
-    waiting: Vec<Waiting>,
+struct InFlightEntry {
+    waiting: Vec<QueuedCommand>,
     /// The leader's replies; `None` when each node decides the commands.
     replies: Option<Vec<Reply>>,
     is_over: Arc<AtomicBool>,
     delay: Arc<QueueDelay>,
-    again: mpsc::UnboundedSender<Waiting>,
+    again: mpsc::UnboundedSender<QueuedCommand>,
 }
 
-impl UnderWay {
+impl InFlightEntry {
     fn end(self, outcome: Result<Outcome, ProposeError>) {
         match outcome {
             Ok(Outcome { took_effect: true, replies }) => {
-                self.delay.done(self.waiting.iter().map(Waiting::units).sum());
+                self.delay.done(self.waiting.iter().map(QueuedCommand::units).sum());
                 let replies = self.replies.unwrap_or(replies);
                 self.waiting.into_iter().zip(replies).for_each(|(it, reply)| it.answer(Ok(reply)));
             }
@@ -123,26 +124,28 @@ impl Worker {
     /// Runs until the proposer is dropped.
     pub async fn run(mut self) {
         let in_flight = Arc::new(Semaphore::new(self.config.max_entries_in_flight));
-        let on_the_line = Arc::new(Semaphore::new(ON_THE_LINE));
+        let pipelined = Arc::new(Semaphore::new(MAX_PIPELINED));
         while let Some(first) = self.inbox.next().await {
             let Ok(permit) = in_flight.clone().acquire_owned().await else { return };
             let batch = self.gather(first);
             self.context.metrics.write_queue_depth.set(self.inbox.queue.len() as u64);
             if !batch.is_empty() {
-                self.propose(batch, permit, on_the_line.clone()).await;
+                self.propose(batch, permit, pipelined.clone()).await;
             }
         }
     }
 
-    /// The waiting commands, up to the limits of one entry. Some commands need an entry of their own.
-    fn gather(&mut self, first: Waiting) -> Vec<Waiting> {
-        let (mut batch, mut bytes): (Vec<Waiting>, _) = (Vec::new(), 0);
+    /// Collects queued commands up to the limits of one entry. Some commands need an entry of their own.
+    fn gather(&mut self, first: QueuedCommand) -> Vec<QueuedCommand> {
+        let (mut batch, mut bytes): (Vec<QueuedCommand>, _) = (Vec::new(), 0);
         let mut next = Some(first);
         while let Some(waiting) = next {
             if !waiting.reply.is_closed() {
                 bytes += waiting.bytes;
-                let stands_alone =
-                    [Some(&waiting), batch.first()].into_iter().flatten().any(|it| is_alone(&it.command));
+                let stands_alone = [Some(&waiting), batch.first()]
+                    .into_iter()
+                    .flatten()
+                    .any(|it| needs_own_entry(&it.command));
                 if !batch.is_empty() && (stands_alone || bytes > self.config.max_entry_bytes) {
                     self.inbox.held.push_front(waiting);
                     break;
@@ -159,9 +162,9 @@ impl Worker {
 
     async fn propose(
         &mut self,
-        mut waiting: Vec<Waiting>,
+        mut waiting: Vec<QueuedCommand>,
         permit: OwnedSemaphorePermit,
-        on_the_line: Arc<Semaphore>,
+        pipelined: Arc<Semaphore>,
     ) {
         let commands = waiting.iter_mut().map(|it| with_entropy(std::mem::take(&mut it.command))).collect();
         let stopping = self.stopping.clone();
@@ -188,11 +191,11 @@ impl Worker {
         }
         self.context.metrics.observe_proposal(waiting.len());
         let (delay, again) = (self.delay.clone(), self.inbox.again.0.clone());
-        let under_way = UnderWay { waiting, replies: known, is_over, delay, again };
+        let under_way = InFlightEntry { waiting, replies: known, is_over, delay, again };
         tokio::spawn(async move {
             let make_way = async move {
-                sleep(LONG).await;
-                let place = on_the_line.acquire_owned().await;
+                sleep(PIPELINE_AFTER).await;
+                let place = pipelined.acquire_owned().await;
                 drop(permit);
                 place
             };
@@ -214,8 +217,8 @@ impl Worker {
         });
     }
 
-    /// Appends an entry after all earlier ones. An entry that depends on its position in the log is refused when another
-    /// leadership has begun.
+    /// Appends an entry after all earlier ones. An entry that depends on its position in the log is rejected if the leadership
+    /// has changed.
     ///
     /// # Errors
     /// `Unknown` when Raft has ended.
@@ -233,7 +236,8 @@ impl Worker {
         let (log, leadership) = (self.context.log.clone(), place.map(|id| (id.term, id.leader_id)));
         Ok(async move {
             let answer = answer.await;
-            // A later leader commits an entry without comparing the state on which it was decided, so it may have taken effect only here.
+            // A later leader commits an entry without comparing the state on which it was decided, so the entry may have taken
+            // effect only on this node.
             if matches!(answer, Ok(Ok(_)))
                 && leadership.is_some()
                 && leadership != log.vote().map(|vote| (vote.term, vote.node_id))
@@ -249,14 +253,14 @@ impl Worker {
         })
     }
 
-    /// Makes an entry of commands, or of their changes once all members support that.
-    async fn make(&mut self, commands: Vec<Command>) -> Result<Made, ProposeError> {
+    /// Builds an entry that carries the commands or, if the cluster version allows it, the rows that they change.
+    async fn make(&mut self, commands: Vec<Command>) -> Result<NewEntry, ProposeError> {
         if self.context.stalls.is_yielding() {
             return Err(ProposeError::NotLeader(None));
         }
-        // Without the clocks of a majority this node does not lead, or could not get anything committed.
+        // Without the clocks of a quorum, this node either is not the leader or could not commit anything.
         let proposed_at_ms = self.context.entry_time().await.ok_or(ProposeError::NotLeader(None))?;
-        // An entry that raises the level has no command that nodes of several versions would decide.
+        // An entry that raises the cluster version must not carry a command that different releases would have to decide.
         let is_empty = commands.iter().all(|command| command.op.is_none());
         let level = if is_empty { self.context.calls.offers.raises_to() } else { 0 };
         let raised_by = if level == 0 { String::new() } else { env!("CARGO_PKG_VERSION").to_owned() };
@@ -264,20 +268,21 @@ impl Worker {
         let batch = Batch { proposed_at_ms, request_window_ms, commands, level, raised_by };
         if self.context.state.level() < CHANGES {
             let proposal = Proposal::Batch(batch.encode_to_vec().into());
-            return Ok(Made { proposal, id: None, decided: None, is_over: Arc::default() });
+            return Ok(NewEntry { proposal, id: None, decided: None, is_over: Arc::default() });
         }
         let Ready { decided, commands, is_over } = self.decisions.decide(batch).await?;
         let proposal = Proposal::Changes(decided.changes.into());
-        Ok(Made { proposal, id: Some(decided.id), decided: Some((decided.replies, commands)), is_over })
+        Ok(NewEntry { proposal, id: Some(decided.id), decided: Some((decided.replies, commands)), is_over })
     }
 }
 
-/// Raft has ended. The entry may have been appended and sent before.
+/// The error when Raft has stopped. The entry may already have been appended and sent.
 fn ended(fatal: Fatal<TypeConfig>) -> ProposeError {
     ProposeError::Unknown(fatal.to_string())
 }
 
-/// Whether a command needs an entry of its own: a compaction, and an empty command, whose entry may raise the level.
-fn is_alone(command: &Command) -> bool {
+/// Whether a command needs an entry of its own. Compactions do, and so do empty commands, whose entry may raise the cluster
+/// version.
+fn needs_own_entry(command: &Command) -> bool {
     matches!(command.op, Some(Op::CompactHistory(_)) | None)
 }

@@ -1,7 +1,8 @@
-//! A model of Raft, without time, disks and messages, in which nodes read as in [`super`].
+//! A model of Raft without time, disks or messages, which checks the two read proofs in [`super`].
 //!
-//! Each history is a random sequence of elections, replication, commits, changes of voters and restarts. Any node reads while it
-//! goes on; its answers come at any moment, one by one. Every read must see what any node had applied when the read began.
+//! Each history is a random sequence of elections, replication, commits, changes of voters and restarts. Random nodes read while
+//! the history runs, and the responses to a read arrive one by one at arbitrary moments. Every read must see everything that any
+//! node had applied when the read began.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -11,14 +12,14 @@ use dancu_proto::store::{Fork, Lineage, LogId, Membership, StoredMembership, Vot
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::{Answer, Answers, must_count};
+use super::{Answer, Answers, leader_must_count};
 use crate::raft::leadership::AdvertisedCommit;
 
 const NODES: u64 = 6;
 const HISTORIES: u64 = 2000;
 const READS: usize = 20;
 
-/// Sets of voters: two during a change.
+/// The sets of voters. There are two in a joint configuration.
 type Voters = Vec<Vec<u64>>;
 
 /// An entry, the newest voters as of it, and the position of the entry that set them.
@@ -57,7 +58,7 @@ impl Node {
         self.log.len() - 1
     }
 
-    /// The place of a leadership or vote in their order.
+    /// The sort key by which an election compares the last entries of two logs.
     fn rank(id: &LogId) -> (u64, u64, u64) {
         (id.term, id.leader_id, id.index)
     }
@@ -83,7 +84,7 @@ impl Node {
         }
     }
 
-    /// Its answer, as one of a voter with the same state.
+    /// This node's response, marked as coming from a voter with the same state.
     fn counted(&self) -> Answer {
         Answer { response: self.answer(), is_alike: true }
     }
@@ -132,7 +133,7 @@ impl Model {
         match self.random.random_range(0..1000) {
             0..7 => self.elect(node),
             7..8 => {
-                // A restarted node does not lead, and learns again what is committed.
+                // A restarted node is not the leader, and has to relearn the commit index.
                 let node = &mut self.nodes[node];
                 (node.leads, node.committed, node.advertised) =
                     (false, node.applied, AdvertisedCommit::default());
@@ -203,7 +204,7 @@ impl Model {
         follower.committed = follower.committed.max(committed);
         let id = follower.id;
         self.nodes[leader].log = log;
-        self.nodes[leader].advertised.note(Some(committed as u64));
+        self.nodes[leader].advertised.record(Some(committed as u64));
         let matched = self.nodes[leader].matched.entry(id).or_default();
         *matched = upto.max(*matched);
     }
@@ -225,7 +226,7 @@ impl Model {
         }
     }
 
-    /// To a change towards random voters, or to its end.
+    /// Starts a change to a random set of voters, or completes the change in progress.
     fn change_voters(&mut self, node: usize) {
         let (many, first) = (self.random.random_range(1..=3_u64), self.random.random_range(0..NODES));
         let leader = &mut self.nodes[node];
@@ -240,7 +241,7 @@ impl Model {
         leader.append(Some(next));
     }
 
-    /// A read at any node, by votes or by logs alone. True if it was proven.
+    /// Reads on a random node, using only the proof by votes or only the proof by logs. Returns true if the proof succeeded.
     fn read(&mut self, by_votes: bool) -> bool {
         let reader = self.any();
         let needed = self.nodes.iter().map(|node| node.applied).max().unwrap_or_default();
@@ -283,9 +284,9 @@ fn reads_see_everything_that_any_node_had_applied() {
     assert!(by_votes > HISTORIES / 5 && by_logs > HISTORIES, "{by_votes} by votes, {by_logs} by logs");
 }
 
-/// Two replicas of an ended cluster have joined the one that continues it, and know neither its voters nor its entries.
+/// Two replicas of a lost cluster have joined the recovered one, and know neither its voters nor its entries yet.
 #[test]
-fn former_voters_prove_nothing_about_the_cluster_that_continues_theirs() {
+fn former_voters_are_no_quorum_of_the_recovered_cluster() {
     let mut replica = Node::new(1, (LogId::default(), Rc::new((0, vec![vec![1, 2, 3]]))));
     replica.append(None);
     let end = replica.log[1].0;
@@ -302,10 +303,10 @@ fn leader_of_an_earlier_version_or_with_other_voters_counts_the_votes() {
     leader.append(None);
     leader.applied = 1;
     let answer = leader.answer();
-    assert!(!must_count(&answer, Some(LogId::default())));
-    assert!(must_count(&answer, Some(LogId { index: 7, ..LogId::default() })), "another membership");
+    assert!(!leader_must_count(&answer, Some(LogId::default())));
+    assert!(leader_must_count(&answer, Some(LogId { index: 7, ..LogId::default() })), "another membership");
     let earlier = ConfirmResponse { vote: answer.vote, clock_ms: 1, ..ConfirmResponse::default() };
-    assert!(must_count(&earlier, Some(LogId::default())));
+    assert!(leader_must_count(&earlier, Some(LogId::default())));
     leader.leads = false;
-    assert!(!must_count(&leader.answer(), None), "without a leader the others decide");
+    assert!(!leader_must_count(&leader.answer(), None), "without a leader the others decide");
 }

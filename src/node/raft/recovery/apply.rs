@@ -1,19 +1,19 @@
-//! Makes a stopped node the first and only voter of a new cluster, with the node's data.
+//! Makes a stopped node the first and only voter of a new cluster, which starts with the node's data.
 //!
-//! After each step the command can be run again, and a node started on the folder does no harm:
+//! The command can be rerun after any step, and starting a node on the data directory in between does no harm:
 //!
-//! | step | a node started on the folder |
+//! | step | a node started after this step |
 //! |---|---|
-//! | 1. `lineage` has the old cluster | belongs to the old cluster, as before |
-//! | 2. IDENTITY has the new cluster | is refused by the others, and cannot win an election |
-//! | 3. all entries of the log are applied | the same |
-//! | 4. the log ends with a vote, a membership of this node alone, and the start of the new cluster | leads the new cluster |
-//! | 5. everything is applied, in a snapshot | the same |
+//! | 1. the old cluster is recorded in the `lineage` file | belongs to the old cluster, as before |
+//! | 2. IDENTITY gets the new cluster id | is rejected by the other nodes, and cannot win an election |
+//! | 3. all entries in the log are applied | the same |
+//! | 4. a vote, a membership of this node alone, and a `BeginCluster` command are written to the log | leads the new cluster |
+//! | 5. everything is applied, and a snapshot is taken | the same |
 //!
-//! A state made from files, without a cluster, becomes a first node in the same way: its log starts with step 4.
+//! A state that was built from files, without a cluster, becomes a first node in the same way. Its log starts with step 4.
 //!
-//! The identity changes first, because nodes of the old cluster that return with a majority must never meet a second leader in
-//! it. The log is kept, so that slightly lagging replicas can get the missing entries from it (`joining`).
+//! The identity changes first, so that if a quorum of the old cluster comes back, it never encounters a second leader in that
+//! cluster. The log is kept, so that slightly lagging replicas can get their missing entries from it (`joining`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, mpsc};
@@ -31,7 +31,7 @@ use dancu_runtime::machine::{self, now_ms};
 use dancu_runtime::metrics::Metrics;
 use prost::Message;
 
-use super::{PIECE, Recovered, decoded, described, last_membership, locked};
+use super::{CHUNK_BYTES, Recovered, decoded, described, last_membership, locked};
 use crate::raft::leader::voters_of;
 use crate::raft::stores;
 use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
@@ -40,8 +40,8 @@ use crate::storage::lineage;
 use crate::storage::log::{LogEntry, LogStore};
 use crate::storage::state::StateStore;
 
-/// Makes the folder of a stopped node the first and only voter of a new cluster. `member` is its description there.
-/// `lost_changes` are shown to the operator who admits agencies. Resumes when run again after an interruption.
+/// Makes a stopped node the first and only voter of a new cluster. `member` is its description in that cluster. `lost_changes`
+/// are shown to the operator who confirms the recovery. Resumes if it is run again after an interruption.
 ///
 /// # Errors
 /// As [`super::look`], and when the node is already the only voter. Nothing is changed unless the stores are usable.
@@ -50,11 +50,11 @@ pub async fn apply(
     member: Member,
     lost_changes: Vec<LostChange>,
 ) -> Result<Recovered, StorageError> {
-    let (folder, _) = locked(config)?;
+    let (dir, _) = locked(config)?;
     let (log, state) = stores::open(config, &Arc::new(Metrics::new())).await?;
-    let beginning = Beginning { folder, log, state, member };
-    let node = machine::blocking(move || beginning.run(lost_changes)).await??;
-    // Root may have made it.
+    let cluster = NewCluster { dir, log, state, member };
+    let node = machine::blocking(move || cluster.run(lost_changes)).await??;
+    // The command may have run as root.
     give_to_owner(&config.data_dir)?;
     Ok(node)
 }
@@ -62,22 +62,22 @@ pub async fn apply(
 /// The id of the first node of a cluster.
 const FIRST: u64 = 1;
 
-/// Makes the folder, with a state made without a log, the first node and only voter of a new cluster.
+/// Makes a data directory whose state was built without a log the first node and only voter of a new cluster.
 ///
 /// # Errors
-/// When a store is unusable, or the disk fails. The folder stays unfinished then.
-pub async fn found(config: &NodeConfig, folder: DataDir) -> Result<Recovered, StorageError> {
+/// If a store is unusable or the disk fails. The directory then stays unfinished.
+pub async fn found(config: &NodeConfig, dir: DataDir) -> Result<Recovered, StorageError> {
     let member = described(config, FIRST);
     let identity = Identity { cluster_id: new_cluster_id(), node_id: FIRST, name: config.name.clone() };
-    folder.join(identity)?;
+    dir.join(identity)?;
     let (log, state) = stores::open(config, &Arc::new(Metrics::new())).await?;
     let founding = machine::blocking(move || {
-        let beginning = Beginning { folder, log, state, member };
-        beginning.take_over(None, vec![beginning.alone()])?;
-        beginning.apply_all()?;
-        // New nodes get a snapshot, because the log lacks the entries behind the state.
-        let node = beginning.settle(Log::Goes, None)?;
-        beginning.folder.complete()?;
+        let cluster = NewCluster { dir, log, state, member };
+        cluster.take_over(None, vec![cluster.alone()])?;
+        cluster.apply_all()?;
+        // Purge the log so that new nodes get a snapshot, because the log lacks the entries that would produce this state.
+        let node = cluster.settle(Log::Purge, None)?;
+        cluster.dir.complete()?;
         Ok::<_, StorageError>(node)
     });
     let node = founding.await??;
@@ -94,18 +94,18 @@ fn new_cluster_id() -> String {
 /// Whether the log is kept after the snapshot.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Log {
-    Stays,
-    Goes,
+    Keep,
+    Purge,
 }
 
-struct Beginning {
-    folder: DataDir,
+struct NewCluster {
+    dir: DataDir,
     log: LogStore,
     state: StateStore,
     member: Member,
 }
 
-impl Beginning {
+impl NewCluster {
     fn run(&self, lost_changes: Vec<LostChange>) -> Result<Recovered, StorageError> {
         let end = self.log.last();
         let end = end.ok_or_else(|| self.refused("its log is empty, so there is nothing to recover"))?;
@@ -117,12 +117,12 @@ impl Beginning {
                 fork.chain_hash = self.state.applied().chain_hash;
             }
             // Read now, because this hash is no longer available once the log continues.
-            lineage::write(self.folder.path(), &lineage)?;
+            lineage::write(self.dir.path(), &lineage)?;
             let begin = self.begin(&lineage, lost_changes)?;
             self.take_over(Some(last), vec![self.alone(), begin])?;
         }
         self.apply_all()?;
-        self.settle(Log::Stays, Some(lineage))
+        self.settle(Log::Keep, Some(lineage))
     }
 
     /// Makes a snapshot of the state and closes the log.
@@ -130,7 +130,7 @@ impl Beginning {
         self.state.freeze()?.finish()?;
         let applied = self.state.applied();
         self.log.save_committed(applied.log_id);
-        if let Some(upto) = applied.log_id.filter(|_| log == Log::Goes) {
+        if let Some(upto) = applied.log_id.filter(|_| log == Log::Purge) {
             self.log.purge(upto);
         }
         self.log.close();
@@ -142,7 +142,7 @@ impl Beginning {
             let recovery =
                 self.state.view().policies().recovery().and_then(|recovery| recovery.lineage.clone());
             let begun = recovery.and_then(|recovery| recovery.forks.last().cloned());
-            // Last: a fork with its revision marks the recovery as complete.
+            // This is the last step, because a fork that has a revision marks the recovery as complete.
             if let Some(fork) = lineage.forks.last_mut() {
                 fork.revision = Some(applied.revision);
                 // The last entry may come from an earlier version, which lacked this command.
@@ -151,20 +151,20 @@ impl Beginning {
                 }
                 revision = fork.revision();
             }
-            lineage::write(self.folder.path(), &lineage)?;
+            lineage::write(self.dir.path(), &lineage)?;
         }
-        let identity = self.folder.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
+        let identity = self.dir.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
         Ok(Recovered { identity, revision, persons: applied.persons })
     }
 
     fn refused(&self, detail: &str) -> StorageError {
-        StorageError::Identity { path: self.folder.path().to_owned(), detail: detail.to_owned() }
+        StorageError::Identity { path: self.dir.path().to_owned(), detail: detail.to_owned() }
     }
 
-    /// Moves the node from its cluster to a new one, unless an earlier run did. Returns the earlier clusters.
+    /// Moves the node from its cluster to a new one, unless an earlier run has done so. Returns the new lineage.
     fn leave(&self, end: LogId) -> Result<Lineage, StorageError> {
-        let data = self.folder.path();
-        let identity = self.folder.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
+        let data = self.dir.path();
+        let identity = self.dir.identity().ok_or_else(|| self.refused("its identity file is missing"))?;
         let alone = self.is_alone()?;
         let mut lineage = lineage::read(data)?;
         // A fork without a revision belongs to an unfinished recovery.
@@ -172,7 +172,7 @@ impl Beginning {
             let (last, has_left) = (begun.last.unwrap_or_default(), begun.cluster_id != identity.cluster_id);
             match end.index.checked_sub(last.index) {
                 Some(0) if has_left && end == last => return Ok(lineage),
-                // An entry left by a version without the second fork.
+                // An earlier run has already appended the new cluster's entries: two, or only one if it ran an earlier version.
                 Some(1 | 2) if has_left && alone => return Ok(lineage),
                 _ if has_left => {}
                 _ => drop(lineage.forks.pop()),
@@ -191,19 +191,19 @@ impl Beginning {
             ..Fork::default()
         });
         lineage::write(data, &lineage)?;
-        self.folder.go_on_as(Identity { cluster_id: new_cluster_id(), ..identity })?;
+        self.dir.go_on_as(Identity { cluster_id: new_cluster_id(), ..identity })?;
         Ok(lineage)
     }
 
-    /// The members after the last change in the log.
+    /// The newest membership in the log.
     fn membership(&self) -> Result<Membership, StorageError> {
         let applied = self.state.applied();
         let from = applied.log_id.map_or(0, |id| id.index + 1);
-        let later = last_membership(from, |from| self.log.read(from, u64::MAX, PIECE))?;
+        let later = last_membership(from, |from| self.log.read(from, u64::MAX, CHUNK_BYTES))?;
         Ok(later.or_else(|| applied.membership.and_then(|stored| stored.membership)).unwrap_or_default())
     }
 
-    /// True if this node is the only voter there.
+    /// True if this node is the only voter in the newest membership.
     fn is_alone(&self) -> Result<bool, StorageError> {
         Ok(voters_of(&self.membership()?) == BTreeSet::from([self.member.node_id]))
     }
@@ -217,7 +217,8 @@ impl Beginning {
         })
     }
 
-    /// The start of a cluster with these predecessors. It gets the highest level at once, like a newly formed cluster.
+    /// The entry that starts a cluster with this lineage. It sets the highest cluster version immediately, as for a newly formed
+    /// cluster.
     fn begin(&self, lineage: &Lineage, lost_changes: Vec<LostChange>) -> Result<Payload, StorageError> {
         let before = self.membership()?;
         let voters = voters_of(&before);
@@ -235,7 +236,7 @@ impl Beginning {
                 .collect(),
         };
         let command = Command { op: Some(Op::BeginCluster(begin)), ..Command::default() };
-        // With the time of the previous entry, because this machine's clock may be wrong.
+        // The batch has no timestamp and inherits that of the previous entry, because this machine's clock may be wrong.
         let batch = Batch {
             commands: vec![command],
             level: HIGHEST,
@@ -256,11 +257,11 @@ impl Beginning {
             LogEntry { id, bytes: Bytes::from(entry.encode_to_vec()) }
         });
         let entries = entries.collect();
-        let (done, told) = mpsc::channel();
+        let (done, result) = mpsc::channel();
         self.log.save_vote(Vote { term, node_id: me, committed: true }, Box::new(|_| ()));
         // Writes complete in order, so this callback is sufficient for both.
         self.log.append(entries, Box::new(move |outcome| drop(done.send(outcome))));
-        match told.recv() {
+        match result.recv() {
             Ok(Ok(())) => Ok(()),
             Ok(Err(error)) => Err(StorageError::stopped(error.to_string())),
             Err(_) => Err(StorageError::stopped("the log ended before it was written")),
@@ -271,7 +272,7 @@ impl Beginning {
     fn apply_all(&self) -> Result<(), StorageError> {
         loop {
             let from = self.state.last_applied().map_or(0, |id| id.index + 1);
-            let entries = self.log.read(from, u64::MAX, PIECE)?;
+            let entries = self.log.read(from, u64::MAX, CHUNK_BYTES)?;
             if entries.is_empty() {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! The gate after a recovery or a restore: agencies are refused until an operator has confirmed it.
+//! After a recovery or a restore, this gate rejects all requests from agencies until an operator has confirmed the result.
 
 use crate::raft::node::Node;
 
@@ -8,7 +8,7 @@ impl Node {
     /// # Errors
     /// The reason why not, and what to do.
     pub fn serves_agencies(&self) -> Result<(), String> {
-        // A node that waits for a cluster refuses every call anyway.
+        // A node that waits for a cluster rejects every request anyway.
         let Ok(replica) = self.replica() else { return Ok(()) };
         // Once open, the gate stays open while the node runs.
         if replica.is_open.get().is_some() {
@@ -19,7 +19,7 @@ impl Node {
                         `dancu recover confirm`. Nothing was read or applied"
                 .to_owned());
         }
-        // A replica that joined with its data does not know yet whether its cluster has been confirmed.
+        // A replica that joined with its old data does not know yet whether the recovery has been confirmed.
         if !replica.has_begun() {
             return Err("this node has not caught up with its cluster yet. Nothing was read or applied; ask another one".to_owned());
         }

@@ -1,20 +1,24 @@
-//! A replica of an ended cluster joins the cluster that continues it, with its own data.
+//! Lets a replica of a lost cluster join the recovered cluster while keeping its data.
+//!
+//! The *survivor* is the node from which the new cluster was recovered, and the *fork* is the last entry that the new cluster
+//! took over from it.
 //!
 //! ```text
-//! ended    1 .. 8,812 | recovered from here          fork: the last entry taken over
-//! replica  1 .. 8,790 8,791 8,792                    committed up to 8,790: included, so the folder is kept
-//! replica  1 .. 8,812 8,813 8,814                    committed up to 8,814: it continued without the survivor: refused
+//! survivor  1 .. 8,812 | recovered from here          the fork is at 8,812
+//! replica   1 .. 8,790 8,791 8,792                    committed up to 8,790, before the fork: it keeps its data
+//! replica   1 .. 8,812 8,813 8,814                    committed up to 8,814, so it continued without the survivor: rejected
 //! ```
 //!
-//! **Which replicas may join.** Raft never commits two entries at one position, and later entries have later leaders. So if a
-//! replica knows a committed entry that is beyond the fork, or has a later leader, it continued without the survivor. Such a
-//! replica is refused here. The log of the new cluster settles all other differences. Uncommitted entries at the end of a
-//! replica are replaced, as after any change of leader. A replica that has applied a different entry leaves service when the
-//! leader sends its own (`history`). A replica with different tables is detected by the chain hash over everything applied,
-//! before it answers a read.
+//! **Which replicas may join.** Raft never commits two entries at one index, and later entries have later leaders. So if a
+//! replica knows a committed entry that lies beyond the fork, or that has a later leader, the replica continued without the
+//! survivor, and it is rejected here. All other differences are handled after it has joined:
 //!
-//! **Restriction.** The replica still has the members of the ended cluster. Until its log continues beyond the fork, it never
-//! stands for election (`history::Parts::may_stand`), because two such replicas could form a majority.
+//! - Uncommitted entries at the end of its log are overwritten, as after any leader change.
+//! - If it has applied a different entry, it stops serving when the leader sends its own (`history`).
+//! - If its tables differ, the hash chain over everything applied reveals that before it serves a read.
+//!
+//! **Restriction.** The replica still has the membership of the lost cluster. It never stands for election until its log extends
+//! beyond the fork (`history::Parts::may_stand`), because two such replicas could form a quorum.
 
 use std::sync::Arc;
 
@@ -47,15 +51,15 @@ pub(super) fn is_part_of(end: LogId, committed: Option<LogId>) -> bool {
 pub struct Joined {
     /// The node's new identity.
     pub identity: Identity,
-    /// Number of entries of the ended cluster that it lacks.
+    /// Number of entries of the lost cluster that the node lacks.
     pub lacks: u64,
 }
 
-/// Makes a stopped node a future member of the cluster of the node at `address`, if that cluster continues its own. It keeps
-/// its folder and its id; an operator adds it with `dancu cluster add`. Repeating the call changes nothing.
+/// Prepares a stopped node to join the cluster of the node at `address`, if that cluster was recovered from its own. The node
+/// keeps its data and its id, and an operator then adds it with `dancu cluster add`. Calling this again has no effect.
 ///
 /// # Errors
-/// A description of the problem: as [`look`](super::look), when the other node does not answer, and when the folder's history differs.
+/// As [`look`](super::look); also if the other node does not respond, or if this node's history differs.
 pub async fn join(config: &NodeConfig, address: &str) -> Result<Joined, JoinError> {
     let identity = Identity::read(&config.data_dir)?.unwrap_or_else(|| Identity {
         cluster_id: String::new(),
@@ -63,7 +67,7 @@ pub async fn join(config: &NodeConfig, address: &str) -> Result<Joined, JoinErro
         name: config.name.clone(),
     });
     let holder = Principal::node(&identity.name);
-    let tls = config.peer_tls.as_deref().map(|folder| Tls::load(folder, Some(&holder))).transpose()?;
+    let tls = config.peer_tls.as_deref().map(|dir| Tls::load(dir, Some(&holder))).transpose()?;
     let me = Me::new(identity, tls.map(Arc::new));
     let asked = adopt(&me, To::stranger(address), "").await;
     let AdoptResponse { cluster_id, lineage, .. } = asked.map_err(|status| JoinError::Unreachable {
@@ -91,19 +95,19 @@ pub enum JoinError {
     /// The files of `peer_tls` are unusable.
     #[error("{0}")]
     Tls(#[from] TlsError),
-    /// The folder is unusable, or unsuitable.
+    /// The data directory is unusable, or cannot join this cluster.
     #[error("{0}")]
     Storage(#[from] StorageError),
 }
 
-/// Changes the folder.
+/// Checks the node's history, then writes the new lineage and identity to its data directory.
 pub(super) fn take_part(
     config: &NodeConfig,
     cluster_id: String,
     lineage: &Lineage,
 ) -> Result<Joined, StorageError> {
-    let (folder, identity) = locked(config)?;
-    let refused = |detail: String| StorageError::Identity { path: folder.path().to_owned(), detail };
+    let (dir, identity) = locked(config)?;
+    let refused = |detail: String| StorageError::Identity { path: dir.path().to_owned(), detail };
     if identity.cluster_id == cluster_id {
         return Ok(Joined { identity, lacks: 0 });
     }
@@ -115,14 +119,14 @@ pub(super) fn take_part(
     };
     let found = survivor(config, identity)?;
     let lacks = compare(fork, &found).map_err(refused)?;
-    // The identity changes last: until then the node belongs to the ended cluster, as before.
-    lineage::write(folder.path(), lineage)?;
+    // The identity changes last. Until then the node still belongs to the old cluster.
+    lineage::write(dir.path(), lineage)?;
     let identity = Identity { cluster_id, ..found.identity };
-    folder.go_on_as(identity.clone())?;
+    dir.go_on_as(identity.clone())?;
     Ok(Joined { identity, lacks })
 }
 
-/// Number of entries of the ended cluster that a replica lacks; an error if its history differs.
+/// The number of entries of the lost cluster that a replica lacks; an error if its history differs.
 fn compare(fork: &Fork, found: &Survivor) -> Result<u64, String> {
     let advice = "Nothing was changed. Keep a copy of the folder if these writes matter; then empty it, start the node and add it \
                   with `dancu cluster add`";

@@ -1,15 +1,15 @@
-//! Chooses from several stopped nodes the one that starts a new cluster, and decides about the others. Pure: it uses the
-//! results of `look`, from this machine or others.
+//! Plans a recovery: chooses which of several stopped nodes starts the new cluster (the *survivor*), and which of the others can
+//! keep their data. The code is pure. Its input is the output of `look`, from this machine or from others.
 //!
 //! ```text
 //!               last entry   committed
 //! central-3     7.1.8,812    8,810        highest last entry: the new cluster starts here
-//! province-1    7.1.8,811    8,811        its data is a part of that: it joins with its folder
-//! province-2    6.2.8,700    8,700        the same, further behind
+//! province-1    7.1.8,811    8,811        its committed log is a prefix of the survivor's: it joins with its data
+//! province-2    6.2.8,700    8,700        the same, but further behind
 //! ```
 //!
-//! The rule is that of Raft's elections: the log with the highest last entry has every committed entry. So the survivor has
-//! every committed entry of the others.
+//! Entries are written as term.leader.index. The rule is the same as in Raft's elections: the log with the highest last entry
+//! contains every entry that the other nodes know to be committed.
 
 use dancu_proto::store::LogId;
 use serde::{Deserialize, Serialize};
@@ -21,10 +21,10 @@ use super::joining;
 pub struct Place {
     /// The term of the leader that proposed it.
     pub term: u64,
-    /// That leader; 0 from an earlier version.
+    /// That leader's id; 0 if written by an earlier version.
     #[serde(default)]
     pub leader_id: u64,
-    /// The position.
+    /// The log index.
     pub index: u64,
 }
 
@@ -57,7 +57,7 @@ pub struct KnownMember {
     pub client_address: String,
 }
 
-/// An earlier cluster of the node's register.
+/// An earlier cluster from which the node's registry descends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownFork {
     pub cluster_id: String,
@@ -70,12 +70,12 @@ pub struct KnownFork {
     pub at_ms: u64,
 }
 
-/// The result of `look` for a folder. Also printed as JSON, which can be read on another machine.
+/// The result of `look` for one data directory. It can be printed as JSON and read on another machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
     /// The cluster of the node.
     pub cluster_id: String,
-    /// Its id there.
+    /// Its id in that cluster.
     pub node_id: u64,
     pub name: String,
     /// The term of its vote.
@@ -92,24 +92,24 @@ pub struct Found {
     pub revision: u64,
     /// Number of people in them.
     pub persons: u64,
-    /// The members after the last change of them in its log.
+    /// The newest membership in its log.
     pub members: Vec<KnownMember>,
     /// Ids of the voters: two sets during an unfinished change of voters.
     #[serde(default)]
     pub voter_sets: Vec<Vec<u64>>,
-    /// The earlier clusters of its register, the earliest first.
+    /// The earlier clusters from which its registry descends, oldest first.
     #[serde(default)]
     pub lineage: Vec<KnownFork>,
 }
 
 impl Found {
-    /// Orders survivors by their last entry; among equals a node that need not change its role comes first.
+    /// Orders nodes by their last entry. A tie goes to a voter, which does not need to change its role.
     fn rank(&self) -> (u64, u64, u64, bool) {
         let last = self.last.map_or((0, 0, 0), |last| (last.term, last.leader_id, last.index));
         (last.0, last.1, last.2, self.votes())
     }
 
-    /// True if it is a voter by its own log.
+    /// True if the node is a voter according to its own log.
     fn votes(&self) -> bool {
         self.members.iter().any(|member| member.node_id == self.node_id && member.voter)
     }
@@ -119,7 +119,7 @@ impl Found {
         joining::highest(self.applied.map(LogId::from), self.committed.map(LogId::from))
     }
 
-    /// True if the cluster of this node continues another one.
+    /// True if this node's cluster descends from the given cluster.
     fn goes_on_from(&self, cluster_id: &str) -> bool {
         self.lineage.iter().any(|fork| fork.cluster_id == cluster_id)
     }
@@ -136,7 +136,7 @@ impl Found {
     }
 }
 
-/// The decision on another replica.
+/// What happens to a replica other than the survivor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// It joins with its data.
@@ -147,7 +147,7 @@ pub enum Fate {
         /// committed.
         drops: u64,
     },
-    /// It has committed entries that contradict the survivor's log. It must start with an empty folder.
+    /// It has committed entries that contradict the survivor's log. It must start with an empty data directory.
     Filled,
 }
 
@@ -156,10 +156,10 @@ pub enum Fate {
 pub struct Plan<'a> {
     /// The node that starts the new cluster.
     pub survivor: &'a Found,
-    /// True if an earlier `apply` already started it.
+    /// True if an earlier `apply` has already started the new cluster.
     pub has_begun: bool,
     pub others: Vec<(&'a Found, Fate)>,
-    /// Members with folders that were not examined.
+    /// The members whose data directories were not examined.
     pub unseen: Vec<&'a KnownMember>,
 }
 
@@ -183,18 +183,18 @@ pub enum NoPlan {
         /// Its cluster.
         of_other: String,
     },
-    /// A majority is available.
+    /// A quorum is still available.
     #[error(
         "{}: these are a majority of the voters, so nothing is lost. Start them, and the cluster continues by itself. Nothing was changed",
         names.join(" and ")
     )]
     MajorityIsHere {
-        /// The voters with readable folders.
+        /// The voters whose data directories are readable.
         names: Vec<String>,
     },
 }
 
-/// Finds the node with the highest last entry, and decides about the others.
+/// Chooses the node with the highest last entry as the survivor, and determines the fate of the others.
 ///
 /// # Errors
 /// [`NoPlan`]; also when a majority of the voters is available, which makes a recovery unnecessary.
@@ -212,7 +212,7 @@ pub fn plan(found: &[Found]) -> Result<Plan<'_>, NoPlan> {
     }
     let survivor = found.iter().filter(is_newest).max_by_key(|node| node.rank()).unwrap_or(newest);
     let here: Vec<u64> = found.iter().filter(is_newest).map(|node| node.node_id).collect();
-    // The only voter of a recovered cluster is its majority: it is started, and the others join it.
+    // After an earlier `apply`, the survivor alone is a quorum of the new cluster, but the others still need a plan to join it.
     let has_begun = found.len() > here.len();
     let has_majority =
         |set: &Vec<u64>| 2 * set.iter().filter(|voter| here.contains(voter)).count() > set.len();

@@ -1,4 +1,4 @@
-//! Recoveries killed at each step and then repeated.
+//! Tests that kill a recovery at each step and then run it again.
 
 mod histories;
 
@@ -20,7 +20,7 @@ use crate::storage::log::{LogOptions, LogStore};
 use crate::storage::state::{StateOptions, StateStore};
 use crate::testing::failpoint::{Failpoint, ends_before};
 
-/// The environment variable with the folder to recover.
+/// The environment variable that specifies the data directory to recover.
 const FOLDER: &str = "DANCU_RECOVER_FOLDER";
 
 /// The failpoints between the steps of a recovery.
@@ -43,11 +43,11 @@ fn entry(index: u64, payload: Payload) -> Entry {
     Entry { log_id: Some(LogId { term: 7, leader_id: 1, index }), payload: Some(payload) }
 }
 
-/// The folder of a killed voter. Its last entry has a person, and it is unknown whether the entry was committed.
+/// Creates the data directory of a killed voter. Its last entry creates a person, and may or may not have been committed.
 fn left_behind(data: &Path) {
-    let folder = DataDir::open(data, "central-3").unwrap();
+    let dir = DataDir::open(data, "central-3").unwrap();
     let identity = Identity { cluster_id: "old".to_owned(), node_id: ME, name: "central-3".to_owned() };
-    folder.join(identity).unwrap();
+    dir.join(identity).unwrap();
     let member = |node_id| NumberedMember {
         node_id,
         member: Some(Member { node_id, name: format!("central-{node_id}"), ..Member::default() }),
@@ -86,8 +86,8 @@ async fn recovers_a_folder() {
 
 #[tokio::test]
 async fn recovery_killed_at_any_point_succeeds_when_repeated() {
-    let folder = tempfile::tempdir().unwrap();
-    let left = folder.path().join("left");
+    let dir = tempfile::tempdir().unwrap();
+    let left = dir.path().join("left");
     left_behind(&left);
     let found = look(&config(&left)).unwrap();
     assert_eq!((found.last.unwrap().index, found.uncertain(), found.applied.revision), (2, 1, 0));
@@ -95,7 +95,7 @@ async fn recovery_killed_at_any_point_succeeds_when_repeated() {
     let mut kills = 0;
     for point in POINTS {
         for pass in 1.. {
-            let data = folder.path().join(format!("{}-{pass}", point.name()));
+            let data = dir.path().join(format!("{}-{pass}", point.name()));
             assert!(Process::new("cp").arg("-r").args([&left, &data]).status().unwrap().success());
             let ended = ends_before("raft::recovery::tests::recovers_a_folder", (FOLDER, &data), point, pass);
             let config = config(&data);
@@ -117,7 +117,7 @@ async fn recovery_killed_at_any_point_succeeds_when_repeated() {
     assert!(kills > 7, "killed {kills} times only");
 }
 
-/// Checks that the folder belongs to the only voter of another cluster, has the person, and uses new revisions.
+/// Checks that the directory belongs to the only voter of a new cluster, contains the person, and uses new revisions.
 fn holds_all(config: &NodeConfig, case: &str) {
     let found = look(config).unwrap();
     assert_ne!(found.identity.cluster_id, "old", "{case}");
@@ -134,10 +134,10 @@ fn holds_all(config: &NodeConfig, case: &str) {
     assert_eq!(last.chain_hash.len(), 32, "{case}");
 }
 
-/// The variable that names the folder of a replica that joins.
+/// The environment variable that specifies the data directory of a joining replica.
 const JOINER: &str = "DANCU_JOIN_FOLDER";
 
-/// The new cluster continues the replica's own after this entry.
+/// The lineage of a new cluster that took over the replica's cluster up to this entry.
 fn ended_at(index: u64) -> Lineage {
     let last = Some(LogId { term: 7, leader_id: 1, index });
     Lineage { forks: vec![Fork { cluster_id: "old".to_owned(), last, revision: Some(1), ..Fork::default() }] }
@@ -147,7 +147,7 @@ fn joined(data: &Path, lineage: &Lineage) -> Result<Joined, StorageError> {
     take_part(&config(data), "new".to_owned(), lineage)
 }
 
-/// Does nothing unless the test started it that kills it.
+/// Does nothing unless started by the test that kills it.
 #[test]
 fn joins_with_a_folder() {
     if let Ok(data) = std::env::var(JOINER) {
@@ -157,11 +157,11 @@ fn joins_with_a_folder() {
 
 #[test]
 fn join_killed_at_any_point_succeeds_when_repeated() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let mut kills = 0;
     for point in [Failpoint::FileWritten, Failpoint::FileNamed] {
         for pass in 1.. {
-            let data = folder.path().join(format!("{}-{pass}", point.name()));
+            let data = dir.path().join(format!("{}-{pass}", point.name()));
             left_behind(&data);
             let ended =
                 ends_before("raft::recovery::tests::joins_with_a_folder", (JOINER, &data), point, pass);
@@ -180,8 +180,8 @@ fn join_killed_at_any_point_succeeds_when_repeated() {
 
 #[test]
 fn replica_with_another_history_is_refused_and_not_changed() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().join("left");
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("left");
     left_behind(&data);
     let mut other_tables = ended_at(1);
     other_tables.forks[0].chain_hash = vec![7; 32].into();
@@ -199,6 +199,6 @@ fn replica_with_another_history_is_refused_and_not_changed() {
         let found = look(&config(&data)).unwrap();
         assert_eq!((found.identity.cluster_id.as_str(), found.lineage), ("old", Lineage::default()), "{why}");
     }
-    // One that lacks entries is no other past.
+    // A replica that merely lacks entries does not have a different history.
     assert_eq!(joined(&data, &ended_at(9)).unwrap().lacks, 7);
 }

@@ -1,4 +1,4 @@
-//! Restores killed at each step and then repeated; folders in use.
+//! Tests that kill a restore at each step and then run it again, and tests of restoring into a directory that is in use.
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,7 @@ use crate::storage::log::{LogEntry, LogOptions, LogStore};
 use crate::storage::state::{StateOptions, StateStore};
 use crate::testing::failpoint::{Failpoint, ends_before};
 
-/// The environment variable with the folder of the process to be killed.
+/// The environment variable that specifies the directory for the process to be killed.
 const FOLDER: &str = "DANCU_RESTORE_FOLDER";
 
 /// The failpoints between the steps of a restore.
@@ -62,15 +62,15 @@ fn members() -> Payload {
     })
 }
 
-/// Creates the backup of a cluster of three nodes with five people, and its key, in a folder.
-async fn leave_backup(folder: &Path) {
-    let (data, to) = (folder.join("old"), folder.join("backup"));
+/// Creates, in a directory, the backup of a three-node cluster with five people, and the backup's key.
+async fn create_backup(dir: &Path) {
+    let (data, to) = (dir.join("old"), dir.join("backup"));
     fs::create_dir(&data).unwrap();
     fs::create_dir(&to).unwrap();
     let log = LogStore::open(&data, &LogOptions::default(), Arc::new(())).unwrap();
     let state = StateStore::open(&data, &StateOptions::default(), Arc::new(())).unwrap();
     let text = PrivateKey::generate().unwrap();
-    fs::write(folder.join("backup.key"), &text).unwrap();
+    fs::write(dir.join("backup.key"), &text).unwrap();
     let key = PrivateKey::parse(&text).unwrap().public();
     let archive = Archive::of(&Place::open(to.to_str().unwrap()).unwrap(), "old", &key);
     for entry in std::iter::once(entry(0, members())).chain((1..=5).map(creation)) {
@@ -88,49 +88,49 @@ async fn leave_backup(folder: &Path) {
     archive.put_newest(&newest).await.unwrap();
 }
 
-async fn source(folder: &Path) -> Source {
-    let key = PrivateKey::parse(&fs::read_to_string(folder.join("backup.key")).unwrap()).unwrap();
-    Source::find(&Place::open(folder.join("backup").to_str().unwrap()).unwrap(), key, None).await.unwrap()
+async fn source(dir: &Path) -> Source {
+    let key = PrivateKey::parse(&fs::read_to_string(dir.join("backup.key")).unwrap()).unwrap();
+    Source::find(&Place::open(dir.join("backup").to_str().unwrap()).unwrap(), key, None).await.unwrap()
 }
 
-fn config(folder: &Path) -> NodeConfig {
-    NodeConfig::loopback("central-9", Role::Central, &folder.join("new"))
+fn config(dir: &Path) -> NodeConfig {
+    NodeConfig::loopback("central-9", Role::Central, &dir.join("new"))
 }
 
-async fn restored(folder: &Path, target: Target) -> Result<Recovered, BackupError> {
-    restore(&config(folder), &source(folder).await, target, |_| ()).await.map(|(recovered, _)| recovered)
+async fn restored(dir: &Path, target: Target) -> Result<Recovered, BackupError> {
+    restore(&config(dir), &source(dir).await, target, |_| ()).await.map(|(recovered, _)| recovered)
 }
 
 /// Does nothing unless started by the test that kills it.
 #[tokio::test]
 async fn restores_a_folder() {
-    if let Ok(folder) = std::env::var(FOLDER) {
-        restored(Path::new(&folder), Target::Newest).await.unwrap();
+    if let Ok(dir) = std::env::var(FOLDER) {
+        restored(Path::new(&dir), Target::Newest).await.unwrap();
     }
 }
 
 #[tokio::test]
 async fn restore_killed_at_any_point_succeeds_when_repeated() {
-    let folder = tempfile::tempdir().unwrap();
-    leave_backup(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    create_backup(dir.path()).await;
     let mut kills = 0;
     for point in POINTS {
         for doublings in 0.. {
             let pass = 1 << doublings;
             let at = format!("{point:?}:{pass}");
             let test = "raft::restoration::tests::restores_a_folder";
-            let whole = ends_before(test, (FOLDER, folder.path()), point, pass);
+            let whole = ends_before(test, (FOLDER, dir.path()), point, pass);
             if !whole {
                 kills += 1;
-                let again = restored(folder.path(), Target::Newest).await;
+                let again = restored(dir.path(), Target::Newest).await;
                 let recovered = again.unwrap_or_else(|error| panic!("{at}: {error}"));
                 assert_eq!((recovered.revision, recovered.persons), (5, 5), "{at}");
             }
-            let found = recovery::look(&config(folder.path())).unwrap();
+            let found = recovery::look(&config(dir.path())).unwrap();
             assert_ne!(found.identity.cluster_id, "old", "{at}");
             assert_eq!((found.identity.node_id, found.applied.persons), (4, 5), "{at}");
             assert_eq!(found.lineage.forks.last().unwrap().revision, Some(5), "{at}");
-            fs::remove_dir_all(folder.path().join("new")).unwrap();
+            fs::remove_dir_all(dir.path().join("new")).unwrap();
             if whole {
                 break;
             }
@@ -141,32 +141,32 @@ async fn restore_killed_at_any_point_succeeds_when_repeated() {
 
 #[tokio::test]
 async fn folder_in_use_is_refused_and_not_touched() {
-    let folder = tempfile::tempdir().unwrap();
-    leave_backup(folder.path()).await;
-    let new = folder.path().join("new");
+    let dir = tempfile::tempdir().unwrap();
+    create_backup(dir.path()).await;
+    let new = dir.path().join("new");
     fs::create_dir(&new).unwrap();
     fs::write(new.join("notes.txt"), b"mine").unwrap();
-    let error = restored(folder.path(), Target::Newest).await.unwrap_err().to_string();
+    let error = restored(dir.path(), Target::Newest).await.unwrap_err().to_string();
     assert!(error.contains("is in use: notes.txt") && error.contains("Nothing was changed"), "{error}");
     assert_eq!(fs::read_dir(&new).unwrap().count(), 1);
     fs::remove_file(new.join("notes.txt")).unwrap();
-    let recovered = restored(folder.path(), Target::Revision(3)).await.unwrap();
+    let recovered = restored(dir.path(), Target::Revision(3)).await.unwrap();
     assert_eq!((recovered.revision, recovered.persons), (3, 3));
-    let error = restored(folder.path(), Target::Newest).await.unwrap_err().to_string();
+    let error = restored(dir.path(), Target::Newest).await.unwrap_err().to_string();
     assert!(error.contains("is in use: "), "{error}");
 }
 
-/// Creates the backup of a cluster that went on from others, with an agency and these changes of it: a base after each.
-async fn leave_cluster(folder: &Path, cluster_id: &str, forks: Vec<Fork>, changes: Vec<Op>) {
-    let data = folder.join(cluster_id);
+/// Creates the backup of a cluster with the given lineage. The cluster registers an agency and applies `changes`, and takes a
+/// base backup after each step.
+async fn create_cluster_backup(dir: &Path, cluster_id: &str, forks: Vec<Fork>, changes: Vec<Op>) {
+    let data = dir.join(cluster_id);
     fs::create_dir_all(&data).unwrap();
-    fs::create_dir_all(folder.join("backup")).unwrap();
+    fs::create_dir_all(dir.join("backup")).unwrap();
     let state = StateStore::open(&data, &StateOptions::default(), Arc::new(())).unwrap();
     let agency = Agency { agency_id: "BANK".to_owned(), ..Agency::default() };
     let agency = Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) });
-    let key = PrivateKey::parse(&fs::read_to_string(folder.join("backup.key")).unwrap()).unwrap().public();
-    let archive =
-        Archive::of(&Place::open(folder.join("backup").to_str().unwrap()).unwrap(), cluster_id, &key);
+    let key = PrivateKey::parse(&fs::read_to_string(dir.join("backup.key")).unwrap()).unwrap().public();
+    let archive = Archive::of(&Place::open(dir.join("backup").to_str().unwrap()).unwrap(), cluster_id, &key);
     let lineage = Lineage { forks };
     state.apply(&[entry(0, members())]).unwrap();
     for (index, op) in (1..).zip(std::iter::once(agency).chain(changes)) {
@@ -180,32 +180,33 @@ async fn leave_cluster(folder: &Path, cluster_id: &str, forks: Vec<Fork>, change
 
 #[tokio::test]
 async fn withdrawals_come_from_the_newest_state_of_the_register_whatever_is_restored() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = PrivateKey::generate().unwrap();
-    fs::write(folder.path().join("backup.key"), &text).unwrap();
+    fs::write(dir.path().join("backup.key"), &text).unwrap();
     let suspend = |because: &str| {
         let (agency_id, because) = ("BANK".to_owned(), because.to_owned());
         Op::SuspendAgency(SuspendAgencyRequest { agency_id, suspended: true, because })
     };
     let fork = |cluster: &str| Fork { cluster_id: cluster.to_owned(), revision: Some(0), ..Fork::default() };
-    leave_cluster(folder.path(), "first", Vec::new(), Vec::new()).await;
-    leave_cluster(folder.path(), "second", vec![fork("first")], vec![suspend("misuse")]).await;
-    leave_cluster(folder.path(), "stranger", Vec::new(), vec![suspend("a"), suspend("b"), suspend("c")])
+    create_cluster_backup(dir.path(), "first", Vec::new(), Vec::new()).await;
+    create_cluster_backup(dir.path(), "second", vec![fork("first")], vec![suspend("misuse")]).await;
+    create_cluster_backup(dir.path(), "stranger", Vec::new(), vec![suspend("a"), suspend("b"), suspend("c")])
         .await;
-    let place = Place::open(folder.path().join("backup").to_str().unwrap()).unwrap();
-    // From the cluster that went on, not at all from the newest state itself, and from the same cluster.
+    let place = Place::open(dir.path().join("backup").to_str().unwrap()).unwrap();
+    // The suspension is carried over from the successor cluster, is already in the newest state, and is carried over from later
+    // in the same cluster, respectively.
     for (cluster, target, suspended) in [
         ("first", Target::Newest, vec!["BANK".to_owned()]),
         ("second", Target::Newest, Vec::new()),
         ("second", Target::Index(1), vec!["BANK".to_owned()]),
     ] {
         let source = Source::find(&place, PrivateKey::parse(&text).unwrap(), Some(cluster)).await.unwrap();
-        let (_, noted) = restore(&config(folder.path()), &source, target, |_| ()).await.unwrap();
+        let (_, noted) = restore(&config(dir.path()), &source, target, |_| ()).await.unwrap();
         assert_eq!((noted.withdrawn.suspended_agencies, noted.withdrawn.unknown), (suspended, String::new()));
         let state =
-            StateStore::open(&folder.path().join("new"), &StateOptions::default(), Arc::new(())).unwrap();
+            StateStore::open(&dir.path().join("new"), &StateOptions::default(), Arc::new(())).unwrap();
         assert!(state.view().policies().agency("BANK").unwrap().suspended, "{cluster} {target:?}");
         drop(state);
-        fs::remove_dir_all(folder.path().join("new")).unwrap();
+        fs::remove_dir_all(dir.path().join("new")).unwrap();
     }
 }

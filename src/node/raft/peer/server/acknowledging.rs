@@ -1,13 +1,16 @@
-//! When this node acknowledges a leader's entries, and when Raft may install a snapshot.
+//! Decides when this node may acknowledge a leader's entries, and when Raft may install a snapshot.
+//!
+//! An entry is acknowledged only if this node's state matches the leader's. For example:
 //!
 //! ```text
-//! request  entries 41 to 44, the leader's state after 40    appended, on disk, entry 40 applied here with the same hash: acknowledged
-//!                                                           another hash: refused, and the leader cannot commit 41 through this node
+//! request          entries 41 to 44, and the hash of the leader's state after entry 40
+//! same hash        acknowledged, once 41 to 44 are on disk and 40 is applied here
+//! different hash   rejected, so this node does not count toward the quorum for 41
 //! ```
 //!
-//! Entry 40 is committed, and is usually applied while the new entries are written to disk, so that the comparison costs no time. A
-//! lagging node acknowledges the entries up to 40 at once. A voter also compares the records that entries 41 to 44 replace
-//! with its own (`storage::state::replaced`).
+//! Entry 40 is committed and is usually applied while the new entries are being written to disk, so the comparison adds no
+//! latency. A lagging node acknowledges the entries up to 40 without waiting. A voter also checks that the records which entries
+//! 41 to 44 replace match its own copies (`storage::state::replaced`).
 
 use std::collections::VecDeque;
 use std::future::ready;
@@ -29,19 +32,19 @@ use tokio::sync::{OwnedRwLockReadGuard, RwLock, oneshot};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-use crate::raft::agreement::Verdict;
+use crate::raft::agreement::StateCheck;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
 use crate::raft::types::{LogId, RaftSnapshot, TypeConfig, Vote};
 use crate::storage::state::replaced_by;
 use crate::testing::defect::{self, Defect};
 
-/// Up to this many records are looked up on the current thread, for the reason given at `state_machine::AT_ONCE`.
-const AT_ONCE: usize = 8;
+/// Up to this many records are looked up on the current thread, for the reason given at `state_machine::MAX_INLINE_BYTES`.
+const MAX_INLINE_RECORDS: usize = 8;
 
-/// The requests of one append stream that Raft has not answered yet, in order.
+/// The requests of one append stream to which Raft has not responded yet, in order.
 #[derive(Default)]
-pub(super) struct Unanswered {
+pub(super) struct PendingAppends {
     requests: Mutex<VecDeque<Request>>,
     /// The last entry whose replaced records were compared.
     compared: AtomicU64,
@@ -50,13 +53,13 @@ pub(super) struct Unanswered {
 struct Request {
     /// The leader's state when it sent the request.
     state: Option<StateMark>,
-    /// The leader, and so those who write.
+    /// Marks the leader, and through it the clients that write, as waiting callers to which background work gives way.
     _caller: Caller,
     _turn: OwnedRwLockReadGuard<()>,
 }
 
-impl Unanswered {
-    /// Notes a request before it is passed to Raft. Waits while a snapshot is handed over.
+impl PendingAppends {
+    /// Records a request before it is passed to Raft. Waits while a snapshot is being handed to Raft.
     pub async fn add(&self, installing: &Installing, state: Option<StateMark>) {
         let _turn = installing.0.clone().read_owned().await;
         let request = Request { state, _caller: Caller::waits(), _turn };
@@ -78,17 +81,19 @@ impl Unanswered {
         let stopping = |_| Status::unavailable("this node is stopping");
         replica.state.watch().wait_for(|mark| mark.index >= Some(applied.index)).await.map_err(stopping)?;
         match replica.agreement.compare(&replica.raft, from, &state) {
-            Verdict::Alike | Verdict::Unknown => {
+            StateCheck::Match | StateCheck::Unknown => {
                 self.compare_records(replica, from, applied.index, last.index).await
             }
-            Verdict::TheOther | Verdict::Open if defect::has(Defect::AckAcrossStates) => Ok(()),
-            Verdict::TheOther | Verdict::Open => Err(Status::failed_precondition(
+            StateCheck::PeerDiverged | StateCheck::Undecided if defect::has(Defect::AckAcrossStates) => {
+                Ok(())
+            }
+            StateCheck::PeerDiverged | StateCheck::Undecided => Err(Status::failed_precondition(
                 "the states of the leader and of this node differ, so it acknowledges no entries",
             )),
         }
     }
 
-    /// Checks that this node has the records that the entries after `applied`, up to `last`, replace.
+    /// Checks that this node's records match those that the entries after `applied`, up to `last`, replace.
     async fn compare_records(
         &self,
         replica: &Replica,
@@ -102,13 +107,13 @@ impl Unanswered {
         }
         let term = replica.log.vote().map(|vote| vote.term);
         for entry in replica.log.read(first, last + 1, usize::MAX).map_err(super::fatal)? {
-            // No client gets a reply to an entry of a former leadership. Refusing it would block the log for ever.
+            // No client gets a reply for an entry of a former leader, and rejecting such an entry would block the log forever.
             let is_current = Some(entry.id.term) == term && entry.id.leader_id == from;
             // Checked after the lookups: a committed entry may have been applied meanwhile.
             let is_open =
                 || replica.log.committed().map(|id| id.index).max(replica.applied()) < Some(entry.id.index);
             if is_current && !has_records(replica, replaced_by(&entry)).await? && is_open() {
-                replica.agreement.refuses(entry.id.index);
+                replica.agreement.log_rejected_entry(entry.id.index);
                 return Err(Status::failed_precondition(
                     "an entry replaces a record that differs at this node",
                 ));
@@ -120,7 +125,7 @@ impl Unanswered {
 }
 
 async fn has_records(replica: &Replica, records: Vec<ReplacedRecord>) -> Result<bool, Status> {
-    let found = if records.len() <= AT_ONCE {
+    let found = if records.len() <= MAX_INLINE_RECORDS {
         replica.state.has_records(&records)
     } else {
         let state = replica.state.clone();
@@ -129,23 +134,23 @@ async fn has_records(replica: &Replica, records: Vec<ReplacedRecord>) -> Result<
     found.inspect_err(|error| replica.fault.declare(error.to_string())).map_err(super::fatal)
 }
 
-/// Raft's answers to one append stream.
+/// Raft's responses to one append stream.
 ///
-/// When the leader has gone, the stream of its requests ends, and what Raft has yet to answer is still awaited. Otherwise the unanswered
-/// requests, and the next one that waits for its turn after them, would hold up [`Installing`] for ever.
-pub(super) struct AwaitedAnswers<T: Send + 'static> {
+/// When the leader disconnects, this ends the stream of requests but keeps draining Raft's outstanding responses. Otherwise the
+/// pending requests, and the next request queued after them, would block [`Installing`] forever.
+pub(super) struct DrainOnDrop<T: Send + 'static> {
     answers: Fuse<BoxStream<'static, T>>,
     gone: CancellationToken,
 }
 
-impl<T: Send + 'static> AwaitedAnswers<T> {
+impl<T: Send + 'static> DrainOnDrop<T> {
     /// `gone` ends the stream of requests.
     pub fn new(answers: impl Stream<Item = T> + Send + 'static, gone: CancellationToken) -> Self {
         Self { answers: answers.boxed().fuse(), gone }
     }
 }
 
-impl<T: Send + 'static> Stream for AwaitedAnswers<T> {
+impl<T: Send + 'static> Stream for DrainOnDrop<T> {
     type Item = T;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
@@ -153,10 +158,10 @@ impl<T: Send + 'static> Stream for AwaitedAnswers<T> {
     }
 }
 
-impl<T: Send + 'static> Drop for AwaitedAnswers<T> {
+impl<T: Send + 'static> Drop for DrainOnDrop<T> {
     fn drop(&mut self) {
         self.gone.cancel();
-        // Without a runtime the node has stopped.
+        // If there is no runtime, the node has stopped.
         if let (false, Ok(runtime)) = (self.answers.is_terminated(), Handle::try_current()) {
             let owed = std::mem::replace(&mut self.answers, futures::stream::empty().boxed().fuse());
             runtime.spawn(owed.for_each(|_| ready(())));
@@ -164,7 +169,7 @@ impl<T: Send + 'static> Drop for AwaitedAnswers<T> {
     }
 }
 
-/// Adds the leader's applied entry to a request as committed, because openraft may send an older commit index.
+/// Raises a request's commit index to the leader's applied entry, because openraft may send an older commit index.
 pub(super) fn with_commit(
     request: AppendEntriesRequest<TypeConfig>,
     state: Option<&StateMark>,
@@ -173,11 +178,11 @@ pub(super) fn with_commit(
     AppendEntriesRequest { leader_commit: request.leader_commit.max(applied), ..request }
 }
 
-/// Locked while a snapshot is handed over to Raft.
+/// A lock that is held exclusively while a snapshot is handed to Raft.
 ///
-/// When a snapshot is installed, openraft forgets the entries before it at once, also those that it has yet to apply after a
-/// pending write to the log, and then panics (openraft #2116). So all requests before it are answered first, and none is passed on
-/// until openraft has begun the installation.
+/// When openraft installs a snapshot, it immediately forgets the entries before it, including those that it has yet to apply
+/// after a pending log write, and then panics (openraft #2116). So all earlier append requests must get their responses first,
+/// and no new request is passed on until openraft has begun the installation.
 #[derive(Clone, Default)]
 pub struct Installing(Arc<RwLock<()>>);
 
@@ -191,7 +196,7 @@ impl Installing {
     ) -> Result<SnapshotResponse<TypeConfig>, Status> {
         let turn = self.0.clone().write_owned().await;
         let (tell, has_begun) = oneshot::channel();
-        // Raft handles requests in order, so this one is answered when the installation has begun.
+        // Raft handles requests in order, so this request completes once the installation has begun.
         let begun = async {
             let asked = replica.raft.external_request(move |_| {
                 // This node may be stopping.
@@ -219,17 +224,17 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn snapshot_waits_for_requests_of_a_leader_that_has_gone() {
-        let (installing, unanswered) = (Installing::default(), Arc::new(Unanswered::default()));
+        let (installing, unanswered) = (Installing::default(), Arc::new(PendingAppends::default()));
         unanswered.add(&installing, None).await;
         let (answer, answers) = mpsc::unbounded_channel::<()>();
         let (answered, gone) = (unanswered.clone(), CancellationToken::new());
         let answers =
             UnboundedReceiverStream::new(answers).map(move |()| answered.requests.lock().pop_front());
-        let answers = AwaitedAnswers::new(answers, gone.clone());
+        let answers = DrainOnDrop::new(answers, gone.clone());
         let lock = installing.0.clone();
         let installed = tokio::spawn(async move { drop(lock.write_owned().await) });
         tokio::task::yield_now().await;
-        // As openraft does: it reads the next request, which waits behind the snapshot, until the stream of requests ends.
+        // Like openraft, keep reading the next request, which is queued behind the snapshot, until the request stream ends.
         let reading = tokio::spawn(async move {
             tokio::select! {
                 () = unanswered.add(&installing, None) => panic!("a request overtook the snapshot"),

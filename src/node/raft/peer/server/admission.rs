@@ -1,4 +1,4 @@
-//! Authorization of peer calls: compares the sender named in a call with its certificate and the members.
+//! Authorizes peer calls by checking the claimed sender against the connection's certificate and the membership.
 
 use std::sync::Arc;
 
@@ -13,14 +13,14 @@ use crate::raft::peer::auth;
 use crate::raft::replica::Replica;
 
 impl PeerService {
-    /// The replica and the sender, if the call is for this node.
+    /// Checks that the call is addressed to this node and that this node is serving. Returns the replica and the sender.
     pub(super) fn admit<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
         let admitted = self.admit_to_any(request)?;
         admitted.replica.in_service().map_err(|error| not_ready(&error))?;
         Ok(admitted)
     }
 
-    /// The same, even while this node is out of service.
+    /// Like [`Self::admit`], but also succeeds after this node has stopped serving.
     pub(super) fn admit_to_any<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
         if self.end.is_cancelled() {
             return Err(Status::unavailable("this node is stopping"));
@@ -57,8 +57,8 @@ impl PeerService {
         }
     }
 
-    /// Checks that a call from another cluster comes over a connection of a central member of this one. Provincial nodes are not
-    /// trusted with what concerns the whole cluster.
+    /// Checks that a call from another cluster carries the certificate of a central member of this cluster. Provincial nodes are
+    /// not trusted with operations that affect the whole cluster.
     pub(super) fn check_central<T>(&self, replica: &Replica, request: &Request<T>) -> Result<(), Status> {
         let (extensions, secure) = (request.extensions(), self.node.tls.is_some());
         let is_caller = |member: &Member| {
@@ -70,7 +70,8 @@ impl PeerService {
         Err(Status::permission_denied("only a central member of this cluster may call this"))
     }
 
-    /// For calls of nodes that may have been removed: the sender as recorded when the cluster assigned its id.
+    /// Admits a call from a node that may have been removed. The sender is looked up in the node table, where the cluster
+    /// recorded it when it assigned the id.
     pub(super) fn admit_former<T>(
         &self,
         request: &Request<T>,

@@ -1,4 +1,4 @@
-//! Writes that other nodes forward to this one as the leader.
+//! Handles the writes that other nodes forward to the leader.
 
 use std::time::Duration;
 
@@ -16,8 +16,8 @@ use crate::raft::error::ProposeError;
 use crate::raft::peer::client::refusal;
 use crate::raft::replica::Replica;
 
-/// Time limit for a forwarded write without a deadline.
-const DEFAULT_PATIENCE: Duration = Duration::from_secs(60);
+/// The default and maximum timeout for a forwarded write.
+const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Proposes a forwarded command and returns the state machine's reply.
 pub(super) async fn propose(
@@ -26,9 +26,10 @@ pub(super) async fn propose(
 ) -> Result<Response<ForwardResponse>, Status> {
     let deadline = deadline(request.metadata());
     let encoded = request.into_inner().command;
-    let command = whole(encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?)?;
+    let command =
+        decode_strict(encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?)?;
     let context = command.context.clone().unwrap_or_default();
-    // The same names as on the node that received the request, so that log lines of both are found together.
+    // Uses the same field names as the node that received the request, so that one search finds the log lines of both.
     let span =
         tracing::debug_span!("forwarded", request_id = context.request_id, agency_id = context.agency_id);
     let proposing = async {
@@ -39,8 +40,8 @@ pub(super) async fn propose(
     Ok(Response::new(ForwardResponse { reply: Some(reply) }))
 }
 
-/// The command, if this version knows all of its fields. It would drop the others.
-fn whole(encoded: Bytes) -> Result<Command, Status> {
+/// Decodes the command, and rejects it if it has fields that this version does not know and would silently drop.
+fn decode_strict(encoded: Bytes) -> Result<Command, Status> {
     let length = encoded.len();
     match Command::decode(encoded) {
         Ok(command) if command.encoded_len() == length => Ok(command),
@@ -52,7 +53,7 @@ fn whole(encoded: Bytes) -> Result<Command, Status> {
 /// The deadline of the caller.
 fn deadline(metadata: &MetadataMap) -> Instant {
     let stated = metadata.get("grpc-timeout").and_then(|value| value.to_str().ok()).and_then(grpc_timeout);
-    Instant::now() + stated.unwrap_or(DEFAULT_PATIENCE).min(DEFAULT_PATIENCE)
+    Instant::now() + stated.unwrap_or(MAX_TIMEOUT).min(MAX_TIMEOUT)
 }
 
 #[cfg(test)]
@@ -71,8 +72,8 @@ mod tests {
         let op = Some(Op::Write(Write { write: Some(Kind::Create(create.into())) }));
         let command = Command { context: Some(context()), op, ..Command::default() };
         let encoded = command.encode_to_vec();
-        assert_eq!(whole(encoded.clone().into()).unwrap(), command);
-        assert_eq!(whole(Bytes::new()).unwrap(), Command::default());
+        assert_eq!(decode_strict(encoded.clone().into()).unwrap(), command);
+        assert_eq!(decode_strict(Bytes::new()).unwrap(), Command::default());
         // Field 1000, a number: in the command, and in its context, which is the first field.
         let unknown = [0xc0, 0x3e, 1];
         let mut outside = encoded.clone();
@@ -81,8 +82,8 @@ mod tests {
         inside[1] += 3;
         inside.splice(2..2, unknown);
         for newer in [outside, inside] {
-            assert_eq!(whole(newer.into()).unwrap_err().code(), Code::Unimplemented);
+            assert_eq!(decode_strict(newer.into()).unwrap_err().code(), Code::Unimplemented);
         }
-        assert_eq!(whole(Bytes::from_static(b"\xff")).unwrap_err().code(), Code::InvalidArgument);
+        assert_eq!(decode_strict(Bytes::from_static(b"\xff")).unwrap_err().code(), Code::InvalidArgument);
     }
 }

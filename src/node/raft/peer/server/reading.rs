@@ -1,4 +1,4 @@
-//! Answers to nodes that read: the leader's read index, and a voter's part of a round.
+//! Handles the requests of ReadIndex rounds: `ReadIndex` on the leader, and `Confirm` on any voter.
 
 use dancu_proto::peer::{ConfirmRequest, ConfirmResponse, ReadIndexRequest, ReadIndexResponse, StateMark};
 use dancu_proto::store::LogId;
@@ -7,35 +7,37 @@ use prost::bytes::Bytes;
 use tonic::Status;
 
 use super::still_admitted;
-use crate::raft::agreement::Verdict;
+use crate::raft::agreement::StateCheck;
 use crate::raft::replica::Replica;
 use crate::raft::{leader, quorum_read};
 
-/// Compares the state of a reading node with this node's. Also returns the last entry after which they were alike.
-fn compare(replica: &Replica, from: u64, asked: &ReadIndexRequest) -> (Verdict, Option<u64>) {
+/// Compares the state of a reading node with this node's. Also returns the last entry after which the two matched.
+fn compare(replica: &Replica, from: u64, asked: &ReadIndexRequest) -> (StateCheck, Option<u64>) {
     let mark = |index, hash: &Bytes| {
         let applied = (index > 0).then(|| LogId { index, ..LogId::default() });
         StateMark { applied, chain_hash: hash.clone(), ..StateMark::default() }
     };
-    // The newest point last, because it covers the most.
+    // Compare the newest hash last, because it covers the most entries.
     let newest = asked.state.clone().unwrap_or_else(|| mark(asked.applied_index, &asked.applied_hash));
-    let (mut worst, mut alike) = (Verdict::Alike, None);
+    let (mut worst, mut alike) = (StateCheck::Match, None);
     for mark in [mark(asked.hash_index, &asked.chain_hash), newest] {
         let verdict = match replica.agreement.compare(&replica.raft, from, &mark) {
-            Verdict::TheOther if !replica.agreement.is_proven_wrong(&replica.raft, from) => Verdict::Open,
+            StateCheck::PeerDiverged if !replica.agreement.is_proven_wrong(&replica.raft, from) => {
+                StateCheck::Undecided
+            }
             verdict => verdict,
         };
         match verdict {
-            Verdict::Alike => alike = mark.applied.map(|id| id.index),
-            Verdict::Unknown => {}
-            Verdict::Open if worst == Verdict::TheOther => {}
+            StateCheck::Match => alike = mark.applied.map(|id| id.index),
+            StateCheck::Unknown => {}
+            StateCheck::Undecided if worst == StateCheck::PeerDiverged => {}
             differs => worst = differs,
         }
     }
     (worst, alike)
 }
 
-/// Answers a request for a read index.
+/// Handles a request for a read index.
 pub(super) async fn read_index(
     replica: &Replica,
     from: u64,
@@ -43,10 +45,10 @@ pub(super) async fn read_index(
 ) -> Result<ReadIndexResponse, Status> {
     still_admitted(replica, from)?;
     let (verdict, alike) = compare(replica, from, asked);
-    if verdict == Verdict::Open {
+    if verdict == StateCheck::Undecided {
         return Err(Status::unavailable("two nodes differ, and no majority shows yet which one is right"));
     }
-    let diverged = verdict == Verdict::TheOther;
+    let diverged = verdict == StateCheck::PeerDiverged;
     match replica.read_index(from, asked.vote.as_ref()).await {
         Some(id) => {
             let state = replica.agreement.mark_for(&replica.raft, alike);
@@ -56,7 +58,7 @@ pub(super) async fn read_index(
     }
 }
 
-/// Answers a leader that confirms its leadership, or a node that asks all voters for a read.
+/// Handles a `Confirm` request, from a leader that is confirming its leadership or from a node that is doing a quorum read.
 pub(super) fn confirm(
     replica: &Replica,
     from: u64,
@@ -72,16 +74,16 @@ pub(super) fn confirm(
         let (verdict, alike) = compare(replica, from, read);
         answer.state = replica.agreement.mark_for(&replica.raft, alike);
         match verdict {
-            Verdict::Alike | Verdict::Unknown => {
-                // Before the proof of leadership: the membership of a later leader must not appear beside this node's read index.
+            StateCheck::Match | StateCheck::Unknown => {
+                // Read the membership first, so that a later leader's membership is never paired with this node's read index.
                 let membership = leader::membership_id(&replica.raft);
-                answer.read_index = replica.standing().map(|standing| standing.read_id());
+                answer.read_index = replica.leader_claim().map(|claim| claim.read_id());
                 answer.membership = membership.filter(|_| answer.read_index.is_some());
                 answer.log_end = quorum_read::log_end(&replica.raft, &replica.log);
                 replica.metrics.read_index_served_total.inc_by(u64::from(answer.read_index.is_some()));
             }
-            Verdict::TheOther => answer.diverged = true,
-            Verdict::Open => {}
+            StateCheck::PeerDiverged => answer.diverged = true,
+            StateCheck::Undecided => {}
         }
     } else {
         answer.state = replica.agreement.mark();

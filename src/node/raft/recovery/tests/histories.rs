@@ -1,5 +1,5 @@
-//! Random histories of a small Raft cluster that loses a majority. The plan must choose the right survivor, and exactly the
-//! replicas with committed entries that are a part of its log may join.
+//! Random histories of a small Raft cluster that loses its quorum. The plan must choose the right survivor, and a replica must be
+//! able to join if and only if its committed entries are a prefix of the survivor's log.
 
 use dancu_proto::store::LogId;
 use proptest::prelude::*;
@@ -105,7 +105,7 @@ impl Cluster {
         }
     }
 
-    /// The result of `look` for a node's folder.
+    /// The result of `look` for a node's data directory.
     fn found(&self, node: usize) -> Found {
         let Node { log, committed, term } = &self.nodes[node];
         let place = |length: usize| {
@@ -177,7 +177,7 @@ proptest! {
             let known = cluster.found(node).committed.map(LogId::from);
             let may_join = is_part_of(end, known);
             prop_assert!(may_join || !is_part, "{known:?} is a part of the log up to {end:?}");
-            // The new leader sends its log from the last common entry. A replica that contradicts it leaves service.
+            // The new leader sends its log from the last common entry. A replica that contradicts it stops serving.
             let is_found = known.is_some_and(|known| entries.iter().any(|entry| contradicts(&known, entry)));
             prop_assert_eq!(may_join && !is_found, is_part, "{:?} {:?}", end, known);
         }

@@ -1,23 +1,28 @@
-//! What a node knows about the other members' pasts, and they about its own. It detects a node that runs on an old copy of its
-//! data folder, or on a copy beside the original, before that node votes or acknowledges entries.
+//! Tracks the incarnations of this node and its peers. They reveal a node that runs on an old copy of its data directory, or on a
+//! clone while the original is still running, before that node votes or acknowledges entries.
+//!
+//! An *incarnation* is a random id that a node generates at each start, and periodically while it runs. A node keeps all of its
+//! own incarnations in its data directory (`storage::incarnations`), and its peers store the newest one that they have seen.
 //!
 //! ```text
-//! every call         the incarnation of the caller's start, and the newest one that the caller knows of the receiver
-//! Identify           also the last entry that each acknowledged to the other as leader: at each start, and every two seconds
+//! every call   carries the caller's start incarnation, and the receiver's newest incarnation as known to the caller
+//! Identify     also carries the last entry that each node acknowledged to the other; sent at startup and every two seconds
 //! ```
 //!
-//! - **The receiver's folder lacks an id that the caller knows**: it is an old copy. The same holds if it lacks an entry or a
-//!   vote that it acknowledged, because an image of a running node may be more recent than its newest id.
-//! - **A node that has not yet stored this start durably** gets no vote and no acknowledgement. So if this folder is replaced
-//!   by an old copy later, that node can tell.
-//! - **Two processes with one identity**: the real member is the process that answers at the member's address. A call with
-//!   another id is accepted only after that address has been asked and returned the same id. If another process answered there
-//!   after the caller's first call, both are running, and the caller is the copy.
+//! - **If the receiver lacks an incarnation that the caller knows**, the receiver runs on an old copy. The same is true if it
+//!   lacks an entry or a vote that it has acknowledged. That second check is needed because an image of a running node may
+//!   contain the node's newest incarnation and still be outdated.
+//! - **A peer gets no vote and no acknowledgment until it has durably stored this node's start incarnation.** That peer can then
+//!   detect it if this data directory is later replaced by an old copy.
+//! - **If two processes have the same identity**, the real member is the one that responds at the member's address. A call with
+//!   an unknown start incarnation is accepted only after a request to that address has returned the same incarnation. If a
+//!   different process responded there after the caller's first call, both are running, and the caller is the clone.
 //!
 //! Nodes of earlier versions send no incarnations and are accepted without these checks.
 //!
-//! **Limit**: if a folder is restored from an old copy while every node that knows of later entries is down or cut off, it
-//! looks like a restarted node. Writes that only those nodes have are then lost, as if this node's disk had failed.
+//! **Limitation.** If a data directory is rolled back while every node that knows of later entries is down or partitioned away,
+//! the node looks as if it had merely restarted. Writes that only those nodes have are then lost, as if this node's disk had
+//! failed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,40 +37,40 @@ use tokio::time::Instant;
 use crate::storage::error::StorageError;
 use crate::storage::incarnations::Incarnations;
 
-/// The incarnations in a call; 0 where unknown.
+/// The incarnations in the metadata of a call; 0 where unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Claimed {
-    /// The id that the caller's process generated at its start.
+    /// The incarnation that the caller's process generated when it started.
     pub caller: u64,
-    /// The newest id of the receiver known to the caller.
+    /// The newest incarnation of the receiver that the caller knows.
     pub receiver: u64,
 }
 
 /// This node's incarnations, and what it knows about other members.
-pub struct Acquaintances {
+pub struct PeerIncarnations {
     own: Incarnations,
     contacts: Mutex<BTreeMap<u64, Contact>>,
-    /// True once the other voters have been asked about this node since its start.
+    /// True once this node has asked the other voters what they remember of it, which it does after every start.
     compared: watch::Sender<bool>,
 }
 
-/// A member as seen since this node started.
+/// What this node has observed of a member since this node started.
 #[derive(Default)]
 struct Contact {
-    /// The start id of the process that answered at the member's address, and the time of the request.
+    /// The start incarnation of the process that responded at the member's address, and when the request was sent.
     met: Option<(u64, Instant)>,
-    /// The last different start id in a call, and the time of its first call.
+    /// The last unrecognized start incarnation seen in a call, and the time of the first call that carried it.
     claimed: Option<(u64, Instant)>,
-    /// The highest entry that it acknowledged to this node as its leader, and the leader's vote.
+    /// The highest entry that the member acknowledged to this node as its leader, and the leader's vote at that time.
     acknowledged: Option<(Vote, LogId)>,
-    /// True once it has stored this start of this node.
+    /// True once the member has stored this node's start incarnation.
     is_introduced: bool,
-    /// Held while its address is asked because of a call.
+    /// Held while an incoming call is verified by a request to the member's address.
     asking: Arc<tokio::sync::Mutex<()>>,
 }
 
-impl Acquaintances {
-    /// From the incarnations in this node's folder.
+impl PeerIncarnations {
+    /// Creates the tracker from the incarnations in this node's data directory.
     pub fn new(own: Incarnations) -> Self {
         Self { own, contacts: Mutex::default(), compared: watch::Sender::new(false) }
     }
@@ -81,7 +86,8 @@ impl Acquaintances {
         self.own.newest()
     }
 
-    /// True when this node's folder has the id that another member knows. Also notes whether that is the id of this start.
+    /// True if this node's data directory contains the incarnation `id` that `member` remembers. If the running process generated
+    /// `id`, also records that the member has stored this start.
     pub fn has(&self, member: u64, id: u64) -> bool {
         if self.own.is_of_this_run(id) {
             self.contacts.lock().entry(member).or_default().is_introduced = true;
@@ -89,17 +95,17 @@ impl Acquaintances {
         id == 0 || self.own.has(id)
     }
 
-    /// True when a member has stored this start of this node.
+    /// True if the member has stored this node's start incarnation.
     pub fn is_introduced(&self, member: u64) -> bool {
         self.contacts.lock().get(&member).is_some_and(|contact| contact.is_introduced)
     }
 
-    /// True when this process generated the id.
+    /// True if the running process generated the incarnation.
     pub fn is_of_this_run(&self, id: u64) -> bool {
         self.own.is_of_this_run(id)
     }
 
-    /// Notes a successful append response: the member has the entry on disk.
+    /// Records a successful append response, which means that the member has the entry on disk.
     pub fn acknowledged(&self, member: u64, vote: Vote, id: LogId) {
         let mut contacts = self.contacts.lock();
         let held = &mut contacts.entry(member).or_default().acknowledged;
@@ -116,7 +122,7 @@ impl Acquaintances {
         Remembered { incarnation: self.claim(member).receiver, vote, acknowledged }
     }
 
-    /// True when the caller is the process that answers at the member's address. An unknown caller is noted.
+    /// True if the caller is the process that responds at the member's address. An unknown caller is recorded.
     pub fn is_known_process(&self, member: u64, id: u64) -> bool {
         let mut contacts = self.contacts.lock();
         let contact = contacts.entry(member).or_default();
@@ -129,8 +135,8 @@ impl Acquaintances {
         false
     }
 
-    /// True when a call makes it necessary to ask the member's address.
-    pub fn is_doubtful(&self, member: u64) -> bool {
+    /// True if an unknown process has called as this member, so that the member's address must be checked.
+    pub fn has_unverified_caller(&self, member: u64) -> bool {
         let contacts = self.contacts.lock();
         let id = |seen: Option<(u64, Instant)>| seen.map(|(id, _)| id);
         contacts
@@ -138,7 +144,8 @@ impl Acquaintances {
             .is_some_and(|contact| contact.claimed.is_some() && id(contact.claimed) != id(contact.met))
     }
 
-    /// The process that answered at the member's address after the first call of the process `id`; 0 when there is none.
+    /// The start incarnation of a different process that responded at the member's address after the first call from the process
+    /// `id`; 0 if there is none.
     pub fn other_process(&self, member: u64, id: u64) -> u64 {
         let contacts = self.contacts.lock();
         let seen = contacts.get(&member).and_then(|contact| contact.met.zip(contact.claimed));
@@ -153,12 +160,12 @@ impl Acquaintances {
         self.contacts.lock().entry(member).or_default().asking.clone()
     }
 
-    /// Notes that the process `start` answered at the member's address to a request sent at `asked`. Its newest id is stored
-    /// durably before its calls are accepted.
+    /// Records that the process `start` responded at the member's address to a request sent at `asked`. Its newest incarnation is
+    /// stored durably before its calls are accepted.
     ///
     /// # Errors
-    /// Faults of this node's disk.
-    pub async fn meet(
+    /// If writing to this node's disk fails.
+    pub async fn record_response(
         self: &Arc<Self>,
         member: u64,
         (start, newest): (u64, u64),
@@ -179,16 +186,16 @@ impl Acquaintances {
         Ok(())
     }
 
-    /// Stores the reason with which a member left service.
+    /// Stores the reason why a member stopped serving.
     ///
     /// # Errors
-    /// Faults of this node's disk.
+    /// If writing to this node's disk fails.
     pub async fn left(self: &Arc<Self>, member: u64, problem: String) -> Result<(), StorageError> {
         let incarnation = self.claim(member).receiver;
         self.remember(KnownMember { node_id: member, incarnation, problem }).await
     }
 
-    /// The reason with which a member left service.
+    /// The reason why a member stopped serving, if it reported one.
     pub fn problem(&self, member: u64) -> Option<String> {
         self.own.known(member).map(|known| known.problem).filter(|problem| !problem.is_empty())
     }
@@ -203,15 +210,15 @@ impl Acquaintances {
     /// Adds an incarnation of this node.
     ///
     /// # Errors
-    /// Faults of this node's disk.
+    /// If writing to this node's disk fails.
     pub async fn renew(self: &Arc<Self>) -> Result<(), StorageError> {
         self.write(Incarnations::renew).await
     }
 
-    /// Marks this node's folder as unusable.
+    /// Marks this node's data directory as outdated, and therefore unusable.
     ///
     /// # Errors
-    /// Faults of this node's disk.
+    /// If writing to this node's disk fails.
     pub async fn mark_outdated(self: &Arc<Self>, reason: String) -> Result<(), StorageError> {
         self.write(move |own| own.mark_outdated(&reason)).await
     }
@@ -220,16 +227,16 @@ impl Acquaintances {
         self: &Arc<Self>,
         write: impl FnOnce(&Incarnations) -> Result<(), StorageError> + Send + 'static,
     ) -> Result<(), StorageError> {
-        let acquaintances = self.clone();
-        machine::blocking(move || write(&acquaintances.own)).await?
+        let incarnations = self.clone();
+        machine::blocking(move || write(&incarnations.own)).await?
     }
 
-    /// Notes that the reachable voters have been asked about this node.
+    /// Records that this node has asked the reachable voters what they remember of it.
     pub fn set_compared(&self) {
         self.compared.send_replace(true);
     }
 
-    /// Returns once the other voters have been asked about this node.
+    /// Waits until this node has asked the other voters what they remember of it.
     pub async fn compared(&self) {
         // `self` holds the sender, so the channel stays open.
         let _ = self.compared.subscribe().wait_for(|compared| *compared).await;
@@ -242,67 +249,63 @@ mod tests {
 
     use super::*;
 
-    fn acquaintances() -> (tempfile::TempDir, Arc<Acquaintances>) {
-        let folder = tempfile::tempdir().unwrap();
-        let own = Incarnations::open(folder.path(), "5f0c2f9e").unwrap();
-        (folder, Arc::new(Acquaintances::new(own)))
+    fn incarnations() -> (tempfile::TempDir, Arc<PeerIncarnations>) {
+        let dir = tempfile::tempdir().unwrap();
+        let own = Incarnations::open(dir.path(), "5f0c2f9e").unwrap();
+        (dir, Arc::new(PeerIncarnations::new(own)))
     }
 
     #[tokio::test(start_paused = true)]
     async fn member_is_the_process_that_answers_at_its_address() {
         const MOMENT: Duration = Duration::from_millis(1);
-        let (_folder, acquaintances) = acquaintances();
-        assert!(!acquaintances.is_known_process(2, 7) && acquaintances.is_doubtful(2));
-        acquaintances.meet(2, (7, 70), Instant::now()).await.unwrap();
-        assert!(acquaintances.is_known_process(2, 7) && !acquaintances.is_doubtful(2));
+        let (_dir, incarnations) = incarnations();
+        assert!(!incarnations.is_known_process(2, 7) && incarnations.has_unverified_caller(2));
+        incarnations.record_response(2, (7, 70), Instant::now()).await.unwrap();
+        assert!(incarnations.is_known_process(2, 7) && !incarnations.has_unverified_caller(2));
 
         // The member restarts; an older response that arrives late changes nothing.
         let before = Instant::now();
         tokio::time::advance(MOMENT).await;
-        assert!(!acquaintances.is_known_process(2, 8));
-        assert_eq!(
-            acquaintances.other_process(2, 8),
-            0,
-            "the old process answered before the new one called"
-        );
-        acquaintances.meet(2, (8, 80), Instant::now()).await.unwrap();
-        acquaintances.meet(2, (7, 70), before).await.unwrap();
-        assert!(acquaintances.is_known_process(2, 8));
-        assert_eq!(acquaintances.claim(2).receiver, 80);
+        assert!(!incarnations.is_known_process(2, 8));
+        assert_eq!(incarnations.other_process(2, 8), 0, "the old process answered before the new one called");
+        incarnations.record_response(2, (8, 80), Instant::now()).await.unwrap();
+        incarnations.record_response(2, (7, 70), before).await.unwrap();
+        assert!(incarnations.is_known_process(2, 8));
+        assert_eq!(incarnations.claim(2).receiver, 80);
 
-        // A copy calls while the original still answers.
+        // A clone calls while the original still responds.
         tokio::time::advance(MOMENT).await;
-        assert!(!acquaintances.is_known_process(2, 9));
+        assert!(!incarnations.is_known_process(2, 9));
         tokio::time::advance(MOMENT).await;
-        acquaintances.meet(2, (8, 81), Instant::now()).await.unwrap();
-        assert_eq!((acquaintances.other_process(2, 9), acquaintances.other_process(2, 8)), (8, 0));
-        assert!(acquaintances.is_known_process(2, 8));
+        incarnations.record_response(2, (8, 81), Instant::now()).await.unwrap();
+        assert_eq!((incarnations.other_process(2, 9), incarnations.other_process(2, 8)), (8, 0));
+        assert!(incarnations.is_known_process(2, 8));
     }
 
     #[test]
     fn newest_acknowledgement_is_remembered() {
-        let (_folder, acquaintances) = acquaintances();
+        let (_dir, incarnations) = incarnations();
         let vote = |term| Vote { term, node_id: 1, committed: true };
         let id = |index| LogId { term: 3, leader_id: 1, index };
-        assert_eq!(acquaintances.remembered(2), Remembered::default());
+        assert_eq!(incarnations.remembered(2), Remembered::default());
         for (term, index) in [(3, 9), (3, 8), (4, 7), (3, 10)] {
-            acquaintances.acknowledged(2, vote(term), id(index));
+            incarnations.acknowledged(2, vote(term), id(index));
         }
-        let remembered = acquaintances.remembered(2);
+        let remembered = incarnations.remembered(2);
         assert_eq!((remembered.vote, remembered.acknowledged), (Some(vote(4)), Some(id(7))));
     }
 
     #[tokio::test]
     async fn reason_of_a_member_that_left_is_kept_until_it_answers() {
-        let (folder, acquaintances) = acquaintances();
-        acquaintances.meet(2, (7, 70), Instant::now()).await.unwrap();
-        acquaintances.left(2, "its disk is full".to_owned()).await.unwrap();
-        drop(acquaintances);
-        let acquaintances =
-            Arc::new(Acquaintances::new(Incarnations::open(folder.path(), "5f0c2f9e").unwrap()));
-        assert_eq!(acquaintances.problem(2).as_deref(), Some("its disk is full"));
-        assert_eq!(acquaintances.claim(2).receiver, 70);
-        acquaintances.meet(2, (8, 80), Instant::now()).await.unwrap();
-        assert_eq!(acquaintances.problem(2), None);
+        let (dir, incarnations) = incarnations();
+        incarnations.record_response(2, (7, 70), Instant::now()).await.unwrap();
+        incarnations.left(2, "its disk is full".to_owned()).await.unwrap();
+        drop(incarnations);
+        let incarnations =
+            Arc::new(PeerIncarnations::new(Incarnations::open(dir.path(), "5f0c2f9e").unwrap()));
+        assert_eq!(incarnations.problem(2).as_deref(), Some("its disk is full"));
+        assert_eq!(incarnations.claim(2).receiver, 70);
+        incarnations.record_response(2, (8, 80), Instant::now()).await.unwrap();
+        assert_eq!(incarnations.problem(2), None);
     }
 }

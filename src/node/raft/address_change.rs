@@ -1,17 +1,18 @@
-//! Changes of a member's address, by an operator or because the node restarted at another address.
+//! Changes the address of a member, at an operator's request or because the node restarted at a different address.
 //!
 //! ```text
-//! node 3, at a new address   Peer.Announce to every voter: "node 3 is at B"
-//! voter                      asks at A, the address known to the cluster. If node 3 answers there, nothing changes
-//!                            otherwise it calls node 3 at B from now on; the leader also has the cluster agree on B
+//! node 3, at a new address   sends Peer.Announce to every voter: "node 3 is at B"
+//! voter                      probes A, the address in the membership; if node 3 responds there, nothing changes
+//!                            otherwise it uses B for node 3 from now on, and the leader also commits B to the membership
 //! ```
 //!
-//! **Safety.** The announcement arrives over a connection with that node's certificate, and each call to B names the cluster
-//! and the node, so any other node there refuses it. A wrong address therefore costs a connection and never creates a second
-//! leader. A copy of the node's folder that runs elsewhere changes nothing while the original answers.
+//! **Safety.** The announcement arrives on a connection authenticated with that node's certificate. Each call to B specifies the
+//! cluster and the node id, so any other node at B rejects it. A wrong address therefore only wastes a connection and can never
+//! create a second leader. A clone of the node that runs elsewhere changes nothing as long as the original responds.
 //!
-//! **If a majority moves at once**, the cluster cannot agree on new addresses, and announcements go to the old ones, where no
-//! node listens. `known_peers` in the configuration lists other addresses; the node asks each for its identity.
+//! **If a majority of the voters moves at once**, the cluster cannot commit the new addresses, and announcements go to the old
+//! addresses, where no node is listening. For this case, the setting `known_peers` lists further addresses, and the node asks
+//! each of them which node it is.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,8 +27,8 @@ use crate::raft::peer::channel::To;
 use crate::raft::peer::client::adopt;
 use crate::raft::replica::Replica;
 
-/// Checks that the node answers at this address, over a connection with its certificate.
-async fn is_at(replica: &Replica, node: &Member, address: &str) -> Result<Member, Error> {
+/// Checks that the node responds at this address and presents its certificate.
+async fn verify_address(replica: &Replica, node: &Member, address: &str) -> Result<Member, Error> {
     let to = To { id: 0, name: Some(&node.name), address };
     let state = |what: String| Error::ClusterState(what);
     let answer = adopt(replica.calls.me(), to, "").await;
@@ -42,14 +43,14 @@ async fn is_at(replica: &Replica, node: &Member, address: &str) -> Result<Member
 }
 
 /// True when two descriptions of a node have the same addresses.
-pub fn same_place(one: &Member, other: &Member) -> bool {
+pub fn same_addresses(one: &Member, other: &Member) -> bool {
     (&one.peer_address, &one.client_address) == (&other.peer_address, &other.client_address)
 }
 
 impl Replica {
-    /// Has the cluster accept new addresses of a member. Leader only.
-    async fn agree_on(&self, member: Member) -> Result<(), Error> {
-        let _one_at_a_time = self.turns.adding.lock().await;
+    /// Commits a member's new addresses to the membership. Leader only.
+    async fn commit_address(&self, member: Member) -> Result<(), Error> {
+        let _one_at_a_time = self.locks.adding.lock().await;
         let (name, address) = (member.name.clone(), member.peer_address.clone());
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(member.node_id, member)])), true).await?;
         tracing::info!("the cluster accepted {address} as the address of {name}");
@@ -59,37 +60,37 @@ impl Replica {
     /// Changes a member's address at an operator's request. Leader only.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] when the node does not answer there.
+    /// [`Error::ClusterState`] if the node does not respond at the new address.
     pub(super) async fn relocate(&self, id: u64, address: &str) -> Result<Member, Error> {
         let known = self.member_named(id)?;
-        let found = is_at(self, &known, address).await?;
+        let found = verify_address(self, &known, address).await?;
         let moved = Member {
             peer_address: address.to_owned(),
             client_address: found.client_address,
             ..known.clone()
         };
-        if !same_place(&moved, &known) {
-            self.agree_on(moved.clone()).await?;
+        if !same_addresses(&moved, &known) {
+            self.commit_address(moved.clone()).await?;
         }
         Ok(moved)
     }
 
-    /// Handles a member's announcement of its address. Continues after the call that delivered it.
-    pub(super) fn hear(self: &Arc<Self>, from: u64, said: Member) {
+    /// Handles a member's announcement of its address in a background task, which outlives the call that delivered it.
+    pub(super) fn handle_announcement(self: &Arc<Self>, from: u64, said: Member) {
         let replica = self.clone();
         tokio::spawn(async move {
             // Announcements arrive every second, so checking one at a time is sufficient.
             let Ok(_hearing) = replica.contact.hearing.try_lock() else { return };
             let Some(known) = leader::member(&replica.raft, from) else { return };
-            if same_place(&said, &known) {
-                // A copy of its folder may have called from elsewhere while the node was down.
+            if same_addresses(&said, &known) {
+                // A clone of the node may have announced a different address while the node was down.
                 if replica.calls.me().addresses.find(from, &known.peer_address) {
                     tracing::info!("{} is at {} again", known.name, known.peer_address);
                 }
                 return;
             }
             if said.peer_address != known.peer_address {
-                if is_at(&replica, &known, &known.peer_address).await.is_ok() {
+                if verify_address(&replica, &known, &known.peer_address).await.is_ok() {
                     tracing::debug!(
                         node_id = from,
                         "a member announces another address but answers at the known one"
@@ -107,7 +108,7 @@ impl Replica {
             }
             if replica.leads() {
                 let Member { peer_address, client_address, .. } = said;
-                let agreed = replica.agree_on(Member { peer_address, client_address, ..known }).await;
+                let agreed = replica.commit_address(Member { peer_address, client_address, ..known }).await;
                 if let Err(error) = agreed {
                     tracing::debug!(node_id = from, %error, "the cluster has not accepted a member's new address yet");
                 }
@@ -115,21 +116,23 @@ impl Replica {
         });
     }
 
-    /// Has the cluster accept this node's own addresses, if it leads and there are other members.
-    pub(super) async fn settle(&self) {
+    /// Commits the leader's own addresses to the membership, if they have changed and there are other members.
+    pub(super) async fn commit_own_address(&self) {
         let known = leader::members(&self.raft);
         let own = known.iter().find(|(member, _)| member.node_id == self.identity.node_id);
-        let Some((own, _)) = own.filter(|(own, _)| known.len() > 1 && !same_place(own, &self.member)) else {
+        let Some((own, _)) = own.filter(|(own, _)| known.len() > 1 && !same_addresses(own, &self.member))
+        else {
             return;
         };
         let Member { peer_address, client_address, .. } = self.member.clone();
-        if let Err(error) = self.agree_on(Member { peer_address, client_address, ..own.clone() }).await {
+        if let Err(error) = self.commit_address(Member { peer_address, client_address, ..own.clone() }).await
+        {
             tracing::debug!(%error, "the cluster has not accepted this node's new address yet");
         }
     }
 }
 
-/// Asks the nodes at these addresses for their identity, and uses the address for those of this cluster.
+/// Asks each of these addresses which node it is, and starts using the address if the node belongs to this cluster.
 pub async fn find(replica: &Replica, known_peers: &[String]) {
     let asked = known_peers.iter().map(|address| async move {
         let Ok(answer) = adopt(replica.calls.me(), To::stranger(address), "").await else { return };
