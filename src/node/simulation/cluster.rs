@@ -24,11 +24,11 @@ use crate::testing::simulated;
 const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
 
-/// The hosts. Clones share them.
+/// The simulated hosts. Clones share them.
 #[derive(Clone)]
 pub struct Cluster {
     hosts: Rc<Vec<Host>>,
-    _folder: Rc<tempfile::TempDir>,
+    _dir: Rc<tempfile::TempDir>,
 }
 
 /// A host, and the state of its node as seen from outside.
@@ -39,38 +39,38 @@ pub struct Host {
     /// The running node, if there is one.
     node: RefCell<Weak<Node>>,
     metrics: RefCell<Arc<Metrics>>,
-    /// Those of its former processes.
+    /// The metrics of the host's earlier processes.
     former_metrics: RefCell<Vec<Arc<Metrics>>>,
     /// The end of the log on disk at the last crash: this entry must still exist afterwards.
     durable: Cell<Option<LogId>>,
     starts: Cell<u64>,
-    /// Whether its folder is an outdated copy, so that its node must go out of service.
+    /// Whether its data directory is an outdated copy, in which case its node must stop serving.
     outdated: Cell<bool>,
-    /// The same for a falsified state or a damaged table file.
+    /// Whether its state was falsified or a table file was corrupted, in which case its node must stop serving.
     wrong: Cell<bool>,
-    /// Whether its node went out of service.
+    /// Whether its node has stopped serving.
     left: Cell<bool>,
 }
 
 impl Cluster {
-    /// Three to five central nodes and one or two provincial ones, which wait for a cluster.
+    /// Starts three or five central nodes and one or two provincial nodes, all waiting for a cluster.
     pub fn start(sim: &mut Sim<'_>, random: &mut ChaCha8Rng) -> Self {
-        let folder = match fs::exists("/dev/shm") {
+        let dir = match fs::exists("/dev/shm") {
             Ok(true) => tempfile::tempdir_in("/dev/shm"),
             _ => tempfile::tempdir(),
         };
-        let folder = folder.expect("a temporary folder");
+        let dir = dir.expect("a temporary folder");
         let central = if random.random_ratio(1, 4) { 5 } else { 3 };
         let provincial = random.random_range(1..=2);
         let keep = random.random_range(2..20);
         let every = random.random_range(5..80);
         let catch_up_mb = if random.random() { 0 } else { 16 };
-        // Not always, because an entry with a check is applied alone.
+        // Do not always check every entry, because a checked entry is applied alone and batches would go untested.
         let check_every = random.random_range(1..4);
         let host = |number: usize| {
             let name = format!("node{number}");
             let role = if number <= central { Role::Central } else { Role::Provincial };
-            let mut config = NodeConfig::loopback(&name, role, &folder.path().join(&name));
+            let mut config = NodeConfig::loopback(&name, role, &dir.path().join(&name));
             config.client_advertise = Some(format!("{name}:{CLIENT_PORT}"));
             config.peer_advertise = Some(format!("{name}:{PEER_PORT}"));
             config.raft.snapshot_every_entries = every;
@@ -97,7 +97,7 @@ impl Cluster {
             }
         };
         let hosts = (1..=central + provincial).map(host).collect();
-        let cluster = Self { hosts: Rc::new(hosts), _folder: Rc::new(folder) };
+        let cluster = Self { hosts: Rc::new(hosts), _dir: Rc::new(dir) };
         for number in 0..cluster.hosts.len() {
             let cluster = cluster.clone();
             let name = cluster.hosts[number].name.clone();
@@ -119,34 +119,34 @@ impl Cluster {
         self.hosts.iter().map(|host| format!("{}:{CLIENT_PORT}", host.name)).collect()
     }
 
-    /// Drops everything that runs on the host. Its folder stays as it was at that moment: writes by RocksDB while it
-    /// closes, such as flushing its memory, are reverted.
+    /// Drops everything that runs on the host. Its data directory is left as it was at that moment: whatever RocksDB writes while
+    /// it closes, such as flushed memtables, is reverted.
     pub fn crash(&self, sim: &mut Sim<'_>, host: usize) {
         let host = &self.hosts[host];
         if let Some(node) = host.node() {
             host.durable.set(node.replica().ok().and_then(|replica| *replica.log.durable().borrow()));
         }
-        let (folder, image) = (&host.config.data_dir, host.config.data_dir.with_extension("image"));
-        image::take(folder, &image);
+        let (dir, image) = (&host.config.data_dir, host.config.data_dir.with_extension("image"));
+        image::take(dir, &image);
         sim.crash(host.name.as_str());
         assert!(host.node().is_none(), "something of {} outlived its crash", host.name);
-        fs::remove_dir_all(folder).expect("the folder goes");
-        fs::rename(image, folder).expect("the image takes its place");
+        fs::remove_dir_all(dir).expect("the folder goes");
+        fs::rename(image, dir).expect("the image takes its place");
     }
 
-    /// Keeps an image of the folder of a stopped host.
+    /// Saves an image of a stopped host's data directory.
     pub fn keep(&self, host: usize) {
-        let folder = &self.hosts[host].config.data_dir;
-        image::take(folder, &folder.with_extension("kept"));
+        let dir = &self.hosts[host].config.data_dir;
+        image::take(dir, &dir.with_extension("kept"));
     }
 
-    /// Replaces the folder by the image, as when a machine is restored, and starts the host on it.
+    /// Rolls the data directory back to the saved image, as when a machine is restored, and restarts the host.
     pub fn put_back(&self, sim: &mut Sim<'_>, host: usize) {
         self.crash(sim, host);
         self.wipe(host);
         let host = &self.hosts[host];
-        let folder = &host.config.data_dir;
-        fs::rename(folder.with_extension("kept"), folder).expect("the image takes its place");
+        let dir = &host.config.data_dir;
+        fs::rename(dir.with_extension("kept"), dir).expect("the image takes its place");
         host.outdated.set(true);
         sim.bounce(host.name.as_str());
     }
@@ -164,16 +164,17 @@ impl Cluster {
         sim.bounce(host.name.as_str());
     }
 
-    /// Flips a bit at this share of the length of a node's largest table file while it is stopped, and restarts it. False if it has none.
+    /// Stops a node, flips a bit in its largest table file, and restarts it. `share` is the position as a fraction of the file's
+    /// length. Returns false if the node has no table file.
     ///
-    /// The state is not opened for that: outside a host RocksDB compacts on real threads, and could delete the file.
+    /// The state store is not opened for this, because outside a host RocksDB compacts on real threads and could delete the file.
     pub fn damage_table(&self, sim: &mut Sim<'_>, host: usize, share: f64) -> bool {
         self.crash(sim, host);
         let host = &self.hosts[host];
-        let entries = |folder| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let entries = |dir| fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
         let generations: Vec<_> =
             entries(host.config.data_dir.join("state")).filter(|path| path.is_dir()).collect();
-        // During an installation there are two, and the next start deletes one of them.
+        // During a snapshot installation there are two generations, and the next start deletes one of them.
         let files = generations.iter().filter(|_| generations.len() == 1).cloned().flat_map(entries);
         let tables = files.filter(|path| path.extension().is_some_and(|found| found == "sst"));
         let largest =
@@ -199,7 +200,7 @@ impl Cluster {
         sim.bounce(self.hosts[host].name.as_str());
     }
 
-    /// Empties the folder of a stopped host.
+    /// Empties the data directory of a stopped host.
     pub fn wipe(&self, host: usize) {
         let host = &self.hosts[host];
         assert!(host.node().is_none());
@@ -222,7 +223,7 @@ impl Cluster {
     }
 
     /// Whether every node runs, serves, and has caught up with the others.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         let applied: Option<Vec<_>> = self
             .hosts
             .iter()
@@ -245,15 +246,15 @@ impl Cluster {
         first.is_some() && self.hosts.iter().all(|host| applied(host) == first)
     }
 
-    /// Whether a change of voters is unfinished. Until it is finished a majority of the former voters is needed, so
-    /// none may be lost.
+    /// Whether a change of voters is in progress. Until it completes, a majority of the old voters is needed, so none of them may
+    /// be lost.
     pub fn changes_voters(&self) -> bool {
         let changes = |host: &Host| host.node().is_some_and(|node| node.status().voter_change.is_some());
         self.hosts.iter().any(changes)
     }
 
     /// Checks that all nodes have the same state, once they have converged.
-    pub fn alike(&self) -> Result<(), String> {
+    pub fn check_same_state(&self) -> Result<(), String> {
         let digests: Vec<_> = self
             .hosts
             .iter()
@@ -273,8 +274,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fails if a node decides a log entry otherwise than its leader did.
-    pub fn decide_alike(&self) -> Result<(), String> {
+    /// Fails if a node has decided a log entry differently from its leader.
+    pub fn check_same_decisions(&self) -> Result<(), String> {
         let differs =
             |host: &&Host| !host.is_wrong() && host.metrics.borrow().decisions_differ_total.get() > 0;
         match self.hosts.iter().find(differs) {
@@ -329,10 +330,10 @@ pub async fn start(
     config: NodeConfig,
     metrics: Arc<Metrics>,
 ) -> Result<Arc<Node>, Box<dyn std::error::Error>> {
-    let folder = DataDir::open(&config.data_dir, &config.name)?;
+    let dir = DataDir::open(&config.data_dir, &config.name)?;
     let address = ([0, 0, 0, 0], PEER_PORT).into();
     let peers = simulated::incoming(PEER_PORT, Some(config.name.clone()));
-    Ok(Node::start_on(config, metrics, folder, address, peers, None).await?)
+    Ok(Node::start_on(config, metrics, dir, address, peers, None).await?)
 }
 
 impl Host {
@@ -356,18 +357,18 @@ impl Host {
         self.wrong.get()
     }
 
-    /// Whether a snapshot has replaced its falsified state, which is then over.
-    pub fn mends(&self) -> bool {
+    /// Whether a snapshot has replaced its falsified state. If so, the host no longer counts as falsified.
+    pub fn take_repaired(&self) -> bool {
         let is_replaced = self.metrics.borrow().snapshots_installed_total.get() > 0;
         is_replaced && self.wrong.replace(false)
     }
 
-    /// Whether its node went out of service, as required on an outdated copy or a falsified state.
-    pub fn has_left(&self) -> bool {
+    /// Whether its node has stopped serving, as it must on an outdated copy or a falsified state.
+    pub fn has_stopped_serving(&self) -> bool {
         self.left.get()
     }
 
-    /// Whether the folder of this stopped host has log entries.
+    /// Whether this stopped host has log entries on disk.
     pub fn has_log(&self) -> bool {
         self.durable.get().is_some()
     }
@@ -393,11 +394,11 @@ impl Host {
         }
     }
 
-    /// Fails the simulation, unless this node had to leave service.
+    /// Fails the simulation, unless this node was expected to stop serving.
     async fn leave(&self, why: String) -> turmoil::Result {
         if self.outdated.get() || self.wrong.get() {
             self.left.set(true);
-            // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
+            // Only a crash may end the host. If it returned, its tasks would keep running unnoticed.
             std::future::pending::<()>().await;
         }
         Err(why.into())

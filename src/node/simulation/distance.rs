@@ -1,4 +1,4 @@
-//! Network latency between the hosts: in half of the seeds they are in one building, in the others across a country.
+//! Network latency between the hosts. For half of the seeds they are in one building, and for the rest spread across a country.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ const CITIES_MS: std::ops::RangeInclusive<u64> = 10..=40;
 /// Round trip between a province and any other host, in milliseconds.
 const PROVINCES_MS: std::ops::RangeInclusive<u64> = 5..=80;
 
-/// Latency between hosts in one building, restored after a fault that slowed it.
+/// Latency between hosts in one building. It is restored after a fault that slowed a link.
 const NEAR: Duration = Duration::from_millis(1);
 
 /// The latencies between the hosts.
@@ -25,7 +25,7 @@ pub struct Distances {
 }
 
 impl Distances {
-    /// The latencies of a seed.
+    /// Draws random latencies.
     pub fn draw(cluster: &Cluster, random: &mut ChaCha8Rng) -> Self {
         if random.random() {
             return Self::default();
@@ -51,7 +51,7 @@ impl Distances {
         (0..cluster.hosts().len()).for_each(|host| self.restore(sim, cluster, host));
     }
 
-    /// Applies them to the links of one host.
+    /// Applies the latencies to the links of one host.
     pub fn restore(&self, sim: &Sim<'_>, cluster: &Cluster, host: usize) {
         let name = |host: usize| cluster.hosts()[host].name.as_str();
         if !self.are_far() {

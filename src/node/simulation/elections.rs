@@ -1,4 +1,5 @@
-//! A leader is elected at any latency between the nodes, with default settings. Meanwhile provinces answer reads.
+//! Tests that a leader is elected with the default settings at any latency between the nodes, and that provincial nodes keep
+//! serving reads during an election.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -35,7 +36,7 @@ fn until(
     Ok(sim.elapsed() - begun)
 }
 
-/// Waiting nodes with this round trip between each other.
+/// Starts nodes that wait for a cluster, with this round-trip time between any two of them.
 pub fn cluster_at(round_trip: Duration) -> (Sim<'static>, Cluster) {
     simulated::seed(1);
     let way = (round_trip / 2).max(Duration::from_micros(100));
@@ -60,7 +61,7 @@ fn leaders_at(round_trip: Duration) -> Result<[Duration; 2], String> {
         std::future::pending().await
     });
     let first = until(&mut sim, &cluster, "the first leader", || cluster.leader().is_some())?;
-    until(&mut sim, &cluster, "the whole cluster", || cluster.is_whole())?;
+    until(&mut sim, &cluster, "the whole cluster", || cluster.is_healthy())?;
     let leader = cluster.leader().ok_or("the leader is gone")?;
     cluster.crash(&mut sim, leader);
     let next = until(&mut sim, &cluster, "the next leader", || cluster.leader().is_some())?;
@@ -78,7 +79,7 @@ fn leader_is_elected_at_any_distance() {
     }
 }
 
-/// Reads one person at a province, again and again. `longest` is the longest time that a read took.
+/// Reads one person on a provincial node in a loop, and records the highest latency in `longest`.
 async fn read_at_province(cluster: Cluster, longest: Rc<Cell<Duration>>) -> turmoil::Result {
     operator::form(&cluster).await?;
     let province = cluster.hosts().iter().position(|host| host.role == Role::Provincial);
@@ -100,9 +101,9 @@ fn province_answers_while_there_is_no_leader() {
     let (mut sim, cluster) = cluster_at(ROUND_TRIP);
     let longest = Rc::new(Cell::new(Duration::ZERO));
     sim.client("reader", read_at_province(cluster.clone(), longest.clone()));
-    let reads = || longest.get() > Duration::ZERO && cluster.is_whole();
+    let reads = || longest.get() > Duration::ZERO && cluster.is_healthy();
     until(&mut sim, &cluster, "the first read", reads).unwrap();
-    // Until the nodes have written what they agree on at the beginning.
+    // Wait until the nodes have finished the writes that they make at startup.
     let quiet = sim.elapsed() + Duration::from_secs(5);
     while sim.elapsed() < quiet {
         sim.step().unwrap();

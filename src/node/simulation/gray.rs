@@ -1,5 +1,8 @@
-//! Liveness under gray failures. Each run begins with one that lasts until it has been judged: writes must resume at all healthy nodes,
-//! and no node's status may hide it. The faults that follow are too short and overlap too much for that.
+//! Checks liveness under gray failures, in which a node keeps running but its disk or its peer port does not work properly.
+//!
+//! Each simulation run begins with one gray failure, which lasts until the check is complete: writes must resume on all healthy
+//! nodes, and no node's status may hide the failure. The faults injected later in the run are too short and overlap too much for
+//! such a check.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -18,19 +21,19 @@ use tokio::time::sleep;
 use super::cluster::Cluster;
 use super::elections::cluster_at;
 use super::operator;
-use crate::testing::simulated::{Ailment, set_ailment};
+use crate::testing::simulated::{GrayFault, set_gray_fault};
 
-/// The time in which writes must resume and the status must report a fault, among near and among distant nodes. Both allow for an
-/// election with split votes.
+/// The time within which writes must resume and the status must report a fault, for nearby and for distant nodes. Both allow for
+/// an election with split votes.
 const LIMITS: [Duration; 2] = [Duration::from_secs(8), Duration::from_secs(20)];
 
-/// A delay of syncs that counts as a stall, although each write of the log, with its two syncs, stays within the limit.
-const CRAWL: Duration = Duration::from_millis(700);
+/// An fsync delay that counts as a stall, even though each log write, with its two fsyncs, stays within the stall limit.
+const STALLING_DELAY: Duration = Duration::from_millis(700);
 
 /// A gray failure.
 #[derive(Clone, Copy, Debug)]
 pub struct Gray {
-    ailment: Ailment,
+    gray_fault: GrayFault,
     victim: Victim,
     limit: Duration,
 }
@@ -44,21 +47,22 @@ enum Victim {
 }
 
 impl Gray {
-    /// A random one.
+    /// Draws a random gray failure.
     pub fn draw(cluster: &Cluster, is_far: bool, random: &mut ChaCha8Rng) -> Self {
-        let ailments = [Ailment::HungDisk, Ailment::Inbound, Ailment::SlowDisk(Duration::from_millis(150))];
-        let (ailment, any) =
-            (ailments[random.random_range(0..3)], random.random_range(0..cluster.hosts().len()));
+        let gray_faults =
+            [GrayFault::HungDisk, GrayFault::Inbound, GrayFault::SlowDisk(Duration::from_millis(150))];
+        let (gray_fault, any) =
+            (gray_faults[random.random_range(0..3)], random.random_range(0..cluster.hosts().len()));
         let victim = match random.random_range(0..5) {
-            0 if ailment == Ailment::HungDisk => Victim::Followers,
+            0 if gray_fault == GrayFault::HungDisk => Victim::Followers,
             0 | 1 => Victim::Host(any),
             _ => Victim::Leader,
         };
-        Self { ailment, victim, limit: LIMITS[usize::from(is_far)] }
+        Self { gray_fault, victim, limit: LIMITS[usize::from(is_far)] }
     }
 
-    /// Injects the failure, judges the cluster, and heals it. Other clients must be writing.
-    pub async fn judge(self, cluster: &Cluster) -> Result<(), String> {
+    /// Injects the failure, checks the cluster's reaction, and heals the failure. Other clients must be writing meanwhile.
+    pub async fn check(self, cluster: &Cluster) -> Result<(), String> {
         let leader = loop {
             match cluster.leader() {
                 Some(leader) => break leader,
@@ -72,17 +76,19 @@ impl Gray {
         };
         let (sick, healthy): (Vec<_>, Vec<_>) = (0..cluster.hosts().len()).partition(is_sick);
         let set = |is_on| {
-            sick.iter().for_each(|host| set_ailment(&cluster.hosts()[*host].name, self.ailment, is_on));
+            sick.iter().for_each(|host| set_gray_fault(&cluster.hosts()[*host].name, self.gray_fault, is_on));
         };
         let all = clients(cluster);
         let healthy: Vec<_> = healthy.into_iter().map(|host| all[host].clone()).collect();
         let finding = |nodes: &[NodeStatus]| Diagnosis::of(nodes).finding;
         set(true);
-        let judged = match (self.victim, self.ailment) {
+        let judged = match (self.victim, self.gray_fault) {
             (Victim::Followers, _) => {
                 status_reports(&all, self.limit, |nodes| finding(nodes) == Finding::NoWrites).await
             }
-            (_, Ailment::SlowDisk(delay)) if delay < CRAWL => writes_resume(&all, self.limit).await.map(drop),
+            (_, GrayFault::SlowDisk(delay)) if delay < STALLING_DELAY => {
+                writes_resume(&all, self.limit).await.map(drop)
+            }
             _ => {
                 let reported = status_reports(&all, self.limit, |nodes| finding(nodes) != Finding::Well);
                 futures::future::try_join(writes_resume(&healthy, self.limit), reported).await.map(drop)
@@ -101,7 +107,7 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
     cluster.client_addresses().iter().map(only).collect()
 }
 
-/// Writes through a client for ever.
+/// Writes through a client forever.
 async fn keep_writing(client: Client) {
     loop {
         let _ = writes_resume(std::slice::from_ref(&client), Duration::from_secs(2)).await;
@@ -122,9 +128,9 @@ fn simulate(round_trip: Duration, test: impl AsyncFnOnce(&Cluster) -> Result<(),
 
 #[test]
 fn stalled_leader_is_replaced_within_five_seconds() {
-    for ailment in [Ailment::HungDisk, Ailment::Inbound, Ailment::SlowDisk(CRAWL)] {
-        let gray = Gray { ailment, victim: Victim::Leader, limit: Duration::from_secs(5) };
-        simulate(Duration::from_millis(2), async move |cluster| gray.judge(cluster).await);
+    for gray_fault in [GrayFault::HungDisk, GrayFault::Inbound, GrayFault::SlowDisk(STALLING_DELAY)] {
+        let gray = Gray { gray_fault, victim: Victim::Leader, limit: Duration::from_secs(5) };
+        simulate(Duration::from_millis(2), async move |cluster| gray.check(cluster).await);
     }
 }
 
@@ -133,10 +139,10 @@ fn leader_stays_in_a_cluster_that_is_only_distant_or_slow() {
     for (round_trip_ms, sync_ms) in [(200, 0), (2, 150)] {
         simulate(Duration::from_millis(round_trip_ms), async move |cluster| {
             let terms = || cluster.hosts().iter().map(|host| host.node().unwrap().about().term).max();
-            let (before, slow) = (terms(), Ailment::SlowDisk(Duration::from_millis(sync_ms)));
-            cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, true));
+            let (before, slow) = (terms(), GrayFault::SlowDisk(Duration::from_millis(sync_ms)));
+            cluster.hosts().iter().for_each(|host| set_gray_fault(&host.name, slow, true));
             sleep(Duration::from_secs(30)).await;
-            cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, false));
+            cluster.hosts().iter().for_each(|host| set_gray_fault(&host.name, slow, false));
             assert_eq!((terms(), cluster.total(|metrics| &metrics.leadership_yields_total)), (before, 0));
             Ok(())
         });
@@ -159,8 +165,8 @@ fn restarted_province_that_stays_behind_answers_stale_reads() {
     }
     let province = cluster.hosts().len() - 1;
     cluster.crash(&mut sim, province);
-    // A write to its log takes 1.4 s: longer than a read round.
-    set_ailment(&cluster.hosts()[province].name, Ailment::SlowDisk(CRAWL), true);
+    // A write to its log takes 1.4 s, which is longer than the timeout of a ReadIndex round.
+    set_gray_fault(&cluster.hosts()[province].name, GrayFault::SlowDisk(STALLING_DELAY), true);
     cluster.restart(&mut sim, province);
     let latest = sim.elapsed() + Duration::from_secs(15);
     while cluster.hosts()[province].node().is_none_or(|node| node.serves_stale().is_err()) {
@@ -172,15 +178,15 @@ fn restarted_province_that_stays_behind_answers_stale_reads() {
 #[test]
 fn crawling_disks_everywhere_are_no_stall() {
     simulate(Duration::from_millis(2), async |cluster| {
-        let slow = Ailment::SlowDisk(CRAWL / 2);
-        cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, true));
+        let slow = GrayFault::SlowDisk(STALLING_DELAY / 2);
+        cluster.hosts().iter().for_each(|host| set_gray_fault(&host.name, slow, true));
         for _ in 0..100 {
             sleep(Duration::from_millis(250)).await;
             for node in cluster.hosts().iter().filter_map(super::cluster::Host::node) {
                 assert_eq!(node.replica().unwrap().stalls.of_disk(), None);
             }
         }
-        cluster.hosts().iter().for_each(|host| set_ailment(&host.name, slow, false));
+        cluster.hosts().iter().for_each(|host| set_gray_fault(&host.name, slow, false));
         assert_eq!(cluster.total(|metrics| &metrics.leadership_yields_total), 0);
         Ok(())
     });

@@ -1,4 +1,4 @@
-//! The latency of calls between distant nodes: only the unavoidable round trips.
+//! Tests that requests in a cluster of distant nodes take only the unavoidable number of round trips.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -21,16 +21,16 @@ const ROUND_TRIP: Duration = Duration::from_millis(100);
 /// Number of clients, which call at different times.
 const CLIENTS: u32 = 10;
 /// Calls per client.
-const AGAIN: u32 = 9;
+const CALLS_PER_CLIENT: u32 = 9;
 
 /// The called node, the operation, the number of necessary round trips, and the median latency.
-type Found = Vec<(&'static str, &'static str, u32, Duration)>;
+type Measurements = Vec<(&'static str, &'static str, u32, Duration)>;
 
-/// The median of many calls that start at different moments of a round trip, because a simulated disk is sometimes
-/// slow.
+/// The median latency of many calls that start at different offsets within a round trip. The median is used because a simulated
+/// disk is occasionally slow.
 async fn median<F: Future<Output = Duration>>(call: impl Fn(u32) -> F) -> Duration {
     let mut took = Vec::new();
-    for again in 0..AGAIN {
+    for again in 0..CALLS_PER_CLIENT {
         let calls = (0..CLIENTS).map(|place| {
             let call = call(again * CLIENTS + place);
             async move {
@@ -44,14 +44,14 @@ async fn median<F: Future<Output = Duration>>(call: impl Fn(u32) -> F) -> Durati
     took[took.len() / 2]
 }
 
-async fn measure(cluster: &Cluster) -> Result<Found, Box<dyn std::error::Error>> {
+async fn measure(cluster: &Cluster) -> Result<Measurements, Box<dyn std::error::Error>> {
     let only = |address: &String| readiness::only(address, &Certificates::default());
     let clients: Vec<Client> = cluster.client_addresses().iter().map(only).collect::<Result<_, _>>()?;
     let leader = cluster.leader().ok_or("no leader")?;
     let follower = (0..clients.len()).find(|node| *node != leader).ok_or("no follower")?;
     let province =
         cluster.hosts().iter().position(|host| host.role == Role::Provincial).ok_or("no province")?;
-    let mut found = Found::new();
+    let mut measurements = Measurements::new();
     for (round, (place, node, read, write)) in
         (0..).zip([("leader", leader, 1, 1), ("follower", follower, 1, 2), ("province", province, 1, 2)])
     {
@@ -66,26 +66,26 @@ async fn measure(cluster: &Cluster) -> Result<Found, Box<dyn std::error::Error>>
         };
         // The first call opens the connections.
         create(900).await;
-        found.push((place, "write", write, median(create).await));
+        measurements.push((place, "write", write, median(create).await));
         let key = || PersonKey { key: Some(Key::PersonalId(citizen(round * 1000 + 900).personal_id)) };
         let ask = |_| async {
             let begun = Instant::now();
             client.read(key(), ReadOptions::default()).await.expect("the person is there");
             begun.elapsed()
         };
-        found.push((place, "read", read, median(ask).await));
+        measurements.push((place, "read", read, median(ask).await));
     }
-    Ok(found)
+    Ok(measurements)
 }
 
 #[test]
 fn calls_take_only_the_necessary_round_trips() {
     let (mut sim, cluster) = cluster_at(ROUND_TRIP);
-    let found = Rc::new(RefCell::new(Found::new()));
-    let (result, all) = (found.clone(), cluster.clone());
+    let measurements = Rc::new(RefCell::new(Measurements::new()));
+    let (result, all) = (measurements.clone(), cluster.clone());
     sim.client("callers", async move {
         operator::form(&all).await?;
-        while !all.is_whole() {
+        while !all.is_healthy() {
             sleep(Duration::from_millis(50)).await;
         }
         let measured = measure(&all).await?;
@@ -98,7 +98,7 @@ fn calls_take_only_the_necessary_round_trips() {
     while !sim.step().unwrap() {
         assert!(sim.elapsed() < 2 * TIMEOUT, "{}", cluster.describe());
     }
-    for (place, call, round_trips, took) in found.take() {
+    for (place, call, round_trips, took) in measurements.take() {
         println!("{call} at the {place}: {took:?}");
         // Half a round trip is allowed for syncs and for the ticks of the simulation.
         let most = ROUND_TRIP * round_trips + ROUND_TRIP / 2;

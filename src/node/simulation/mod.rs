@@ -1,35 +1,34 @@
-//! Deterministic simulation of whole clusters in one thread and in simulated time: real nodes with their real stores
-//! and gRPC services, on a network, clocks and a scheduler that are controlled by a seed.
+//! Deterministic simulation of whole clusters on one thread and in simulated time. The nodes, their stores and their gRPC
+//! services are real, while a seed controls the network, the clocks and the scheduler.
 //!
 //! ```text
-//! mod         a run of one seed: form, inject faults, heal, check; many seeds
-//! cluster     the hosts: each with a node and its folder; crashes and restarts
+//! mod         one run per seed: form a cluster, inject faults, heal, check
+//! cluster     the hosts, each with a node and its data directory; crashes and restarts
 //! distance    network latency: within a building, or across a country
-//! nemesis     the schedule of faults, from the seed
+//! nemesis     the schedule of faults, derived from the seed
 //! gray        a lasting gray failure: writes must resume, and the status must report it
-//! elections   the time without a leader, by latency
-//! latency     the number of round trips of each call
+//! elections   the time without a leader at different latencies
+//! latency     the number of round trips of each request
 //! operator    an operator who replaces lost nodes through the API
-//! image       the folder after a crash
-//! twin        a copy of a node's folder that runs beside the node
-//! invariants  conditions that hold at any moment, one file each
+//! twin        a clone of a node that runs while the original is running
+//! invariants  conditions that must hold at every moment, one per file
 //! probes      the readiness probes for load balancers
-//! workload    (tests/testkit/workload) clients that write, read and verify at every node
+//! image       (tests/testkit) the data directory as a crash leaves it
+//! workload    (tests/testkit/workload) clients that write, read and verify on every node
 //! check       (tests/testkit/check) checkers for the history of the clients
 //! ```
 //!
-//! `turmoil` gives each host a runtime whose clock only advances with the simulation, and a network that loses, holds
-//! and delays messages. dancu's own replacements for the machine are in `src/node/testing/simulated.rs`: the log's I/O
-//! thread becomes a task that takes simulated time, blocking work is done at once, and openraft's random numbers come
-//! from the seed.
+//! `turmoil` gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds and delays
+//! messages. dancu's own substitutes for the machine are in `src/node/testing/simulated.rs`: the log's I/O thread becomes a task
+//! that takes simulated time, blocking work runs inline, and openraft's random numbers come from the seed.
 //!
-//! A crash drops the host's runtime at the end of a tick, with all its tasks at their current await points. Data in the
-//! log's queue or in RocksDB's memory is lost. Data that was written to files survives: the loss of unsynced writes is
-//! tested by `scripts/chaos --disks`, which cuts the power of real file systems.
+//! A crash drops the host's runtime at the end of a tick, with all its tasks at their current await points. Data in the log's
+//! queue or in RocksDB's memory is lost, but data that was written to files survives. The loss of unsynced writes is tested by
+//! `scripts/chaos --disks`, which simulates power failures on real file systems.
 //!
-//! Deliberately absent: duplicated and reordered messages within a connection, because nodes use TCP, which prevents
-//! both. Several connections between two nodes can overtake each other, and callers repeat requests. Paused nodes are
-//! also left to `scripts/chaos`, because turmoil cannot stop the clock of one host.
+//! Deliberately absent: duplicated and reordered messages within a connection, because nodes use TCP, which prevents both.
+//! Messages on different connections between two nodes can still overtake each other, and callers retry requests. Paused nodes
+//! are also left to `scripts/chaos`, because turmoil cannot stop the clock of a single host.
 
 mod cluster;
 mod distance;
@@ -73,7 +72,7 @@ const TICK: Duration = Duration::from_millis(2);
 /// The start of the hosts' clocks: January 2027, in every run.
 const EPOCH: Duration = Duration::from_secs(1_800_000_000);
 /// Simulated time during which faults are injected.
-const HURT: Duration = Duration::from_secs(12);
+const FAULT_DURATION: Duration = Duration::from_secs(12);
 /// Simulated time within which the cluster must be formed, and must have recovered after the last fault.
 const TIMEOUT: Duration = Duration::from_secs(40);
 /// Number of seeds in a normal run, starting from 1.
@@ -92,13 +91,13 @@ struct Summary {
     restarts: u64,
     /// Installed snapshots.
     installs: u64,
-    /// Read rounds of nodes that did not lead, confirmed by votes.
+    /// ReadIndex rounds on followers and learners that were proven by votes.
     rounds_by_votes: u64,
-    /// Those confirmed by logs.
+    /// ReadIndex rounds on followers and learners that were proven by logs.
     rounds_by_logs: u64,
-    /// Answered calls.
+    /// Requests that got a response.
     operations: u64,
-    /// Writes without an answer.
+    /// Writes with an unknown outcome.
     unknown: u64,
 }
 
@@ -129,9 +128,9 @@ impl Summary {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Phase {
     Forming,
-    /// One gray failure lasts until it has been judged.
+    /// One gray failure lasts until its check is complete.
     Gray,
-    Hurting,
+    InjectingFaults,
     /// Faults are over, and the clients continue until the cluster has recovered.
     Healing,
     /// The clients make their last reads, and the nodes catch up.
@@ -182,17 +181,17 @@ fn run(seed: u64) -> Result<(Summary, Told), String> {
         }
         let long = now - entered.1;
         match entered.0 {
-            Phase::Hurting if long < HURT => nemesis.step(&mut sim, now),
-            Phase::Hurting => phase.set(Phase::Healing),
+            Phase::InjectingFaults if long < FAULT_DURATION => nemesis.step(&mut sim, now),
+            Phase::InjectingFaults => phase.set(Phase::Healing),
             Phase::Healing => {
                 nemesis.heal_all(&mut sim, now);
-                if nemesis.is_over() && cluster.is_whole() {
+                if nemesis.is_over() && cluster.is_healthy() {
                     phase.set(Phase::Ending);
                 }
             }
             Phase::Forming | Phase::Gray | Phase::Ending => {}
         }
-        if entered.0 != Phase::Hurting && long > TIMEOUT {
+        if entered.0 != Phase::InjectingFaults && long > TIMEOUT {
             return Err(format!(
                 "liveness: {:?} after {} s: {}",
                 entered.0,
@@ -202,8 +201,8 @@ fn run(seed: u64) -> Result<(Summary, Told), String> {
         }
     }
     let told = told.take().ok_or("the clients told nothing")?;
-    cluster.alike()?;
-    let summary = judge(&told, &cluster, &nemesis, &invariants)?;
+    cluster.check_same_state()?;
+    let summary = check_history(&told, &cluster, &nemesis, &invariants)?;
     Ok((summary, told))
 }
 
@@ -219,8 +218,8 @@ async fn clients(
     phase.set(Phase::Gray);
     let workload =
         Workload::start(&cluster.client_addresses(), &dancu_client::Certificates::default(), 1, seed);
-    gray.judge(&cluster).await?;
-    phase.set(Phase::Hurting);
+    gray.check(&cluster).await?;
+    phase.set(Phase::InjectingFaults);
     let working = async {
         while phase.get() != Phase::Ending {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -236,7 +235,7 @@ async fn clients(
 }
 
 /// Checks the history of the clients, and builds the summary.
-fn judge(
+fn check_history(
     told: &Told,
     cluster: &Cluster,
     nemesis: &Nemesis,
@@ -271,9 +270,9 @@ fn judge(
 /// Whether there was a panic, which would otherwise go unnoticed in a task of a node.
 static PANICKED: AtomicBool = AtomicBool::new(false);
 
-/// Like [`run`], with a panic of a node as an error. Only once per process, because counters in tokio influence its
-/// scheduling.
-fn run_alone(seed: u64) -> Result<(Summary, Told), String> {
+/// Like [`run`], but turns a panic in a node into an error. Call it only once per process, because tokio's global counters
+/// influence its scheduling.
+fn run_catching_panics(seed: u64) -> Result<(Summary, Told), String> {
     if let Ok(level) = std::env::var("DANCU_LOG") {
         let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
         let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
@@ -294,7 +293,7 @@ fn run_alone(seed: u64) -> Result<(Summary, Told), String> {
 }
 
 /// Runs a seed in a separate process, and returns its output.
-fn run_apart(seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
+fn run_in_child(seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
     let test = "simulation::simulated_clusters_keep_their_promises";
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args([test, "--exact", "--nocapture"]).env("DANCU_SEED", seed.to_string());
@@ -308,18 +307,18 @@ fn run_apart(seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
     Err(format!("again: {again}\n{printed}\n{}", String::from_utf8_lossy(&output.stderr)))
 }
 
-/// A number in a variable.
-fn given(name: &str) -> Option<u64> {
+/// The number in an environment variable, if it is set.
+fn env_number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
 }
 
-/// All guarantees hold under the faults of every seed, and afterwards the cluster recovers. `DANCU_SEED` runs one seed,
-/// with the nodes' log if `DANCU_LOG` is a level. `DANCU_SEEDS` runs this many, from a random one on. Without either,
-/// the seeds are always the same.
+/// All guarantees hold under the faults of every seed, and the cluster recovers afterward. `DANCU_SEED` runs a single seed, and
+/// prints the nodes' logs if `DANCU_LOG` is set to a log level. `DANCU_SEEDS` runs that many seeds, starting at a random one.
+/// Without either variable, the seeds are always the same.
 #[test]
 fn simulated_clusters_keep_their_promises() {
-    if let Some(seed) = given("DANCU_SEED") {
-        let (summary, told) = run_alone(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    if let Some(seed) = env_number("DANCU_SEED") {
+        let (summary, told) = run_catching_panics(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         println!("{SUMMARY}{}", serde_json::to_string(&summary).unwrap());
         if std::env::var_os("DANCU_HISTORY").is_some() {
             told.history.iter().flatten().for_each(|operation| println!("{operation}"));
@@ -328,7 +327,7 @@ fn simulated_clusters_keep_their_promises() {
     }
     #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
     let (first, many) =
-        given("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
+        env_number("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
     let (next, total, failures) =
         (AtomicU64::new(first), Mutex::new(Summary::default()), Mutex::new(Vec::new()));
     let work = || {
@@ -337,7 +336,7 @@ fn simulated_clusters_keep_their_promises() {
             if seed >= first + many || !failures.lock().is_empty() {
                 return;
             }
-            match run_apart(seed, &[]) {
+            match run_in_child(seed, &[]) {
                 Ok(printed) => total.lock().add(&Summary::find(&printed)),
                 Err(why) => failures.lock().push(why),
             }
@@ -352,7 +351,7 @@ fn simulated_clusters_keep_their_promises() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     let total = total.into_inner();
     println!("{many} seeds from {first}: {}", serde_json::to_string(&total).unwrap());
-    // A simulation without events would prove nothing.
+    // A simulation in which nothing happens would prove nothing.
     if many >= 50 {
         let missing: Vec<_> =
             nemesis::FAULTS.iter().filter(|fault| !total.faults.contains_key(fault.name())).collect();
@@ -373,7 +372,7 @@ fn simulated_clusters_keep_their_promises() {
 /// Failures are reproducible: the same seed gives the same run.
 #[test]
 fn a_seed_of_a_simulation_repeats_itself() {
-    let run = || run_apart(7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
+    let run = || run_in_child(7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
     let (once, again) = (run(), run());
     assert!(once.lines().count() > 100, "{once}");
     for (one, other) in once.lines().zip(again.lines()).filter(|(line, _)| !line.contains("finished in")) {

@@ -1,4 +1,4 @@
-//! The schedule of faults, determined by the seed.
+//! The nemesis, which injects and heals faults on a schedule that the seed determines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use super::distance::Distances;
 use super::operator::Orders;
 use super::twin::Twin;
 use crate::storage::state::Wrong;
-use crate::testing::simulated::{Ailment, set_ailment};
+use crate::testing::simulated::{GrayFault, set_gray_fault};
 
-/// The most concurrent faults.
-const AT_ONCE: usize = 3;
+/// Maximum number of concurrent faults.
+const MAX_CONCURRENT: usize = 3;
 
 /// The kinds of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,26 +39,26 @@ pub enum Fault {
     Hold,
     /// All messages of a node are slow.
     Slow,
-    /// A node loses its folder, is removed, and returns as a new node.
+    /// A node loses its data directory, is removed, and returns as a new node.
     Replace,
-    /// The disk of a node is restored from an image. The node must go out of service, and is replaced.
+    /// A node's disk is rolled back to an image. The node must stop serving, and is then replaced.
     PutBack,
-    /// A copy of a node's folder is started while the node is running. The copy must go out of service.
+    /// A clone of a node is started while the node is running. The clone must stop serving.
     Twin,
-    /// The state of a node is falsified, sometimes while another voter is down. The node must acknowledge nothing that the others do
-    /// not have, must go out of service, and is replaced.
+    /// A node's state is falsified, sometimes while another voter is down. The node must not acknowledge anything that the others
+    /// do not have. It must stop serving, and is then replaced.
     Falsify,
-    /// No sync of a node's log ends.
+    /// Every fsync of a node's log hangs.
     HungDisk,
-    /// Each is slow.
+    /// Every fsync of a node's log is slow.
     SlowDisk,
-    /// Connections to a node's peer port carry nothing. Its own connections work.
+    /// Incoming connections to a node's peer port deliver no data. Its outgoing connections work.
     Inbound,
-    /// A bit of a table file flips. The node must go out of service without passing the file on, and is replaced.
+    /// A bit in a table file flips. The node must stop serving without sending the file to another node, and is then replaced.
     DamageTable,
 }
 
-/// All of them.
+/// All kinds of faults.
 pub const FAULTS: [Fault; 17] = [
     Fault::Crash,
     Fault::CrashLeader,
@@ -109,25 +109,25 @@ enum Undo {
     Restart(Vec<usize>),
     Links(Vec<(usize, usize)>),
     Latency(usize),
-    Cure(usize, Ailment),
-    /// By the operator.
+    EndGrayFault(usize, GrayFault),
+    /// The operator replaces the node.
     Replaced(usize),
-    /// The copy ends by itself.
+    /// The clone stops on its own.
     Twin,
 }
 
-/// An image of a node's disk.
+/// The progress of a fault that tampers with a node's disk. Each variant starts with the index of the host.
 #[derive(Clone, Copy)]
 enum Image {
-    /// To be restored at this time or later.
+    /// An image was saved, and is to be restored at this time or later.
     Kept(usize, Duration),
-    /// Restored, or falsified; with the id of the node, which must go out of service.
+    /// The image was restored, or the state was falsified. Contains the id of the node, which must stop serving.
     PutBack(usize, u64),
-    /// With a damaged table file; with the id of the node.
+    /// A table file was corrupted. Contains the id of the node.
     Damaged(usize, u64),
 }
 
-/// An active fault, and its end.
+/// An active fault, and when it ends.
 struct Active {
     undo: Undo,
     until: Duration,
@@ -147,7 +147,7 @@ pub struct Nemesis {
 }
 
 impl Nemesis {
-    /// Faults for this cluster. `orders` are instructions for its operator.
+    /// Creates the nemesis for a cluster. `orders` are the instructions for its operator.
     pub fn new(
         cluster: Cluster,
         (distances, twin): (Distances, Twin),
@@ -169,7 +169,7 @@ impl Nemesis {
         if self.put_back(sim, now) {
             return;
         }
-        if now < self.next || self.active.len() >= AT_ONCE {
+        if now < self.next || self.active.len() >= MAX_CONCURRENT {
             return;
         }
         self.next = now + Duration::from_millis(self.random.random_range(50..2500));
@@ -268,12 +268,12 @@ impl Nemesis {
             Fault::PutBack => self.keep(sim, now),
             Fault::Twin => self.copy(sim),
             Fault::Falsify => self.falsify(sim),
-            Fault::HungDisk => self.ail(Ailment::HungDisk),
+            Fault::HungDisk => self.inject_gray_fault(GrayFault::HungDisk),
             Fault::SlowDisk => {
                 let delay = Duration::from_millis(self.random.random_range(50..1500));
-                self.ail(Ailment::SlowDisk(delay))
+                self.inject_gray_fault(GrayFault::SlowDisk(delay))
             }
-            Fault::Inbound => self.ail(Ailment::Inbound),
+            Fault::Inbound => self.inject_gray_fault(GrayFault::Inbound),
             Fault::DamageTable => {
                 let (host, id) = self.victim()?;
                 self.cluster.damage_table(sim, host, self.random.random()).then_some(())?;
@@ -283,21 +283,21 @@ impl Nemesis {
         }
     }
 
-    /// In half of the cases the leader, where a fault does most harm.
+    /// Picks the leader half of the time, because a fault does the most harm there, and otherwise a random host.
     fn leader_or_any(&mut self) -> Option<usize> {
         if self.random.random() { self.cluster.leader() } else { Some(self.any()) }
     }
 
-    fn ail(&mut self, ailment: Ailment) -> Option<Undo> {
+    fn inject_gray_fault(&mut self, gray_fault: GrayFault) -> Option<Undo> {
         let host = self.leader_or_any()?;
-        set_ailment(self.name(host), ailment, true);
-        Some(Undo::Cure(host, ailment))
+        set_gray_fault(self.name(host), gray_fault, true);
+        Some(Undo::EndGrayFault(host, gray_fault))
     }
 
-    /// A host whose node may be lost, and the id of that node; `None` unless all others are well.
+    /// Picks a host whose node may be lost, and returns it with the node's id; `None` unless the whole cluster is healthy.
     fn victim(&mut self) -> Option<(usize, u64)> {
         let is_calm = self.active.is_empty() && self.orders.is_empty() && self.image.is_none();
-        if !is_calm || self.twin.is_there() || !self.cluster.is_whole() || self.cluster.changes_voters() {
+        if !is_calm || self.twin.is_there() || !self.cluster.is_healthy() || self.cluster.changes_voters() {
             return None;
         }
         let host = self.leader_or_any()?;
@@ -335,15 +335,15 @@ impl Nemesis {
     fn replace(&mut self, sim: &mut Sim<'_>) -> Option<Undo> {
         let host = self.any();
         let old = self.cluster.hosts()[host].node()?.replica().ok()?.identity.node_id;
-        // Not during a copy either, because the copied node must stay a member.
+        // Nor while a clone is running, because the cloned node must stay a member.
         if !self.orders.is_empty() || self.twin.is_there() || self.cluster.changes_voters() {
             return None;
         }
         self.image.take_if(|image| matches!(image, Image::Kept(kept, _) if *kept == host));
-        Some(self.start_anew(sim, host, old))
+        Some(self.wipe_and_replace(sim, host, old))
     }
 
-    fn start_anew(&self, sim: &mut Sim<'_>, host: usize, old: u64) -> Undo {
+    fn wipe_and_replace(&self, sim: &mut Sim<'_>, host: usize, old: u64) -> Undo {
         self.cluster.crash(sim, host);
         self.cluster.wipe(host);
         self.cluster.restart(sim, host);
@@ -364,8 +364,8 @@ impl Nemesis {
         Some(Undo::Restart(vec![host]))
     }
 
-    /// Falsifies the state of a node while the others are well, except for one voter at times: with that one down, only two may be left,
-    /// and no majority can tell which of them is wrong.
+    /// Falsifies a node's state while the others are healthy. Sometimes one other node is crashed as well, which may leave only
+    /// two voters, so that no quorum can determine which of them has diverged.
     fn falsify(&mut self, sim: &mut Sim<'_>) -> Option<Undo> {
         let (host, id) = self.victim()?;
         let down = if self.random.random() { self.any() } else { host };
@@ -375,13 +375,13 @@ impl Nemesis {
         if down == host { Some(Undo::Restart(Vec::new())) } else { self.crash(sim, vec![down]) }
     }
 
-    /// Continues with the image; true if other faults must wait for that. It is restored while all other nodes are
-    /// present, because otherwise an outdated node could not be detected.
+    /// Advances the fault that tampers with a disk, and returns true if other faults must wait for it. An image is restored only
+    /// while all other nodes are up, because the outdated node could not be detected otherwise.
     fn put_back(&mut self, sim: &mut Sim<'_>, now: Duration) -> bool {
         match self.image {
             Some(Image::Kept(host, from)) if from <= now => {
                 let is_calm = self.active.is_empty() && self.orders.is_empty();
-                if is_calm && self.cluster.is_whole() && !self.cluster.changes_voters() {
+                if is_calm && self.cluster.is_healthy() && !self.cluster.changes_voters() {
                     let node = self.cluster.hosts()[host].node().expect("the cluster is whole");
                     let id = node.replica().expect("a member").identity.node_id;
                     drop(node);
@@ -392,12 +392,13 @@ impl Nemesis {
             }
             Some(image @ (Image::PutBack(host, id) | Image::Damaged(host, id))) => {
                 // A check of the damaged file may outlive the snapshot that replaces it.
-                let may_leave = || matches!(image, Image::Damaged(..)) && self.cluster.hosts()[host].mends();
-                if self.cluster.hosts()[host].has_left() || may_leave() {
+                let may_leave =
+                    || matches!(image, Image::Damaged(..)) && self.cluster.hosts()[host].take_repaired();
+                if self.cluster.hosts()[host].has_stopped_serving() || may_leave() {
                     self.image = None;
-                    let undo = self.start_anew(sim, host, id);
+                    let undo = self.wipe_and_replace(sim, host, id);
                     self.active.push(Active { undo, until: now });
-                } else if self.cluster.hosts()[host].mends() {
+                } else if self.cluster.hosts()[host].take_repaired() {
                     self.image = None;
                 }
                 true
@@ -412,7 +413,7 @@ impl Nemesis {
             return None;
         }
         self.cluster.crash(sim, host);
-        // A copy from before the first log entry knows no members: it cannot contact any, and stays passive.
+        // A clone taken before the first log entry knows no members, so it cannot contact any and stays passive.
         let has_log = self.cluster.hosts()[host].has_log();
         if has_log {
             self.twin.copy(sim, &self.cluster, host);
@@ -434,7 +435,7 @@ impl Nemesis {
                 }
             }
             Undo::Latency(host) => self.distances.restore(sim, &self.cluster, host),
-            Undo::Cure(host, ailment) => set_ailment(self.name(host), ailment, false),
+            Undo::EndGrayFault(host, gray_fault) => set_gray_fault(self.name(host), gray_fault, false),
             Undo::Twin => {
                 if !self.twin.has_gone(sim) {
                     self.active.push(Active { undo: Undo::Twin, until: now + Duration::from_millis(100) });

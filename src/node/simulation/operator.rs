@@ -1,4 +1,4 @@
-//! An operator who forms the cluster, and replaces nodes with lost folders, through the administration API.
+//! A simulated operator, who uses the administration API to form the cluster and to replace nodes that have lost their data.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -14,7 +14,7 @@ use super::cluster::{Cluster, Host};
 
 /// Pause between two checks.
 const PAUSE: Duration = Duration::from_millis(50);
-/// Time limit for forming the whole cluster.
+/// Timeout for forming the whole cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Instructions for the operator: hosts whose node must be replaced, with the old node's id.
@@ -27,12 +27,12 @@ impl Orders {
         self.0.borrow_mut().push((host, old));
     }
 
-    /// Whether this order is open.
+    /// Whether the replacement of this host's node is still pending.
     pub fn is_open(&self, host: usize) -> bool {
         self.0.borrow().iter().any(|(open, _)| *open == host)
     }
 
-    /// Whether there are no open orders.
+    /// Whether no replacement is pending.
     pub fn is_empty(&self) -> bool {
         self.0.borrow().is_empty()
     }
@@ -66,7 +66,7 @@ fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-/// Carries out orders for ever.
+/// Executes orders forever.
 pub async fn work(cluster: &Cluster, orders: &Orders) -> Infallible {
     let deadline = Duration::from_secs(3);
     let options = ClientOptions { deadline, agency_id: "operator".to_owned(), ..ClientOptions::default() };
@@ -82,8 +82,8 @@ pub async fn work(cluster: &Cluster, orders: &Orders) -> Infallible {
     }
 }
 
-/// Removes the node that was on the host, adds the waiting one, and gives it the same role. Each step is repeated until
-/// the cluster confirms it, because answers may be lost or outdated.
+/// Removes the node that was on the host, adds the waiting one, and gives it the same role. Each step is retried until the
+/// cluster confirms it, because responses may be lost or outdated.
 async fn replace(clients: &[Client], host: &Host, old: u64) {
     loop {
         if let Some((client, all)) = members(clients).await {

@@ -1,4 +1,4 @@
-//! The readiness probes of the nodes during changes of the leader.
+//! Tests the readiness probes during leader changes and loss of quorum.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -35,7 +35,7 @@ fn nodes_stay_ready_in_an_election_but_not_without_a_majority() {
     let (mut sim, cluster) = cluster_at(Duration::from_millis(10));
     let formed = Rc::new(Cell::new(false));
     sim.client("operator", form(cluster.clone(), formed.clone()));
-    until(&mut sim, "a whole cluster", || formed.get() && cluster.is_whole());
+    until(&mut sim, "a whole cluster", || formed.get() && cluster.is_healthy());
 
     let leader = cluster.leader().unwrap();
     cluster.crash(&mut sim, leader);

@@ -1,4 +1,4 @@
-//! An additional host, on which a copy of a node's data folder is started while the node is running.
+//! An extra host that runs a clone of a node, started from a copy of its data directory, while the original is running.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -19,7 +19,7 @@ pub struct Twin(Rc<State>);
 
 #[derive(Default)]
 struct State {
-    /// The configuration of the copy, if there is one.
+    /// The configuration of the clone, if there is one.
     config: RefCell<Option<NodeConfig>>,
     left: Cell<bool>,
 }
@@ -36,7 +36,7 @@ impl Twin {
         twin
     }
 
-    /// Copies the folder of a stopped host, and starts the copy.
+    /// Copies the data directory of a stopped host, and starts the clone.
     pub fn copy(&self, sim: &mut Sim<'_>, cluster: &Cluster, host: usize) {
         let original = cluster.config(host);
         let data_dir = original.data_dir.with_extension(NAME);
@@ -46,12 +46,12 @@ impl Twin {
         sim.bounce(NAME);
     }
 
-    /// Whether a copy runs.
+    /// Whether a clone is running.
     pub fn is_there(&self) -> bool {
         self.0.config.borrow().is_some()
     }
 
-    /// Ends the copy once it has gone out of service, as it must; false until then.
+    /// Shuts the clone down once it has stopped serving, as it must. Returns false until then.
     pub fn has_gone(&self, sim: &mut Sim<'_>) -> bool {
         if self.0.left.get() {
             sim.crash(NAME);
@@ -67,7 +67,7 @@ impl Twin {
             node.out_of_service().await;
             self.0.left.set(true);
         }
-        // Only a crash ends the host: after ending by itself, its tasks would continue unnoticed.
+        // Only a crash may end the host. If it returned, its tasks would keep running unnoticed.
         std::future::pending().await
     }
 }

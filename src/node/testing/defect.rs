@@ -1,8 +1,8 @@
-//! Seeded defects, which show that the tests can fail. They are not part of a node: only unit tests and a build with the
-//! feature `seeded-defects` have them, and the variable `DANCU_DEFECT` activates one of them. `scripts/defects` runs each
-//! with the job that finds it, and `tests/README.md` lists them.
+//! Injected bugs, which prove that the tests can fail. They are compiled only into unit tests and into builds with the feature
+//! `seeded-defects`, never into a production node. The environment variable `DANCU_DEFECT` activates one of them.
+//! `scripts/defects` runs each bug with the job that catches it, and `tests/README.md` lists them.
 
-/// The defects.
+/// The bugs that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Defect {
     /// Entries are reported as durable before they are synced.
@@ -11,7 +11,7 @@ pub enum Defect {
     NoVoteFsync,
     /// An entry counts as acknowledged by a follower as soon as it is sent.
     AckBeforeCommit,
-    /// The leader answers linearizable reads without confirming its leadership with a majority.
+    /// The leader serves linearizable reads without confirming its leadership with a quorum.
     LocalLeaderRead,
     /// The leader confirms its leadership at most every ten seconds.
     LeaseRead,
@@ -19,7 +19,7 @@ pub enum Defect {
     ApplyInTwoBatches,
     /// An installed snapshot lacks the request table.
     SnapshotWithoutRequests,
-    /// A repeated request is executed again.
+    /// A retried request is executed again.
     NoRequestTable,
     /// A damaged log is opened with its readable part.
     IgnoredChecksum,
@@ -29,27 +29,27 @@ pub enum Defect {
     DecidesOnApplied,
     /// A leader continues with decisions from an earlier leadership.
     DecisionsOutliveLeadership,
-    /// A write is answered when its entry is proposed.
+    /// A write gets its reply as soon as its entry is proposed.
     ReplyBeforeCommit,
-    /// A province uses the read index of a leader without the votes of a majority.
+    /// A follower or learner uses the leader's read index without the votes of a quorum.
     UnconfirmedReadIndex,
-    /// A province counts the votes by the voters that it knows, although the leader has others.
+    /// A follower or learner counts votes in the membership that it knows, although the leader has a different one.
     FormerVoters,
     /// A read index does not cover entries that only other nodes have applied.
     AppliedReadIndex,
-    /// Without a leader a majority of answers suffices, wherever the voters' logs end.
+    /// Without a leader, responses from a quorum are sufficient for a read, regardless of where the voters' logs end.
     IgnoredLogEnd,
-    /// During a change of voters a majority of the former ones suffices.
+    /// In a joint configuration, a majority of the old voters is sufficient.
     OneVoterSet,
-    /// The voters of an ended cluster count in the one that continues it.
+    /// The voters of a lost cluster count toward a quorum in the recovered cluster.
     IgnoredLineage,
     /// Nodes do not compare their states.
     UncomparedStates,
     /// A voter acknowledges entries of a leader whose state differs.
     AckAcrossStates,
-    /// A refused write gives its reason to every agency.
+    /// Every agency is told why a write was rejected.
     ReasonsForAll,
-    /// Every agency with a licence for statistics gets exact figures of any moment.
+    /// Every agency with permission to read statistics gets exact counts for any point in time.
     FiguresOfAnyMoment,
 }
 
@@ -85,14 +85,14 @@ impl Defect {
     }
 }
 
-/// Whether a defect is active: never, without the feature.
+/// Whether an injected bug is active, which it never is without the feature.
 #[cfg(not(any(test, feature = "seeded-defects")))]
 #[inline]
 pub fn has(_: Defect) -> bool {
     false
 }
 
-/// Whether a defect is active.
+/// Whether an injected bug is active.
 #[cfg(any(test, feature = "seeded-defects"))]
 pub fn has(defect: Defect) -> bool {
     static NAMED: std::sync::OnceLock<String> = std::sync::OnceLock::new();

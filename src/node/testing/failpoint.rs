@@ -1,6 +1,7 @@
-//! Failpoints: named points between two writes at which tests end the process like `kill -9`, without destructors or
-//! further writes. They are not part of a node: only unit tests and the feature `test-util` have them. `DANCU_FAILPOINT=NAME:N`
-//! selects the N-th pass of a point; `storage::tests` kills a process at each and checks its files.
+//! Failpoints: named points between two writes at which a test can kill the process as `kill -9` would, without destructors or
+//! further writes. They are active only in unit tests and with the feature `test-util`, never in a production node.
+//! `DANCU_FAILPOINT=NAME:N` kills the process the N-th time that it reaches the point. `storage::tests` kills a process at each
+//! point and checks its files.
 
 /// Declares the failpoints in one list, so that the tests visit all of them.
 macro_rules! failpoints {
@@ -29,23 +30,23 @@ macro_rules! failpoints {
 failpoints! {
     /// The new content of a small file is on disk, under a temporary name.
     FileWritten = "file.written",
-    /// The file has its final name, but the folder is not synced.
+    /// The file has its final name, but the directory is not synced.
     FileNamed = "file.named",
-    /// A file or folder of the state has its final name, but the parent folder is not synced.
+    /// A file or directory of the state has its final name, but the parent directory is not synced.
     StateNamed = "state.named",
-    /// A folder of the state was renamed for deletion, but not yet deleted.
+    /// A directory of the state was renamed for deletion, but not yet deleted.
     FolderDoomed = "state.doomed",
-    /// The log's database is open, and the mark unchanged.
+    /// The log's database is open, and the durability watermark is unchanged.
     LogOpened = "log.opened",
-    /// The next write is known, and the mark was lowered if the log becomes shorter.
+    /// The next write is known, and the watermark was lowered if that write truncates the log.
     LogWriting = "log.writing",
     /// A batch is written, but no caller knows whether it was synced.
     LogWritten = "log.written",
-    /// A slot of the mark is written but not synced.
+    /// A slot of the watermark is written but not synced.
     MarkWritten = "log.mark-written",
-    /// The log and its mark are on disk, but waiting callers were not notified.
+    /// The log and its watermark are on disk, but waiting callers have not been notified.
     LogDurable = "log.durable",
-    /// Entries are decided, but nothing of them is written.
+    /// Entries are decided, but none of their rows are written.
     ApplyDecided = "apply.decided",
     /// Their rows are written, but not visible in any view.
     ApplyWritten = "apply.written",
@@ -55,33 +56,33 @@ failpoints! {
     SnapshotListed = "snapshot.listed",
     /// It is complete, but not yet the newest of the store.
     SnapshotNamed = "snapshot.named",
-    /// The folder of a snapshot from another node has its manifest.
+    /// The directory for a snapshot from another node contains its manifest.
     ReceiveBegun = "receive.begun",
     /// A chunk is written and not synced.
     ReceiveWritten = "receive.written",
     /// All files are synced and verified.
     ReceiveChecked = "receive.checked",
-    /// The received snapshot is among those of this node.
+    /// The received snapshot has been moved to this node's own snapshots.
     ReceiveNamed = "receive.named",
     /// The files of the next generation exist under a temporary name.
     InstallLinked = "install.linked",
-    /// Its folder has its final name.
+    /// The generation's directory has its final name.
     InstallNamed = "install.named",
     /// RocksDB opened it, and its content matches the manifest.
     InstallOpened = "install.opened",
     /// It is the live generation on disk.
     InstallSwapped = "install.swapped",
-    /// It is the live generation in memory, and the snapshot the newest.
+    /// It is the live generation in memory, and the snapshot is the store's newest.
     InstallPublished = "install.published",
-    /// A segment of the log is in the backup, but not yet referenced.
+    /// A log segment is in the backup, but not yet referenced.
     SegmentArchived = "backup.segment",
-    /// The files of a base are listed in the backup.
+    /// The files of a base backup are listed in the backup.
     BaseListed = "backup.listed",
     /// One of these files is in the backup.
     BaseFileArchived = "backup.file",
-    /// The base is complete.
+    /// The base backup is complete.
     BaseArchived = "backup.base",
-    /// A base was deleted, but not yet its files.
+    /// A base backup was deleted, but its files were not yet.
     BaseForgotten = "backup.forgotten",
 }
 
@@ -121,13 +122,13 @@ mod armed {
         }
     }
 
-    /// The number of passes of each point, in the order of [`Failpoint::ALL`].
+    /// How often each point has been reached, in the order of [`Failpoint::ALL`].
     pub fn passes() -> Vec<u64> {
         PASSES.iter().map(|passes| passes.load(Ordering::SeqCst)).collect()
     }
 
-    /// Runs a test in a process that is killed at the `pass`-th pass of a point. A variable names its folder. Returns
-    /// whether the test completed before that.
+    /// Runs a test in a child process that is killed the `pass`-th time that it reaches a point. The child finds its directory in
+    /// the environment variable `variable`. Returns whether the test completed before it was killed.
     pub fn ends_before(test: &str, (variable, folder): (&str, &Path), point: Failpoint, pass: u32) -> bool {
         let mut process = Command::new(std::env::current_exe().expect("a process has a program"));
         process.args([test, "--exact"]).env(variable, folder);

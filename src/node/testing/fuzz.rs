@@ -1,20 +1,20 @@
-//! Fuzz targets for the decoders of every format that comes from a disk, a peer or a client. They are not part of a
-//! node: only the library's own tests and a build with the feature `fuzzing` (see `tests/fuzz`) have them.
+//! Fuzz targets for the decoders of every format that comes from a disk, a peer or a client. They are compiled only into the
+//! library's own tests and into builds with the feature `fuzzing` (see `tests/fuzz`), never into a production node.
 //!
 //! ```text
-//! target    input: the kind in the first byte, then       checked
-//! log       rows of the log, slots of the mark            round trip; an entry is only valid at its index
-//! state     rows, keys, CURRENT, manifest, IDENTITY       round trip; projections equal the whole; no path leaves
-//!                                                         its folder
+//! target    input (the first byte selects the kind)       properties checked
+//! log       rows of the log, slots of the watermark       round trip; an entry is only valid at its index
+//! state     rows, keys, CURRENT, manifest, IDENTITY       round trip; projections equal the whole; no path escapes
+//!                                                         its directory
 //! peer      messages between nodes, commands, entries     round trip, also of conversions
 //! request   messages from clients, page tokens            validation is stable; only issued tokens are valid
-//! text      names, dates, numbers, the configuration      normalisation is idempotent; configuration round trip
+//! text      names, dates, numbers, the configuration      normalization is idempotent; configuration round trip
 //! import    CSV, NDJSON, mappings                         every row is a person or an error; JSON round trip
 //! receipt   receipts, sets of keys                        no forged signature is accepted; round trip of keys
 //! ```
 //!
-//! A target panics if a property is violated; errors of a decoder are valid results. The tests below run the corpora of
-//! `tests/fuzz/corpus` and mutations of them without a fuzzer; `scripts/fuzz` runs the fuzzer.
+//! A target panics if a property is violated. A decoding error is a valid result. The tests below run the corpora in
+//! `tests/fuzz/corpus`, and mutations of them, without a fuzzer. `scripts/fuzz` runs the fuzzer.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! Test hooks inside the product: failpoints, seeded defects, a simulated machine, falsified states, and fuzz targets for the
-//! decoders. A node uses only the failpoints, which do nothing there.
+//! Test hooks inside the product: failpoints, injected bugs, a simulated machine, falsified states, and fuzz targets for the
+//! decoders. A production node calls only the hooks for failpoints and injected bugs, which do nothing there.
 
 pub(crate) mod defect;
 #[doc(hidden)]
@@ -21,7 +21,7 @@ pub use crate::storage::state::Wrong;
 /// Falsifies the state of a stopped node.
 ///
 /// # Errors
-/// A description of the problem, when its folder is unusable.
+/// A description of the problem, if the node's data directory is unusable.
 pub async fn falsify(config: &NodeConfig, wrong: Wrong) -> Result<(), String> {
     let (log, state) =
         stores::open(config, &Arc::new(Metrics::new())).await.map_err(|error| error.to_string())?;

@@ -25,17 +25,17 @@ const SIMULATION: Simulation =
     Simulation { active, blocks, since_epoch: turmoil::since_epoch, elapsed, connect_lazy };
 
 thread_local! {
-    /// The random numbers of this thread's simulation; outside of one, seeded by the system.
+    /// The random number generator of this thread's simulation. Outside a simulation it is seeded by the system.
     static RANDOM: RefCell<ChaCha8Rng> = RefCell::new(ChaCha8Rng::from_rng(&mut system()));
-    /// Whether blocking work runs at once on this thread, outside of a simulation too.
+    /// Whether blocking work runs inline on this thread even outside a simulation.
     static INLINE: Cell<bool> = const { Cell::new(false) };
-    /// The present ailments, by the name of their host.
-    static AILMENTS: RefCell<BTreeSet<(String, Ailment)>> = RefCell::default();
-    /// The tasks that wait for the end of one.
+    /// The active gray failures, by host name.
+    static GRAY_FAULTS: RefCell<BTreeSet<(String, GrayFault)>> = RefCell::default();
+    /// The tasks that are waiting for a gray failure to end.
     static BLOCKED: RefCell<Vec<Waker>> = RefCell::default();
 }
 
-/// While it lives, blocking work of this thread runs at once, so that a seeded test always takes the same steps.
+/// While this guard lives, blocking work on this thread runs inline, so that a seeded test always takes the same steps.
 pub struct Inline;
 
 impl Inline {
@@ -52,7 +52,7 @@ impl Drop for Inline {
     }
 }
 
-/// Whether blocking work runs at once.
+/// Whether blocking work runs inline.
 pub fn blocks() -> bool {
     active() || INLINE.get()
 }
@@ -85,45 +85,47 @@ pub fn seed(seed: u64) {
     RANDOM.set(ChaCha8Rng::seed_from_u64(seed));
 }
 
-/// A fault of a host that its node survives.
+/// A gray failure: a fault of a host that does not stop its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Ailment {
-    /// No sync of its log ends.
+pub enum GrayFault {
+    /// Every fsync of the log hangs.
     HungDisk,
-    /// Each takes this much longer.
+    /// Every fsync of the log takes this much longer.
     SlowDisk(Duration),
-    /// Nothing arrives on connections to its peer port. Its own connections work.
+    /// Incoming connections to the peer port deliver no data. Outgoing connections work.
     Inbound,
 }
 
-/// Begins or ends an ailment of a host.
-pub fn set_ailment(host: &str, ailment: Ailment, is_on: bool) {
-    AILMENTS.with_borrow_mut(|all| {
-        let one = (host.to_owned(), ailment);
+/// Starts or ends a gray failure on a host.
+pub fn set_gray_fault(host: &str, gray_fault: GrayFault, is_on: bool) {
+    GRAY_FAULTS.with_borrow_mut(|all| {
+        let one = (host.to_owned(), gray_fault);
         if is_on { all.insert(one) } else { all.remove(&one) }
     });
     BLOCKED.take().into_iter().for_each(Waker::wake);
 }
 
-fn ailments(host: &str) -> Vec<Ailment> {
-    AILMENTS.with_borrow(|all| all.iter().filter(|(of, _)| of == host).map(|(_, ailment)| *ailment).collect())
+fn gray_faults(host: &str) -> Vec<GrayFault> {
+    GRAY_FAULTS.with_borrow(|all| {
+        all.iter().filter(|(of, _)| of == host).map(|(_, gray_fault)| *gray_fault).collect()
+    })
 }
 
-/// Pending while the host has this ailment.
-fn poll_without(host: &str, ailment: Ailment, context: &Context<'_>) -> Poll<()> {
-    if !ailments(host).contains(&ailment) {
+/// Pending while the host has this gray failure.
+fn poll_without(host: &str, gray_fault: GrayFault, context: &Context<'_>) -> Poll<()> {
+    if !gray_faults(host).contains(&gray_fault) {
         return Poll::Ready(());
     }
     BLOCKED.with_borrow_mut(|blocked| blocked.push(context.waker().clone()));
     Poll::Pending
 }
 
-/// Waits as long as a sync of the log in this folder takes. A host's data folder has the name of the host.
+/// Waits for as long as an fsync of the log in this directory takes. A host's data directory is named after the host.
 pub async fn sync(log: &Path) {
     let host = log.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
-    let delay = |ailment| if let Ailment::SlowDisk(delay) = ailment { delay } else { Duration::ZERO };
-    tokio::time::sleep(sync_time() + ailments(&host).into_iter().map(delay).sum::<Duration>()).await;
-    poll_fn(|context| poll_without(&host, Ailment::HungDisk, context)).await;
+    let delay = |gray_fault| if let GrayFault::SlowDisk(delay) = gray_fault { delay } else { Duration::ZERO };
+    tokio::time::sleep(sync_time() + gray_faults(&host).into_iter().map(delay).sum::<Duration>()).await;
+    poll_fn(|context| poll_without(&host, GrayFault::HungDisk, context)).await;
 }
 
 /// The duration of a disk sync: usually short, sometimes long.
@@ -137,7 +139,7 @@ fn sync_time() -> Duration {
     })
 }
 
-/// A connection over the simulated network, and the host whose [`Ailment::Inbound`] affects it.
+/// A connection over the simulated network, and the host whose [`GrayFault::Inbound`] affects it.
 pub struct Stream(turmoil::net::TcpStream, Option<String>);
 
 impl Stream {
@@ -179,7 +181,7 @@ impl AsyncRead for Stream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if let Some(host) = &self.1 {
-            ready!(poll_without(host, Ailment::Inbound, context));
+            ready!(poll_without(host, GrayFault::Inbound, context));
         }
         Pin::new(&mut self.0).poll_read(context, buffer)
     }

@@ -1,24 +1,24 @@
 //! Leader completeness: a new leader has every entry that was applied anywhere before (Ongaro 2014, figure 3.2).
 //!
-//! openraft orders leaders by term and id: a term may have several, one after another, each with the votes of a
-//! majority. The same rule applies to two consecutive leaders in one term, which is the purpose of election safety.
+//! openraft orders leaders by term and id, so one term may have several successive leaders, each elected by a quorum. The same
+//! check is applied to consecutive leaders within a term, which gives the guarantee that election safety is meant to provide.
 
 use std::collections::BTreeSet;
 
 use dancu_proto::store::LogId;
 
-use super::Seen;
+use super::Observed;
 
 #[derive(Default)]
-pub struct Complete {
+pub struct LeaderCompleteness {
     /// The newest entry that was applied on any node.
     newest: Option<LogId>,
     /// All leaders so far: term and id.
     leaders: BTreeSet<(u64, u64)>,
 }
 
-impl Complete {
-    pub fn check(&mut self, seen: &[Seen<'_>]) -> Result<(), String> {
+impl LeaderCompleteness {
+    pub fn check(&mut self, seen: &[Observed<'_>]) -> Result<(), String> {
         for leader in seen.iter().filter(|one| one.leads) {
             let later = self.leaders.last().is_none_or(|last| *last < (leader.term, leader.node_id));
             // A leader that was replaced before it was observed may lack entries that its successor had applied.

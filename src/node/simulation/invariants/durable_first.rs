@@ -1,8 +1,8 @@
 //! Durable before applied: a node's state is never ahead of the log and snapshots on its own disk.
 
-use super::Seen;
+use super::Observed;
 
-pub fn check(seen: &[Seen<'_>]) -> Result<(), String> {
+pub fn check(seen: &[Observed<'_>]) -> Result<(), String> {
     for one in seen {
         let held = one.durable.map(|id| id.index).max(one.snapshot);
         if one.applied.map(|id| id.index) > held {

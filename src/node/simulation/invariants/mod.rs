@@ -1,4 +1,4 @@
-//! Invariants that hold at any moment, checked from outside after every tick.
+//! Invariants that must hold at every moment. The simulation checks them from outside the nodes after every tick.
 
 mod complete;
 mod durable_first;
@@ -10,7 +10,7 @@ use dancu_proto::store::LogId;
 use super::cluster::{Cluster, Host};
 
 /// The observed state of a running member.
-struct Seen<'a> {
+struct Observed<'a> {
     name: &'a str,
     /// The number of starts of its host.
     start: u64,
@@ -31,19 +31,19 @@ struct Seen<'a> {
 /// All invariants, with their history.
 #[derive(Default)]
 pub struct Invariants {
-    complete: complete::Complete,
-    never_back: never_back::NeverBack,
+    complete: complete::LeaderCompleteness,
+    never_back: never_back::Monotonicity,
     same_state: same_state::SameState,
 }
 
 impl Invariants {
     /// Checks all nodes. The error names the node and the violated invariant.
     pub fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
-        let seen: Vec<Seen<'_>> = cluster.hosts().iter().filter_map(look).collect();
+        let seen: Vec<Observed<'_>> = cluster.hosts().iter().filter_map(look).collect();
         self.complete.check(&seen)?;
         self.never_back.check(&seen)?;
         self.same_state.check(&seen)?;
-        cluster.decide_alike()?;
+        cluster.check_same_decisions()?;
         durable_first::check(&seen)
     }
 
@@ -53,8 +53,8 @@ impl Invariants {
     }
 }
 
-fn look(host: &Host) -> Option<Seen<'_>> {
-    // A falsified state breaks them, until its node leaves service.
+fn look(host: &Host) -> Option<Observed<'_>> {
+    // A falsified state violates the invariants until its node stops serving.
     if host.is_wrong() {
         return None;
     }
@@ -62,7 +62,7 @@ fn look(host: &Host) -> Option<Seen<'_>> {
     let replica = node.replica().ok()?;
     let applied = replica.state.applied();
     let durable = *replica.log.durable().borrow();
-    Some(Seen {
+    Some(Observed {
         name: &host.name,
         start: host.starts(),
         node_id: replica.identity.node_id,

@@ -1,11 +1,11 @@
-//! A running node's term, state and revision never go back, and a node's id is never reused.
+//! Monotonicity: a running node's term, applied index and revision never decrease, and a node id is never reused.
 
 use std::collections::BTreeMap;
 
-use super::Seen;
+use super::Observed;
 
 #[derive(Default)]
-pub struct NeverBack {
+pub struct Monotonicity {
     /// Term, applied index and revision, by name and start.
     last: BTreeMap<(String, u64), (u64, Option<u64>, u64)>,
     /// The owner of each id.
@@ -14,8 +14,8 @@ pub struct NeverBack {
     names: BTreeMap<String, u64>,
 }
 
-impl NeverBack {
-    pub fn check(&mut self, seen: &[Seen<'_>]) -> Result<(), String> {
+impl Monotonicity {
+    pub fn check(&mut self, seen: &[Observed<'_>]) -> Result<(), String> {
         for one in seen {
             let now = (one.term, one.applied.map(|id| id.index), one.revision);
             let key = (one.name.to_owned(), one.start);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use dancu_proto::store::LogId;
 
-use super::Seen;
+use super::Observed;
 
 #[derive(Default)]
 pub struct SameState {
@@ -16,7 +16,7 @@ pub struct SameState {
 }
 
 impl SameState {
-    pub fn check(&mut self, seen: &[Seen<'_>]) -> Result<(), String> {
+    pub fn check(&mut self, seen: &[Observed<'_>]) -> Result<(), String> {
         for one in seen {
             if let Some(id) = one.applied {
                 let (first, who) = self.entries.entry(id.index).or_insert_with(|| (id, one.name.to_owned()));

@@ -14,8 +14,8 @@ use super::*;
 /// Mutations of each input in each run.
 const CHANGES: usize = 200;
 
-/// The most address space that the inputs of a target may allocate in addition: an invented length is 4 GiB or more,
-/// while inputs have a few KiB.
+/// How much additional address space the inputs of one target may allocate. A forged length field is 4 GiB or more, whereas real
+/// inputs are a few KiB.
 const ADDRESS_SPACE: u64 = 1 << 30;
 
 fn folder(target: &str) -> PathBuf {
