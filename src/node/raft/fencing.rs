@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! leader of the new cluster        sends Peer.Fence every few seconds to each former voter until it gives a final response
-//! former voter that was isolated   stops serving permanently but keeps its data; `dancu recover join` moves it to the new cluster
+//! former voter that was isolated   stops serving permanently but keeps its data; `dancu recover join` moves it to the new one
 //! former voter with a quorum       refuses, because the recovery was a mistake; both sides log an error
 //! ```
 //!
