@@ -30,8 +30,8 @@ pub fn doubt_named(name: &str) -> Option<Doubt> {
     Doubt::from_str_name(&format!("DOUBT_{name}"))
 }
 
-/// Describes a plausibility warning without quoting any record. In a list of descriptions, `RECORDED_ALREADY` comes last, because
-/// the person's uid follows it.
+/// Describes a plausibility warning without quoting any record. The text for `RECORDED_ALREADY` is worded so that the person's
+/// uid can follow it.
 pub fn doubt_text(doubt: Doubt) -> &'static str {
     match doubt {
         Doubt::BirthDate => "the birth dates differ",
