@@ -1,12 +1,12 @@
-//! Runs commands of the system, each of which must succeed.
+//! Runs system commands that must succeed.
 
 use std::io;
 use std::process::Command;
 
-/// Runs a command, given as words between spaces.
+/// Runs a command line, split at whitespace.
 ///
 /// # Errors
-/// If it cannot be started or fails; with its output.
+/// If the command cannot be started or fails. The error includes its output.
 pub fn run(line: &str) -> io::Result<()> {
     let mut words = line.split_whitespace();
     let program = words.next().unwrap_or_default();

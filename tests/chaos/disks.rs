@@ -1,4 +1,5 @@
-//! A disk for each node: ext4 in a file. Its power can be cut, which loses all unsynced data, and it can be full or hang.
+//! Gives each node its own disk: an ext4 file system in a loop-mounted file. A disk can be filled up, frozen, or made to lose
+//! power, which discards all unsynced data.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -12,7 +13,7 @@ const BYTES: u64 = 3 << 30;
 const SHUTDOWN: &str = "import fcntl,os,struct,sys\n\
                         for path in sys.argv[1:]: fcntl.ioctl(os.open(path, 0), 0x8004587d, struct.pack('I', 2))";
 
-/// The disks: files, mounted in a folder.
+/// The disk images, mounted under one directory.
 pub struct Disks {
     folder: PathBuf,
 }
@@ -21,7 +22,7 @@ impl Disks {
     /// Creates and mounts this many disks.
     ///
     /// # Errors
-    /// When a command of the system fails.
+    /// If a system command fails.
     pub fn build(folder: &Path, disks: usize) -> io::Result<Self> {
         let made = Self { folder: folder.to_owned() };
         for disk in 0..disks {
@@ -33,12 +34,12 @@ impl Disks {
         Ok(made)
     }
 
-    /// The data folder of the node on a disk.
+    /// The data directory of the node on a disk.
     pub fn data(&self, disk: usize) -> PathBuf {
         self.mount_point(disk).join("data")
     }
 
-    /// Cuts the power of these disks: unsynced data is lost.
+    /// Cuts power to these disks, which discards unsynced data.
     ///
     /// # Errors
     /// When the command fails.
@@ -51,7 +52,7 @@ impl Disks {
         Err(io::Error::other(format!("no power cut: {}", String::from_utf8_lossy(&output.stderr))))
     }
 
-    /// Mounts a disk again after its power was cut. Its node must not run.
+    /// Remounts a disk after a power cut. Its node must not be running.
     ///
     /// # Errors
     /// When a command fails.
@@ -72,7 +73,7 @@ impl Disks {
     /// Fills a disk to the last byte, or frees the space again.
     ///
     /// # Errors
-    /// When the file that fills it can be neither made nor removed.
+    /// If the filler file cannot be created or removed.
     pub fn fill(&self, disk: usize, full: bool) -> io::Result<()> {
         let balloon = self.mount_point(disk).join("balloon");
         if !full {
@@ -104,7 +105,7 @@ impl Disks {
     }
 }
 
-/// A frozen file system. A process that writes to it cannot even be killed, so it is thawed however a run ends.
+/// A frozen file system. A process that is writing to it cannot even be killed, so it is thawed on drop, however the run ends.
 pub struct Frozen(PathBuf);
 
 impl Drop for Frozen {
@@ -115,7 +116,7 @@ impl Drop for Frozen {
 
 impl Drop for Disks {
     fn drop(&mut self) {
-        // The mount namespace ends at the latest with this program, and unmounts the rest.
+        // Anything still mounted is unmounted when the mount namespace ends with this program.
         for disk in 0.. {
             let point = self.mount_point(disk);
             if !point.is_dir() {

@@ -1,4 +1,4 @@
-//! The faults with their names and requirements.
+//! The kinds of fault that a chaos run can inject, with their names and requirements.
 
 use std::fmt;
 use std::str::FromStr;
@@ -38,10 +38,10 @@ pub enum Fault {
     FsyncError,
 }
 
-/// The requirements of a fault.
+/// What a fault requires of the environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Needs {
-    /// Anywhere.
+    /// No requirements.
     Nothing,
     /// Network namespaces (`--netns`).
     Net,
@@ -55,7 +55,7 @@ use Fault::{
     PowerLog, PowerOne, Replace, Ring, Slow, SlowDisk, Snapshot, Split,
 };
 
-/// Every fault: its name, its requirements, its effect.
+/// Every fault, with its name, requirements and description.
 pub const FAULTS: [(Fault, &str, Needs, &str); 30] = [
     (KillLeader, "kill-leader", Needs::Nothing, "the leader is killed (kill -9)"),
     (KillOne, "kill-one", Needs::Nothing, "a node is killed"),
@@ -130,34 +130,34 @@ impl Fault {
         self.row().2
     }
 
-    /// Its effect.
+    /// A description of its effect.
     pub fn about(self) -> &'static str {
         self.row().3
     }
 
-    /// Whether it ends the leadership of a leader.
+    /// Whether the fault deposes the leader.
     pub fn hits_leader(self) -> bool {
         matches!(self, KillLeader | KillAll | PauseLeader | Isolate | PowerAll)
     }
 
-    /// Whether nodes should report an error.
+    /// Whether nodes are expected to report an error.
     pub fn is_reported(self) -> bool {
         matches!(self, PowerOne | PowerAll | DiskFull | FsyncError | Falsify | DamageTable)
     }
 
-    /// Whether it controls the process of the affected node, so that no other fault may touch that process.
+    /// Whether the fault takes exclusive control of the affected node's process, so that no other fault may touch it.
     pub fn holds(self) -> bool {
         matches!(self, KillLeader | KillOne | KillAll | Bounce | PauseLeader | PauseOne)
             || (self.needs() == Needs::Disks && self != PowerLog)
     }
 
-    /// Whether the affected process ends.
+    /// Whether the fault terminates the affected process.
     pub fn ends_process(self) -> bool {
         matches!(self, KillLeader | KillOne | KillAll | Bounce | Replace | Damage | PowerOne | PowerAll)
             || matches!(self, DiskFull | FsyncError | CutInstall | Falsify | DamageTable)
     }
 
-    /// Whether it has no duration.
+    /// Whether the fault is instantaneous.
     pub fn is_brief(self) -> bool {
         matches!(
             self,

@@ -1,4 +1,4 @@
-//! Observes the installation of a snapshot on a node's disk, and kills the node at a chosen step.
+//! Watches a node's disk while it installs a snapshot, and kills the node at a chosen step.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -6,23 +6,23 @@ use std::{fs, io};
 
 use dancu::cli::lab::fleet::Process;
 
-/// Interval between looks at the disk.
+/// How often to poll the disk.
 const POLL: Duration = Duration::from_micros(200);
-/// Time limit for a node to start receiving a snapshot. It needs none if the leader has the whole log.
+/// How long to wait for a node to start receiving a snapshot. It does not need one if the leader still has the whole log.
 const LIMIT: Duration = Duration::from_secs(10);
-/// The first generation of a new folder.
+/// The name of the first state generation in a new data directory.
 const FIRST: &[u8] = b"g000001";
 
-/// The steps, in order: see `src/node/storage/state/install.rs`.
+/// The steps of an installation, in order; see `src/node/storage/state/install.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
-    /// Files of the snapshot arrive.
+    /// The snapshot's files are arriving.
     Receiving,
     /// All files have arrived.
     Received,
-    /// The next generation was created from them.
+    /// The next generation has been created from the files.
     Linked,
-    /// It is the live generation.
+    /// The new generation is live.
     Swapped,
 }
 
@@ -40,11 +40,11 @@ impl Step {
         }
     }
 
-    /// The step that a node with an initially empty folder has reached.
+    /// The step that a node has reached, given that its data directory started out empty.
     fn reached(data: &Path) -> Option<Self> {
         let state = data.join("state");
-        // The name of the live generation may be encrypted, so it is searched in the file. For the first generation the
-        // file is empty.
+        // The name of the live generation may be encrypted, so search the file for it. For the first generation, the file is
+        // empty.
         let current = fs::read(state.join("CURRENT")).unwrap_or_default();
         if !current.is_empty() && !current.windows(FIRST.len()).any(|part| part == FIRST) {
             return Some(Self::Swapped);
@@ -60,11 +60,11 @@ impl Step {
     }
 }
 
-/// Kills and restarts a node that is about to receive a snapshot, once at each step or as soon as possible after it.
-/// Returns the actual steps; empty if it received no snapshot.
+/// Kills and restarts a node that is about to receive a snapshot, once at each step or as soon as possible after it. Returns the
+/// steps at which the node was actually killed; empty if it received no snapshot.
 ///
 /// # Errors
-/// When the process can be neither killed nor started.
+/// If the process cannot be killed or started.
 pub async fn cut(process: &mut Process) -> io::Result<Vec<Step>> {
     let data = process.config().data_dir.clone();
     let mut cuts = Vec::new();

@@ -29,13 +29,13 @@ const PROVINCIAL: usize = 2;
 /// All nodes.
 pub const NODES: usize = CENTRAL + PROVINCIAL;
 
-/// Time limit for an fsync to fail, and then for the node to go out of service.
-const FSYNC: Duration = Duration::from_secs(10);
+/// How long to wait for an fsync to fail, and then for the node to stop serving.
+const FSYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Time limit for reading a node's status.
-const ANSWER: Duration = Duration::from_millis(500);
+/// The timeout for reading a node's status.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Round trips to a city with a central node, and to a province, in milliseconds.
+/// Round-trip times to a city with a central node, and to a province, in milliseconds.
 const CITIES_MS: std::ops::RangeInclusive<u64> = 10..=40;
 const PROVINCES_MS: std::ops::RangeInclusive<u64> = 5..=80;
 
@@ -46,18 +46,18 @@ type Link = (usize, usize);
 pub struct Lab {
     /// The processes.
     pub cluster: Cluster,
-    /// The delayed connection to each node; empty if the nodes are near.
+    /// The latency of the link to each node; empty if no latency is simulated.
     pub lines: Vec<Distance>,
     net: Option<Net>,
-    /// One disk for each node, and one for a log alone.
+    /// One disk for each node, and one for the standalone log test.
     disks: Option<Disks>,
     folder: tempfile::TempDir,
-    /// Nodes whose process is controlled by a fault: no other fault may touch it.
+    /// Nodes whose process is controlled by a fault. No other fault may touch them.
     held: BTreeSet<usize>,
 }
 
 /// An active fault.
-pub struct Active {
+pub struct ActiveFault {
     /// Its kind.
     pub fault: Fault,
     /// The affected nodes.
@@ -73,21 +73,21 @@ pub struct Active {
 }
 
 /// Why a run cannot continue.
-pub enum Trouble {
-    /// The cluster broke a promise.
+pub enum RunError {
+    /// The cluster violated a guarantee.
     Broken(String),
     /// A fault could not be injected or healed, which says nothing about the cluster.
     Harness(String),
 }
 
-impl From<io::Error> for Trouble {
+impl From<io::Error> for RunError {
     fn from(error: io::Error) -> Self {
         Self::Harness(error.to_string())
     }
 }
 
 impl Lab {
-    /// Builds a cluster of five nodes; optionally with distance, network namespaces and separate disks.
+    /// Builds a five-node cluster, optionally with network latency, network namespaces and separate disks.
     pub async fn build(far: bool, net: bool, disks: bool, random: &mut ChaCha8Rng) -> io::Result<Self> {
         let folder = tempfile::tempdir()?;
         let net = if net { Some(Net::build(NODES)?) } else { None };
@@ -112,14 +112,14 @@ impl Lab {
         };
         let place = Place { hosts, advertise: far.then_some(advertise), ..Place::default() };
         let cluster = Cluster::start_at(place, CENTRAL, PROVINCIAL, |settings| {
-            // Default time-outs, but frequent snapshots, so that a node that was down needs one.
+            // Use the default timeouts but frequent snapshots, so that a node that was down needs a snapshot to catch up.
             let usual = dancu::config::RaftConfig::default();
             settings.raft.election_timeout_min_ms = usual.election_timeout_min_ms;
             settings.raft.election_timeout_max_ms = usual.election_timeout_max_ms;
             settings.raft.snapshot_every_entries = 1000;
             settings.raft.keep_entries = 100;
             settings.raft.catch_up_mb = 1;
-            // A steady size, so that growth is a leak.
+            // Keep the data size steady, so that any growth indicates a leak.
             settings.raft.request_window_ms = 120_000;
             settings.history.retention_ms = 120_000;
         })
@@ -127,19 +127,19 @@ impl Lab {
         Ok(Self { cluster, lines, net, disks, folder, held: BTreeSet::new() })
     }
 
-    /// Injects a fault; `None` if it is impossible now.
+    /// Injects a fault. Returns `None` if it cannot be injected right now.
     pub async fn inject(
         &mut self,
         fault: Fault,
         watch: &Watch,
         others: bool,
         random: &mut ChaCha8Rng,
-    ) -> Result<Option<Active>, Trouble> {
+    ) -> Result<Option<ActiveFault>, RunError> {
         let Some(nodes) = self.choose(fault, watch.look().leader(), others, random) else { return Ok(None) };
         let (since, links_of) = (Instant::now(), links);
         let (links, injector, frozen) = (Vec::new(), None, None);
         let mut active =
-            Active { fault, nodes, since, links, injector, frozen, detail: String::new(), made: true };
+            ActiveFault { fault, nodes, since, links, injector, frozen, detail: String::new(), made: true };
         match fault {
             Fault::HandOver | Fault::Snapshot => self.ask(&active).await,
             Fault::Replace => drop(self.replace(active.nodes[0], false).await?),
@@ -152,7 +152,7 @@ impl Lab {
                 self.spoil(active.nodes[0], Some(wrong)).await?;
             }
             Fault::Inbound | Fault::SlowDisk | Fault::HungDisk => {
-                // A former fault may have left a node that still catches up.
+                // A node may still be catching up after an earlier fault.
                 for node in 0..NODES {
                     self.cluster.ready(node).await;
                 }
@@ -169,8 +169,8 @@ impl Lab {
         Ok(Some(active))
     }
 
-    /// Heals a fault. The stopped nodes run and serve again. False if the fault had no effect.
-    pub async fn heal(&mut self, mut active: Active, random: &mut ChaCha8Rng) -> Result<bool, Trouble> {
+    /// Heals a fault, and waits until the nodes that it stopped serve again. Returns false if the fault had no effect.
+    pub async fn heal(&mut self, mut active: ActiveFault, random: &mut ChaCha8Rng) -> Result<bool, RunError> {
         let (fault, mut made) = (active.fault, active.made);
         active.links.shuffle(random);
         for (from, to) in std::mem::take(&mut active.links) {
@@ -181,7 +181,7 @@ impl Lab {
         }
         if let Some(injector) = active.injector.take() {
             made = if fault == Fault::FsyncError {
-                self.has_left_service(active.nodes[0], injector).await?
+                self.has_stopped_serving(active.nodes[0], injector).await?
             } else {
                 injector.end()?
             };
@@ -209,7 +209,7 @@ impl Lab {
         let leading = leader.filter(|node| !self.held.contains(node)).map(|node| vec![node]);
         match fault {
             Fault::KillLeader | Fault::Bounce | Fault::PauseLeader | Fault::Isolate | Fault::Hole => leading,
-            // Each kind is judged alone, and may overlap with later faults.
+            // Liveness is checked while one of these is the only fault. Later faults may overlap with it.
             Fault::Inbound | Fault::SlowDisk | Fault::HungDisk if others => None,
             Fault::Inbound | Fault::SlowDisk | Fault::HungDisk => {
                 leading.filter(|_| random.random_ratio(2, 3)).or_else(|| any(random))
@@ -220,7 +220,7 @@ impl Lab {
                 let alone = !others && self.held.is_empty();
                 alone.then(|| vec![random.random_range(CENTRAL..NODES)])
             }
-            // In half of the cases the leader, which would acknowledge what the others do not have.
+            // Half the time, pick the leader, which could acknowledge data that the others do not have.
             Fault::Falsify | Fault::DamageTable => {
                 let node =
                     leader.filter(|_| random.random()).unwrap_or_else(|| random.random_range(0..NODES));
@@ -234,7 +234,7 @@ impl Lab {
                 Some(nodes)
             }
             Fault::Ring | Fault::OneWay | Fault::Flap | Fault::Slow | Fault::Loss => {
-                // In half of the cases the leader, where the fault does most harm.
+                // Half the time, pick the leader, where the fault does the most harm.
                 let node =
                     leader.filter(|_| random.random()).unwrap_or_else(|| random.random_range(0..NODES));
                 Some(vec![node])
@@ -244,7 +244,7 @@ impl Lab {
     }
 
     /// Applies the fault to the process or host of a node.
-    fn hit(&mut self, active: &mut Active) -> io::Result<()> {
+    fn hit(&mut self, active: &mut ActiveFault) -> io::Result<()> {
         let nodes = active.nodes.clone();
         if active.fault.holds() {
             self.held.extend(&nodes);
@@ -270,7 +270,7 @@ impl Lab {
     }
 
     /// Reverts `hit`.
-    fn restore(&mut self, active: &Active) -> Result<(), Trouble> {
+    fn restore(&mut self, active: &ActiveFault) -> Result<(), RunError> {
         for node in active.nodes.iter().copied() {
             match active.fault {
                 Fault::PauseLeader | Fault::PauseOne => self.cluster.node(node).resume()?,
@@ -305,9 +305,9 @@ impl Lab {
     }
 
     /// Waits until a started node serves.
-    fn serves_again(&mut self, node: usize, fault: Fault) -> Result<(), Trouble> {
+    fn serves_again(&mut self, node: usize, fault: Fault) -> Result<(), RunError> {
         let serving = tokio::task::block_in_place(|| self.cluster.node(node).wait_serving(TIMEOUT));
-        serving.map_err(|error| Trouble::Broken(format!("after {fault}: {error}")))
+        serving.map_err(|error| RunError::Broken(format!("after {fault}: {error}")))
     }
 
     async fn cut_all(&mut self, links: &[Link], random: &mut ChaCha8Rng, fault: Fault) -> io::Result<()> {
@@ -326,8 +326,8 @@ impl Lab {
         Ok(())
     }
 
-    /// Sends a node a request, which it may refuse.
-    async fn ask(&self, active: &Active) {
+    /// Sends a request to a node, which may reject it.
+    async fn ask(&self, active: &ActiveFault) {
         let client = self.cluster.only(active.nodes[0]);
         let asked = async {
             if active.fault == Fault::Snapshot {
@@ -340,7 +340,7 @@ impl Lab {
     }
 
     /// Replaces a provincial node, and kills it repeatedly while it receives and installs its snapshot.
-    async fn cut_install(&mut self, active: &mut Active) -> Result<(), Trouble> {
+    async fn cut_install(&mut self, active: &mut ActiveFault) -> Result<(), RunError> {
         let cuts = self.replace(active.nodes[0], true).await?;
         active.made = cuts.iter().any(|step| *step < Step::Swapped);
         let names: Vec<&str> = cuts.into_iter().map(Step::name).collect();
@@ -348,16 +348,16 @@ impl Lab {
         Ok(())
     }
 
-    /// Removes a provincial node, empties its folder and adds it again under a new id. With `cut`, the installation of
-    /// its first snapshot is interrupted; returns the steps.
-    async fn replace(&mut self, node: usize, cut: bool) -> Result<Vec<Step>, Trouble> {
+    /// Removes a provincial node, wipes its data directory and adds it again under a new id. With `cut`, interrupts the
+    /// installation of its first snapshot, and returns the steps at which it did so.
+    async fn replace(&mut self, node: usize, cut: bool) -> Result<Vec<Step>, RunError> {
         let others = self.cluster.client((node + 1) % NODES);
         let name = self.cluster.fleet.nodes[node].name().to_owned();
-        let broken = |error: &dyn std::fmt::Debug| Trouble::Broken(format!("replace: {error:?}"));
+        let broken = |error: &dyn std::fmt::Debug| RunError::Broken(format!("replace: {error:?}"));
         let known = others.status(false).await.map_err(|error| broken(&error))?;
         let mut members = known.nodes.into_iter().filter_map(|node| node.member);
         let old = members.find(|member| member.name == name).unwrap_or_default().node_id;
-        // The outcome of the first attempt may be unknown; then the second one reports that the node does not exist.
+        // The outcome of the first attempt may be unknown, in which case the retry reports that the node does not exist.
         eventually("the removal of a node", TIMEOUT, async || {
             let _ = others.remove_node(old).await;
             let status = others.status(false).await.ok()?;
@@ -372,8 +372,8 @@ impl Lab {
         process.start()?;
         self.serves_again(node, Fault::Replace)?;
         let peer = self.cluster.node(node).peer_address();
-        // An answer may be late on a busy machine, and the node may be killed while it is being added. Repeating the
-        // request covers both.
+        // The response may be late on a busy machine, and the node may be killed while it is being added. Retrying covers both
+        // cases.
         let added = eventually("the addition of a node", TIMEOUT, async || {
             bootstrap::add(&others, &peer, TIMEOUT).await.ok()
         });
@@ -390,13 +390,13 @@ impl Lab {
         self.cluster.ready(node).await;
         let new = self.cluster.status(node).await.member.unwrap_or_default();
         if new.node_id == old {
-            return Err(Trouble::Broken(format!("replace: the new node has the id {old} of the old one")));
+            return Err(RunError::Broken(format!("replace: the new node has the id {old} of the old one")));
         }
         Ok(cuts)
     }
 
     /// Flips a bit in the log of a stopped node. The node must refuse to start, and is replaced.
-    async fn damage(&mut self, node: usize) -> Result<(), Trouble> {
+    async fn damage(&mut self, node: usize) -> Result<(), RunError> {
         let process = self.cluster.node(node);
         let data = process.config().data_dir.clone();
         eventually("a write to damage", TIMEOUT, async || damage::is_possible(&data).then_some(())).await;
@@ -409,22 +409,22 @@ impl Lab {
         })
         .await;
         match ended {
-            None => Err(Trouble::Broken(format!("{} started on a damaged log", process.name()))),
+            None => Err(RunError::Broken(format!("{} started on a damaged log", process.name()))),
             Some(status) if status.code().is_none() => {
-                Err(Trouble::Broken(format!("{} ended by {status}", process.name())))
+                Err(RunError::Broken(format!("{} ended by {status}", process.name())))
             }
             Some(_) => self.replace(node, false).await.map(drop),
         }
     }
 
-    /// Falsifies the state of a stopped node or, without `wrong`, damages a table file. It must leave service once it runs, and is
-    /// replaced.
-    async fn spoil(&mut self, node: usize, wrong: Option<Wrong>) -> Result<(), Trouble> {
+    /// Tampers with the state of a stopped node or, if `wrong` is `None`, corrupts a table file. After the restart the node must
+    /// stop serving, and is then replaced.
+    async fn spoil(&mut self, node: usize, wrong: Option<Wrong>) -> Result<(), RunError> {
         let process = self.cluster.node(node);
-        // Its whole state is then on disk, and not read from the log again.
+        // After a clean stop the whole state is on disk, so it is not replayed from the log.
         process.stop(TIMEOUT)?;
         if let Some(wrong) = wrong {
-            falsify(&process.config().clone(), wrong).await.map_err(Trouble::Harness)?;
+            falsify(&process.config().clone(), wrong).await.map_err(RunError::Harness)?;
         }
         let damaged = wrong.is_none().then(|| damage::flip_table(&process.config().data_dir));
         process.start()?;
@@ -438,7 +438,7 @@ impl Lab {
                 let what = wrong.map_or("a damaged table file".to_owned(), |wrong| {
                     format!("a falsified state: {wrong:?}")
                 });
-                return Err(Trouble::Broken(format!("a node serves with {what}")));
+                return Err(RunError::Broken(format!("a node serves with {what}")));
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -448,36 +448,36 @@ impl Lab {
         }
         let node_id = self.cluster.status(node).await.member.unwrap_or_default().node_id;
         let others = self.cluster.client((node + 1) % NODES);
-        // Another fault may have taken the majority meanwhile.
+        // Another fault may have cost the cluster its quorum in the meantime.
         let deadline = Instant::now() + 3 * TIMEOUT;
         while let Err(refusal) = others.promote(node_id).await {
             if Instant::now() >= deadline {
-                return Err(Trouble::Broken(format!("the new node may not vote: {refusal}")));
+                return Err(RunError::Broken(format!("the new node may not vote: {refusal}")));
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         Ok(())
     }
 
-    /// Manipulates every fsync of the node from now on.
+    /// Injects a failure or delay into each of the node's subsequent fsyncs.
     fn on_fsync(&self, node: usize, how: &str) -> io::Result<Injector> {
         let pid = self.cluster.fleet.nodes[node].pid().unwrap_or_default();
         Injector::start(pid, how, &self.folder.path().join(format!("fsync-{node}.txt")))
     }
 
-    /// Checks that a node is out of service or has ended after a failed fsync, even if the disk works again. If it was one of the
-    /// audit log, the node answers no lookups. False if no fsync failed.
-    async fn has_left_service(&mut self, node: usize, injector: Injector) -> Result<bool, Trouble> {
-        let deadline = Instant::now() + FSYNC;
+    /// Checks that a node has stopped serving or has exited after a failed fsync, even if the disk works again. If the fsync was
+    /// for the audit log, the node must not serve lookups. Returns false if no fsync failed.
+    async fn has_stopped_serving(&mut self, node: usize, injector: Injector) -> Result<bool, RunError> {
+        let deadline = Instant::now() + FSYNC_TIMEOUT;
         while !injector.has_injected() && Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         let made = injector.end()?;
-        let (mut left, deadline) = (!made, Instant::now() + FSYNC);
+        let (mut left, deadline) = (!made, Instant::now() + FSYNC_TIMEOUT);
         let client = self.cluster.only(node);
         while !left && Instant::now() < deadline {
-            // A node that ends during the request never answers.
-            let asked = tokio::time::timeout(ANSWER, bootstrap::local_status(&client)).await;
+            // A node that exits during the request never responds.
+            let asked = tokio::time::timeout(STATUS_TIMEOUT, bootstrap::local_status(&client)).await;
             let out = asked.ok().and_then(Result::ok).is_some_and(|status| {
                 status.state() == NodeState::OutOfService
                     || status.not_ready.contains("cannot write its audit log")
@@ -487,7 +487,8 @@ impl Lab {
         }
         let process = self.cluster.node(node);
         process.kill()?;
-        let overlooked = || Trouble::Broken(format!("{} went on after its fsync had failed", process.name()));
+        let overlooked =
+            || RunError::Broken(format!("{} went on after its fsync had failed", process.name()));
         if left { Ok(made) } else { Err(overlooked()) }
     }
 

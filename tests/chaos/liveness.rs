@@ -1,4 +1,5 @@
-//! Judges the cluster while a gray failure is its only fault: writes resume at all other nodes, and their status reports it.
+//! Checks liveness while a gray failure is the only active fault: writes must resume at all other nodes, and their status must
+//! report the failure.
 
 use std::time::Duration;
 
@@ -8,17 +9,17 @@ use dancu_testkit::liveness::{status_reports, writes_resume};
 use dancu_ui::cluster::diagnosis::{Diagnosis, Finding};
 
 use super::fault::Fault;
-use super::lab::{NODES, Trouble};
+use super::lab::{NODES, RunError};
 
-/// Allows for the distance between the nodes, for split votes, and for a machine that also runs the clients.
+/// Allows for network latency, split votes, and a machine that also runs the clients.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// Judges a fault of the node `sick`, and returns a line for the report.
-pub async fn judge(cluster: &Cluster, fault: Fault, sick: usize) -> Result<String, Trouble> {
+/// Checks the cluster during a fault at the node `sick`, and returns a line for the report.
+pub async fn judge(cluster: &Cluster, fault: Fault, sick: usize) -> Result<String, RunError> {
     let healthy: Vec<_> = (0..NODES).filter(|node| *node != sick).map(|node| cluster.only(node)).collect();
     let is_honest =
         |nodes: &[NodeStatus]| fault == Fault::SlowDisk || Diagnosis::of(nodes).finding != Finding::Well;
     let judged = tokio::try_join!(writes_resume(&healthy, LIMIT), status_reports(&healthy, LIMIT, is_honest));
-    let (resumed, ()) = judged.map_err(|why| Trouble::Broken(format!("{fault} at node {sick}: {why}")))?;
+    let (resumed, ()) = judged.map_err(|why| RunError::Broken(format!("{fault} at node {sick}: {why}")))?;
     Ok(format!("{}; all other nodes wrote after {resumed:.1?}", fault.about()))
 }

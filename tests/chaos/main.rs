@@ -1,20 +1,19 @@
-//! `scripts/chaos`: runs five real processes under faults, and checks every answer.
+//! The chaos test (`scripts/chaos`). It runs five real node processes, injects faults, and checks every response.
 //!
 //! ```text
-//! main       the command line, one run, the exit code        verdict    both checkers, and whether the run was sufficient
-//! lab        the cluster, and each fault                     report     report.md, summary.json, incorrect histories
-//! fault      the faults by name                              timeline   the run as a picture
-//! nemesis    the schedule of faults                          picture    the same on the terminal, live
-//! net disks  namespaces, disks that can lose power           watch      the leader, and each node's progress
-//! strace     manipulates fsync                               resources  resource usage and leaks
-//! install    the steps of a snapshot's installation          power_log  power cuts of a log alone
-//! liveness   writes and the status under a gray failure      read_rounds  how reads were confirmed
+//! main       the command line, one run, the exit code        verdict      runs the checkers; is the run conclusive?
+//! lab        the cluster; injects and heals each fault       report       report.md, summary.json, failing histories
+//! fault      the kinds of fault                              timeline     the run as an SVG chart
+//! nemesis    schedules the faults                            picture      the live view on the terminal
+//! net disks  network namespaces; disks that can lose power   watch        tracks the leader and each node's progress
+//! strace     injects fsync failures and delays               resources    resource usage and leaks
+//! install    kills a node during a snapshot installation     power_log    power cuts against a standalone log
+//! liveness   checks writes and status in a gray failure      read_rounds  counts ReadIndex rounds by type
 //! ```
 //!
 //! The clients and the checkers are shared with the integration tests: `tests/testkit/workload` and `tests/testkit/check`.
 //!
-//! Exit codes: 0 all guarantees were kept, 1 one was violated, 2 invalid command line, 3 the run was rejected as
-//! insufficient.
+//! Exit codes: 0 if all guarantees held, 1 if one was violated, 2 for an invalid command line, and 3 if the run was inconclusive.
 
 #![allow(clippy::unwrap_used)]
 
@@ -48,7 +47,7 @@ use dancu_harness::{Cluster, TIMEOUT};
 use dancu_testkit::workload::Workload;
 use fault::{FAULTS, Fault, Needs};
 use futures::FutureExt as _;
-use lab::{Lab, Trouble};
+use lab::{Lab, RunError};
 use nemesis::Nemesis;
 use picture::Board;
 use rand::SeedableRng as _;
@@ -57,10 +56,10 @@ use read_rounds::ReadRounds;
 use report::Run;
 use resources::Resources;
 use tokio::task::JoinSet;
-use verdict::{Made, Outcome, Verdict, judge};
+use verdict::{Outcome, RunActivity, Verdict, judge};
 use watch::Watch;
 
-/// Groups of eight clients.
+/// The number of client groups, with eight clients each.
 const GROUPS: u32 = 3;
 
 /// Run five nodes under faults, and check every answer.
@@ -111,7 +110,7 @@ fn list() -> String {
 }
 
 impl Arguments {
-    /// The requested faults, if they are possible.
+    /// The requested faults, or an error if the environment does not support one of them.
     fn chosen(&self) -> Result<Vec<Fault>, String> {
         let can = |fault: &Fault| match fault.needs() {
             Needs::Nothing => true,
@@ -133,7 +132,7 @@ impl Arguments {
         self.hours.map_or(Duration::from_secs(self.seconds), |hours| Duration::from_secs_f64(hours * 3600.0))
     }
 
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     fn command(&self, seed: u64) -> String {
         let mut command = match self.hours {
             Some(hours) => format!("scripts/chaos --hours {hours} --seed {seed}"),
@@ -198,24 +197,24 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
     let calm_from = calm.map(|calm| begun + calm);
     let mut nemesis = Nemesis::new(faults.clone(), begun, calm_from, watch.clone(), random);
     let faults_made = AssertUnwindSafe(nemesis.run(&mut lab, end, |active| board.show(active)));
-    // The harness panics if a wait times out, which is a finding too.
+    // The harness panics if a wait times out, which counts as a violation too.
     let ended =
-        faults_made.catch_unwind().await.unwrap_or_else(|panic| Err(Trouble::Broken(message(&*panic))));
+        faults_made.catch_unwind().await.unwrap_or_else(|panic| Err(RunError::Broken(message(&*panic))));
     let (table, leaks) = resources.judge(&names, calm.map(|calm| calm.as_secs_f64()));
     let tally = workload.tally();
     let mut told = workload.stop(ended.is_ok()).await;
     let (mut broken, mut lacking) = (leaks, Vec::new());
     match ended {
-        Ok(()) => broken.extend(same_everywhere(&lab.cluster).await.err()),
-        Err(Trouble::Broken(what)) => broken.push(what),
-        Err(Trouble::Harness(what)) => lacking.push(format!("the harness failed: {what}")),
+        Ok(()) => broken.extend(check_convergence(&lab.cluster).await.err()),
+        Err(RunError::Broken(what)) => broken.push(what),
+        Err(RunError::Harness(what)) => lacking.push(format!("the harness failed: {what}")),
     }
     tasks.shutdown().await;
     let seconds = begun.elapsed().as_secs_f64();
     let leaders = std::mem::take(&mut watch.look().leaders);
     let past = &nemesis.past[..];
     let leader_changes = leaders.len().saturating_sub(1);
-    let made = Made { past, wanted: &faults, leader_changes, seconds };
+    let made = RunActivity { past, wanted: &faults, leader_changes, seconds };
     let mut outcome = judge(&mut told, &tally, &made, (broken, lacking));
     outcome.resources = table;
     outcome.read_rounds = read_rounds.counts();
@@ -247,8 +246,8 @@ fn message(panic: &(dyn Any + Send)) -> String {
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic").to_owned()
 }
 
-/// Checks that all nodes reach the same state: revision, digest of every record, hash chain.
-async fn same_everywhere(cluster: &Cluster) -> Result<(), String> {
+/// Checks that all nodes converge to the same state: the same revision, digest of all records and hash chain.
+async fn check_convergence(cluster: &Cluster) -> Result<(), String> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! The schedule of faults: at most two at a time, and each kind equally often.
+//! Schedules the faults of a run. At most two are active at a time, and each kind is injected equally often.
 
 use std::time::{Duration, Instant};
 
@@ -9,19 +9,19 @@ use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
 
 use super::fault::Fault;
-use super::lab::{Active, Lab, Trouble};
+use super::lab::{ActiveFault, Lab, RunError};
 use super::watch::Watch;
 
-/// The most concurrent faults.
-const AT_ONCE: usize = 2;
-/// How long a run may be extended for faults that were not injected yet.
+/// The maximum number of concurrent faults.
+const MAX_CONCURRENT: usize = 2;
+/// How long a run may be extended to inject the kinds of fault that it has not yet covered.
 const GRACE: Duration = Duration::from_secs(90);
 /// Pause between two steps in milliseconds: sometimes long enough for an election, sometimes not.
 const STEP_MS: std::ops::Range<u64> = 200..2500;
 
 /// A completed fault.
 #[derive(Clone, Debug)]
-pub struct Past {
+pub struct PastFault {
     /// Its kind.
     pub fault: Fault,
     /// The affected nodes.
@@ -37,22 +37,22 @@ pub struct Past {
 /// The schedule.
 pub struct Nemesis {
     faults: Vec<Fault>,
-    /// Faults to inject before each kind is repeated.
+    /// The faults left to inject before any kind is repeated.
     bag: Vec<Fault>,
-    /// The time after which no fault ends a process.
+    /// The time after which no fault terminates a process.
     calm: Option<Instant>,
-    /// Whether only missing kinds are still injected.
+    /// Whether the run is past its end and injects only the kinds that are still missing.
     ending: bool,
-    active: Vec<Active>,
+    active: Vec<ActiveFault>,
     /// All completed faults.
-    pub past: Vec<Past>,
+    pub past: Vec<PastFault>,
     begun: Instant,
     watch: Watch,
     random: ChaCha8Rng,
 }
 
 impl Nemesis {
-    /// A schedule of these faults. Those that end a process are only injected before `calm`.
+    /// A schedule of these faults. Those that terminate a process are injected only before `calm`.
     pub fn new(
         faults: Vec<Fault>,
         begun: Instant,
@@ -64,28 +64,28 @@ impl Nemesis {
         Self { faults, bag, calm, ending: false, active, past, begun, watch, random }
     }
 
-    /// Injects faults until `end`, each kind at least once, and reports the active ones to `show`. Finally heals all of
-    /// them.
+    /// Injects faults until `end`, each kind at least once, and reports the active ones to `show`. Heals them all before it
+    /// returns.
     ///
     /// # Errors
-    /// The failure of the cluster.
+    /// If the cluster fails.
     pub async fn run(
         &mut self,
         lab: &mut Lab,
         end: Instant,
-        show: impl Fn(&[Active]),
-    ) -> Result<(), Trouble> {
-        while Instant::now() < end || self.lacks_some(end) {
+        show: impl Fn(&[ActiveFault]),
+    ) -> Result<(), RunError> {
+        while Instant::now() < end || self.has_missing_kinds(end) {
             let step = Duration::from_millis(self.random.random_range(STEP_MS));
             tokio::time::sleep(step).await;
-            let full = self.active.len() == AT_ONCE;
+            let full = self.active.len() == MAX_CONCURRENT;
             if full || (!self.active.is_empty() && self.random.random()) {
                 self.heal_one(lab).await?;
             } else {
                 self.inject_next(lab).await?;
             }
             show(&self.active);
-            self.nobody_ended(lab)?;
+            self.check_no_unexpected_exit(lab)?;
         }
         while !self.active.is_empty() {
             self.heal_one(lab).await?;
@@ -97,18 +97,18 @@ impl Nemesis {
             }
         };
         let late = format!("{} s after the last fault some node still serves nothing", TIMEOUT.as_secs());
-        tokio::time::timeout(TIMEOUT, healed).await.map_err(|_| Trouble::Broken(late))
+        tokio::time::timeout(TIMEOUT, healed).await.map_err(|_| RunError::Broken(late))
     }
 
-    /// Whether kinds are missing after the end. Then no others are injected.
-    fn lacks_some(&mut self, end: Instant) -> bool {
+    /// Whether the run is past its end with some kinds still missing. From then on, only those kinds are injected.
+    fn has_missing_kinds(&mut self, end: Instant) -> bool {
         let made = |fault: &Fault| self.past.iter().any(|one| one.fault == *fault);
         self.bag = self.faults.iter().copied().filter(|fault| !made(fault)).collect();
         self.ending = true;
         !self.bag.is_empty() && Instant::now() < end + GRACE
     }
 
-    async fn inject_next(&mut self, lab: &mut Lab) -> Result<(), Trouble> {
+    async fn inject_next(&mut self, lab: &mut Lab) -> Result<(), RunError> {
         if self.calm.is_some_and(|calm| calm < Instant::now()) {
             self.calm = None;
             self.faults.retain(|fault| !fault.ends_process());
@@ -118,7 +118,7 @@ impl Nemesis {
             self.bag.clone_from(&self.faults);
             self.bag.shuffle(&mut self.random);
         }
-        // An impossible fault stays in the bag for later.
+        // A fault that cannot be injected now stays in the bag for later.
         for place in (0..self.bag.len()).rev() {
             let (fault, others) = (self.bag[place], !self.active.is_empty());
             if self.active.iter().any(|one| one.fault == fault) {
@@ -137,25 +137,25 @@ impl Nemesis {
         Ok(())
     }
 
-    async fn heal_one(&mut self, lab: &mut Lab) -> Result<(), Trouble> {
+    async fn heal_one(&mut self, lab: &mut Lab) -> Result<(), RunError> {
         let place = self.random.random_range(0..self.active.len());
         self.heal_at(lab, place).await
     }
 
-    async fn heal_at(&mut self, lab: &mut Lab, place: usize) -> Result<(), Trouble> {
+    async fn heal_at(&mut self, lab: &mut Lab, place: usize) -> Result<(), RunError> {
         let active = self.active.swap_remove(place);
         let (fault, nodes, detail) = (active.fault, active.nodes.clone(), active.detail.clone());
         let from = (active.since - self.begun).as_secs_f64();
         if lab.heal(active, &mut self.random).await? {
-            self.past.push(Past { fault, nodes, from, to: self.begun.elapsed().as_secs_f64(), detail });
+            self.past.push(PastFault { fault, nodes, from, to: self.begun.elapsed().as_secs_f64(), detail });
         }
         Ok(())
     }
 
-    /// Reports nodes that ended without a fault, unless their disk was damaged.
-    fn nobody_ended(&self, lab: &mut Lab) -> Result<(), Trouble> {
+    /// Reports nodes that exited without a fault to explain it, unless their disk was damaged.
+    fn check_no_unexpected_exit(&self, lab: &mut Lab) -> Result<(), RunError> {
         let hurt = |i: usize| self.active.iter().any(|one| one.fault.is_reported() && one.nodes.contains(&i));
-        // A status from before the end of a fault may still tell of it.
+        // A status that was read before a fault ended may still report that fault.
         let healed = |i: usize| {
             let faults = self.past.iter().filter(|one| one.nodes.contains(&i));
             faults.map(|one| one.to).fold(0.0, f64::max)
@@ -168,7 +168,7 @@ impl Nemesis {
                 && seen.asked[i] > healed(i)
             {
                 let problem = format!("node {i} left service by itself: {}", status.problem);
-                return Err(Trouble::Broken(problem));
+                return Err(RunError::Broken(problem));
             }
         }
         drop(seen);
@@ -177,7 +177,7 @@ impl Nemesis {
                 && !hurt(i)
             {
                 let tail = node.log_tail(20);
-                return Err(Trouble::Broken(format!("{} ended with {status}:\n{tail}", node.name())));
+                return Err(RunError::Broken(format!("{} ended with {status}:\n{tail}", node.name())));
             }
         }
         Ok(())

@@ -1,8 +1,8 @@
-//! A network with one namespace for each node, joined by a bridge. This program is at the bridge, and reaches every
-//! node whatever links are cut.
+//! A virtual network with one namespace per node, joined by a bridge. This program is attached to the bridge, so it can reach
+//! every node no matter which links are cut.
 //!
-//! Everything is in a network and a mount namespace, created by `scripts/chaos`, that end with this program: nothing is
-//! left behind, however it ends.
+//! Everything lives in a network namespace and a mount namespace that `scripts/chaos` creates. Both end with this program, so
+//! nothing is left behind, however it exits.
 
 use std::fs::File;
 use std::net::{IpAddr, Ipv4Addr};
@@ -15,9 +15,9 @@ use super::command::run;
 
 /// Rate and delay of a slow link.
 const SLOW: &str = "tbf rate 1mbit burst 8kb latency 400ms";
-/// The share of lost packets at a lossy host.
+/// The fraction of packets that a lossy host drops.
 const LOST: &str = "0.15";
-/// Minimum size of packets that are dropped by `Hole`: heartbeats pass, appended entries do not.
+/// The minimum size of the packets that `Hole` drops, chosen so that heartbeats pass but appended entries do not.
 const LARGE: u32 = 1001;
 
 /// The hosts.
@@ -39,7 +39,7 @@ impl Net {
     /// Creates this many hosts.
     ///
     /// # Errors
-    /// When a command of the system fails.
+    /// If a system command fails.
     pub fn build(hosts: usize) -> io::Result<Self> {
         run("ip link set lo up")?;
         run("ip link add hub type bridge")?;
@@ -92,7 +92,7 @@ impl Net {
 /// Runs `work` on a host, in a separate thread. Threads that it starts stay on the host.
 ///
 /// # Errors
-/// Those of `work`, and if the host cannot be entered.
+/// If `work` fails, or the host's namespace cannot be entered.
 pub fn inside<T: Send>(host: usize, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     let enter = move || {
         let namespace = File::open(format!("/run/netns/node-{host}"))?;
@@ -112,8 +112,8 @@ fn at_hub() -> IpAddr {
     IpAddr::V4(Ipv4Addr::new(10, 77, 0, 254))
 }
 
-/// The prefix of commands that run on a host. Not `ip netns exec`, because its own mount namespace would keep the disks
-/// of all nodes mounted.
+/// The prefix for commands that run on a host. This does not use `ip netns exec`, because that creates a mount namespace that
+/// would keep all nodes' disks mounted.
 pub fn enter(host: usize) -> Vec<String> {
     vec!["nsenter".to_owned(), format!("--net=/run/netns/node-{host}")]
 }

@@ -1,4 +1,4 @@
-//! The live picture of a run on a terminal: nodes, faults and rates.
+//! The live view of a run on the terminal: nodes, faults and call rates.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -10,7 +10,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
-use super::lab::Active;
+use super::lab::ActiveFault;
 use super::watch::Watch;
 
 const EVERY: Duration = Duration::from_millis(200);
@@ -18,13 +18,13 @@ const EVERY: Duration = Duration::from_millis(200);
 /// An active fault, and the affected nodes.
 type Shown = (String, Vec<usize>);
 
-/// The active faults in the picture; written by the nemesis.
+/// The active faults to display. The nemesis updates them.
 #[derive(Clone, Default)]
 pub struct Board(Arc<Mutex<Vec<Shown>>>);
 
 impl Board {
     /// Shows these faults.
-    pub fn show(&self, active: &[Active]) {
+    pub fn show(&self, active: &[ActiveFault]) {
         let lines = active.iter().map(|one| (one.fault.to_string(), one.nodes.clone())).collect();
         *self.0.lock() = lines;
     }
@@ -37,7 +37,7 @@ impl Board {
     }
 }
 
-/// Draws until the set of tasks is dropped.
+/// Redraws the view until the task set is dropped.
 pub fn draw(
     names: &[String],
     (begun, end): (Instant, Instant),

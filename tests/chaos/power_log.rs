@@ -1,8 +1,9 @@
-//! Power cuts of a log without a node: directly after it has acknowledged a vote, and during appends of large entries.
+//! Power cut tests against a standalone Raft log, without a node. Power is cut right after the log acknowledges a vote, and while
+//! it appends large entries.
 //!
-//! In a cluster, the first entry of the new leader follows a vote within a millisecond, and its fsync also covers the
-//! vote. So an unsynced vote is only lost if the power is cut between the two. Here nothing follows the vote. Also,
-//! nodes rarely write batches that reach the disk in several parts, of which any may be missing: here every batch does.
+//! A cluster rarely exercises these cases. There, the new leader's first entry follows a vote within a millisecond, and its fsync
+//! also covers the vote, so an unsynced vote is lost only if power fails between the two. Here, nothing follows the vote. Nodes
+//! also rarely write a batch that reaches the disk in several parts, any of which may be lost. Here, every batch does.
 
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -18,23 +19,23 @@ use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 
 use super::disks::Disks;
-use super::lab::Trouble;
+use super::lab::RunError;
 
 /// Number of votes followed by a power cut.
 const VOTES: usize = 2;
 /// Number of power cuts during appends.
 const APPENDS: usize = 4;
-/// Duration of appends before the cut, in milliseconds; the cutting command takes about as long again.
+/// How long to append before the cut, in milliseconds. The command that cuts power takes about as long again.
 const APPENDS_MS: std::ops::Range<u64> = 0..60;
 
-/// Opens a log on a disk, and cuts its power repeatedly.
-pub fn cut(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), Trouble> {
+/// Opens a log on a disk, and cuts power to the disk repeatedly.
+pub fn cut(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), RunError> {
     std::fs::create_dir_all(disks.data(disk))?;
     (0..VOTES).try_for_each(|_| cut_after_vote(disks, disk))?;
     (0..APPENDS).try_for_each(|_| cut_within_appends(disks, disk, random))
 }
 
-fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), Trouble> {
+fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), RunError> {
     let log = open(disks, disk)?;
     let term = log.vote().map_or(0, |vote| vote.term) + 1;
     let vote = Vote { term, node_id: 1, committed: false };
@@ -48,11 +49,11 @@ fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), Trouble> {
     if held == Some(vote) {
         return Ok(());
     }
-    Err(Trouble::Broken(format!("a log acknowledged {vote:?}, and has {held:?} after a power cut")))
+    Err(RunError::Broken(format!("a log acknowledged {vote:?}, and has {held:?} after a power cut")))
 }
 
-/// Appends until the power is cut, and expects every acknowledged entry afterwards.
-fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), Trouble> {
+/// Appends until power is cut, then checks that every acknowledged entry survived.
+fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), RunError> {
     let log = open(disks, disk)?;
     let first = log.last().map_or(0, |id| id.index + 1);
     let (sender, receiver) = mpsc::channel();
@@ -81,7 +82,7 @@ fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Re
     for index in first..acknowledged {
         let read = log.read(index, index + 1, 0).map_err(io::Error::from)?;
         if read != [entry(index)] {
-            return Err(Trouble::Broken(format!(
+            return Err(RunError::Broken(format!(
                 "entry {index} was acknowledged and is gone after a power cut"
             )));
         }
@@ -91,10 +92,10 @@ fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Re
     Ok(())
 }
 
-fn open(disks: &Disks, disk: usize) -> Result<LogStore, Trouble> {
+fn open(disks: &Disks, disk: usize) -> Result<LogStore, RunError> {
     let options = LogOptions { queue_bytes: 8 << 20, ..LogOptions::default() };
     LogStore::open(&disks.data(disk), &options, Arc::new(()))
-        .map_err(|error| Trouble::Broken(format!("a log that lost power does not open: {error}")))
+        .map_err(|error| RunError::Broken(format!("a log that lost power does not open: {error}")))
 }
 
 /// An entry of up to a megabyte, determined by its index.

@@ -1,4 +1,5 @@
-//! How the nodes that did not lead confirmed their reads, from their metrics: see `src/node/raft/quorum_read.rs`.
+//! Counts, from the metrics of followers and learners, how their ReadIndex rounds were confirmed: by votes or by logs. See
+//! `src/node/raft/quorum_read.rs`.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -10,12 +11,12 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 const EVERY: Duration = Duration::from_millis(500);
-/// Time limit of a connection and of an answer: a paused node gives none.
+/// The timeout for connecting and for the response. A paused node never responds.
 const LIMIT: Duration = Duration::from_millis(300);
 /// The metrics, in the order of the counts.
 const METRICS: [&str; 2] = ["dancu_read_rounds_by_votes_total ", "dancu_read_rounds_by_logs_total "];
 
-/// The number of rounds by votes and by logs. Those shortly before a node was killed are missing. Cheap to clone.
+/// The numbers of rounds confirmed by votes and by logs. Rounds shortly before a node was killed are missed. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ReadRounds(Arc<Mutex<[u64; 2]>>);
 
@@ -28,7 +29,7 @@ impl ReadRounds {
             tasks.spawn(async move {
                 let mut before = [0; 2];
                 loop {
-                    let found = tokio::task::spawn_blocking(move || look(address).ok()).await.unwrap();
+                    let found = tokio::task::spawn_blocking(move || scrape(address).ok()).await.unwrap();
                     if let Some(now) = found {
                         rounds.add(before, now);
                         before = now;
@@ -55,8 +56,8 @@ impl ReadRounds {
     }
 }
 
-/// The counters of a node.
-fn look(address: SocketAddr) -> std::io::Result<[u64; 2]> {
+/// Scrapes a node's counters.
+fn scrape(address: SocketAddr) -> std::io::Result<[u64; 2]> {
     let mut stream = TcpStream::connect_timeout(&address, LIMIT)?;
     stream.set_read_timeout(Some(LIMIT))?;
     write!(stream, "GET /metrics HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")?;

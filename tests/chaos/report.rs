@@ -1,5 +1,5 @@
-//! The report of a run, in a folder: `report.md`, `timeline.svg`, `summary.json`, and the history of each incorrect
-//! record as text, in the format of the checkers' fixtures.
+//! Writes the report of a run to a directory: `report.md`, `timeline.svg`, `summary.json`, and the history of each record that
+//! failed the check, in the text format of the checkers' fixtures.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -8,25 +8,25 @@ use std::{fs, io};
 use dancu_harness::distance::Distance;
 use dancu_testkit::workload::{Told, Wrong};
 
-use super::nemesis::Past;
+use super::nemesis::PastFault;
 use super::resources::Resource;
 use super::timeline::timeline;
 use super::verdict::{Outcome, Verdict};
 
 /// The content of the report.
 pub struct Run<'a> {
-    /// The command that repeats it.
+    /// The command that reproduces the run.
     pub command: &'a str,
     /// How long it took, in seconds.
     pub seconds: f64,
     /// The nodes' names.
     pub names: &'a [String],
-    /// The delayed connections to them; empty if the nodes are near.
+    /// The latency of the link to each node; empty if no latency is simulated.
     pub lines: &'a [Distance],
     /// The history of the clients.
     pub told: &'a Told,
     /// The faults.
-    pub past: &'a [Past],
+    pub past: &'a [PastFault],
     /// The leaders, with their start times and terms.
     pub leaders: &'a [(f64, usize, u64)],
     /// The verdict.
@@ -37,7 +37,7 @@ impl Run<'_> {
     /// Writes the report.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory cannot be written.
     pub fn write(&self, folder: &Path) -> io::Result<()> {
         if folder.exists() {
             fs::remove_dir_all(folder)?;

@@ -1,7 +1,7 @@
 //! Resource usage of the nodes: memory, file descriptors, disk space, and replication lag.
 //!
-//! Every node is sampled every few seconds, also during faults. A soak checks the growth: in its second half no fault
-//! ends a process, so that leaks become visible. `check::growth` defines a leak, and this file the limits.
+//! Every node is sampled every few seconds, including during faults. A soak test checks for growth: no fault terminates a process
+//! in its second half, so leaks become visible. `check::growth` defines what a leak is, and this file sets the limits.
 
 use std::collections::HashSet;
 use std::fs;
@@ -25,9 +25,9 @@ const SHORTEST: f64 = 240.0;
 /// The measured resources: name, unit, and the growth per hour that counts as a leak. Lag has no such limit, because
 /// the final comparison of all nodes requires it to be zero.
 ///
-/// Memory: RocksDB's block cache and memtables are full long before the checked period begins, so the rest is noise of
-/// the allocator. Disk: versions and requests expire, see `Lab::build`, so that the size of the registry is steady,
-/// except for one new record in 450 calls.
+/// RocksDB's block cache and memtables are full long before the checked period begins, so the remaining memory growth is
+/// allocator noise. On disk, old versions and request ids expire (see `Lab::build`), so the size of the registry is steady except
+/// for one new record per 450 calls.
 const KINDS: [(&str, &str, f64); 4] = [
     ("memory", "MiB", 96.0),
     ("descriptors", "", 60.0),
@@ -103,7 +103,7 @@ impl Resources {
                 let series: Vec<(f64, f64)> =
                     samples.iter().map(|(at, _, values)| (*at, values[kind])).collect();
                 let (Some(first), Some(last)) = (series.first(), series.last()) else { continue };
-                let judged = calm.map(|calm| one_life(samples, calm)).unwrap_or_default();
+                let judged = calm.map(|calm| last_process_samples(samples, calm)).unwrap_or_default();
                 let judged: Vec<(f64, f64)> =
                     judged.iter().map(|(at, _, values)| (*at, values[kind])).collect();
                 let long = judged
@@ -131,8 +131,8 @@ impl Resources {
     }
 }
 
-/// The samples of the last process alone, from a time on.
-fn one_life(samples: &[Sample], from: f64) -> &[Sample] {
+/// The samples of the node's most recent process only, starting at a given time.
+fn last_process_samples(samples: &[Sample], from: f64) -> &[Sample] {
     let last = samples.last().map_or(0, |sample| sample.1);
     let begin =
         samples.iter().rposition(|(at, pid, _)| *at < from || *pid != last).map_or(0, |place| place + 1);
@@ -153,7 +153,7 @@ impl Place {
         Some((at, pid, [memory / 1024.0, descriptors, disk / f64::from(1 << 20), behind]))
     }
 
-    /// The process with the node's configuration.
+    /// Finds the process that runs with the node's configuration.
     fn pid(&self) -> Option<u32> {
         let file = self.config_file.as_os_str().as_encoded_bytes();
         let runs = |pid: &u32| {
@@ -166,7 +166,7 @@ impl Place {
     }
 }
 
-/// Disk space of a file or folder in bytes. A file with several names counts once.
+/// The disk space that a file or directory uses, in bytes. Hard links to one file count once.
 fn used(path: &Path, seen: &mut HashSet<u64>) -> f64 {
     let Ok(found) = fs::symlink_metadata(path) else { return 0.0 };
     let inside = fs::read_dir(path).into_iter().flatten().filter_map(Result::ok);

@@ -1,4 +1,4 @@
-//! Manipulates the fsync of a running process with `strace`, which injects faults into system calls.
+//! Injects fsync failures and delays into a running process, using `strace`'s system call fault injection.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -18,7 +18,7 @@ impl Injector {
     /// Delays each fsync by this many microseconds.
     pub const DELAY: &str = "delay_exit=150000";
 
-    /// Starts an injection into a process. The results of its calls are written to the file `trace`.
+    /// Attaches to a process and starts injecting. The results of its system calls are written to the file `trace`.
     ///
     /// # Errors
     /// When strace cannot be started.
@@ -33,18 +33,18 @@ impl Injector {
         Ok(Self { strace, trace: trace.to_owned() })
     }
 
-    /// Whether a call was manipulated so far.
+    /// Whether a fault has been injected into any call so far.
     pub fn has_injected(&self) -> bool {
         fs::read_to_string(&self.trace)
             .is_ok_and(|text| text.contains("INJECTED") || text.contains("DELAYED"))
     }
 
-    /// Detaches from the process, and returns whether a call was manipulated.
+    /// Detaches from the process, and returns whether a fault was injected into any call.
     ///
     /// # Errors
-    /// When strace does not end.
+    /// If waiting for strace to exit fails.
     pub fn end(mut self) -> io::Result<bool> {
-        // Terminated by a signal, so that it detaches. It may have ended with its process.
+        // Terminate strace with a signal so that it detaches. It may already have exited with the traced process.
         let _ = run(&format!("kill -TERM {}", self.strace.id()));
         self.strace.wait()?;
         Ok(self.has_injected())

@@ -1,5 +1,5 @@
-//! The timeline of a run as SVG: answered calls over time, and below them a row for each node, with its leadership and
-//! its faults.
+//! Draws the timeline of a run as SVG. The top shows completed calls over time; below it, one row per node shows the node's
+//! leadership and faults.
 
 use std::fmt::Write as _;
 
@@ -54,7 +54,7 @@ fn count(number: usize) -> f64 {
     number as f64
 }
 
-/// Answered calls per second as a line, with marks for writes without an answer below.
+/// Draws completed calls per second as a line, with marks below it for writes with an unknown outcome.
 fn rates(run: &Run, svg: &mut String) {
     let buckets = &run.told.pace.buckets;
     // At most one point per pixel, for any duration.

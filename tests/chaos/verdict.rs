@@ -1,5 +1,5 @@
-//! The verdict of a run: both checkers on all histories, the states of all nodes, and whether the run did enough to be
-//! conclusive.
+//! Determines the verdict of a run. It combines the results of both checkers on all histories, the comparison of the nodes'
+//! states, and whether the run did enough work to be conclusive.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -10,19 +10,19 @@ use dancu_testkit::workload::{Judged, Tally, Told, Wrong};
 use serde::Serialize;
 
 use super::fault::Fault;
-use super::nemesis::Past;
+use super::nemesis::PastFault;
 use super::resources::Resource;
 
-/// The least number of answered calls per second for a conclusive run.
-const LEAST_RATE: f64 = 10.0;
-/// The largest share of records whose search may be abandoned.
-const GIVEN_UP: f64 = 0.5;
+/// The minimum number of completed calls per second for a conclusive run.
+const MIN_RATE: f64 = 10.0;
+/// The maximum fraction of records whose search may be abandoned.
+const MAX_ABANDONED_SHARE: f64 = 0.5;
 
 /// The three verdicts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// All guarantees were kept.
+    /// All guarantees held.
     Ok,
     /// A guarantee was violated.
     Broken,
@@ -39,11 +39,11 @@ pub struct Outcome {
     pub reasons: Vec<String>,
     /// Checked records.
     pub records: usize,
-    /// Calls with an answer.
+    /// Calls that got a response.
     pub operations: u64,
-    /// Answered writes.
+    /// Writes that got a response.
     pub writes: u64,
-    /// Writes without an answer.
+    /// Writes with an unknown outcome.
     pub unknown: u64,
     /// Records whose search was abandoned. The other checker covered all records.
     pub given_up: usize,
@@ -53,21 +53,21 @@ pub struct Outcome {
     pub leader_changes: usize,
     /// The longest time without an acknowledged write, in milliseconds.
     pub longest_write_gap_ms: u64,
-    /// Read rounds of nodes that did not lead: confirmed by votes, and by logs.
+    /// The ReadIndex rounds of followers and learners that were confirmed by votes, and by logs.
     pub read_rounds: [u64; 2],
     /// Resource usage of the nodes.
     pub resources: Vec<Resource>,
 }
 
-/// The events of a run.
-pub struct Made<'a> {
+/// What happened during a run.
+pub struct RunActivity<'a> {
     /// The injected faults.
-    pub past: &'a [Past],
+    pub past: &'a [PastFault],
     /// The planned faults.
     pub wanted: &'a [Fault],
     /// Changes of the leader.
     pub leader_changes: usize,
-    /// Its duration.
+    /// The duration of the run.
     pub seconds: f64,
 }
 
@@ -75,7 +75,7 @@ pub struct Made<'a> {
 pub fn judge(
     told: &mut Told,
     tally: &Tally,
-    &Made { past, wanted, leader_changes, seconds }: &Made<'_>,
+    &RunActivity { past, wanted, leader_changes, seconds }: &RunActivity<'_>,
     (mut broken, mut lacking): (Vec<String>, Vec<String>),
 ) -> Outcome {
     broken.extend(told.strange.iter().take(3).cloned());
@@ -93,14 +93,14 @@ pub fn judge(
 
     #[expect(clippy::cast_precision_loss, reason = "a rate")]
     let rate = operations as f64 / seconds;
-    if rate < LEAST_RATE {
-        lacking.push(format!("{rate:.1} answered calls a second; a conclusive run needs {LEAST_RATE}"));
+    if rate < MIN_RATE {
+        lacking.push(format!("{rate:.1} answered calls a second; a conclusive run needs {MIN_RATE}"));
     }
     if unknown > operations / 2 {
         lacking.push(format!("{unknown} writes without an answer beside {operations} calls with one"));
     }
     #[expect(clippy::cast_precision_loss, reason = "a part")]
-    if given_up as f64 > told.history.len() as f64 * GIVEN_UP {
+    if given_up as f64 > told.history.len() as f64 * MAX_ABANDONED_SHARE {
         lacking.push(format!("the search of {given_up} of {} records was given up", told.history.len()));
     }
     let missed: Vec<String> = wanted

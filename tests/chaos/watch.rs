@@ -1,4 +1,4 @@
-//! Observes the leader and the progress of every node, several times a second.
+//! Polls the nodes several times a second to track the leader and each node's progress.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,9 +19,9 @@ pub struct Watch(Arc<Mutex<Seen>>);
 /// The observed state.
 pub struct Seen {
     begun: Instant,
-    /// The last status of each node; `None` if it does not answer.
+    /// The last status of each node; `None` if it does not respond.
     pub nodes: Vec<Option<NodeStatus>>,
-    /// When each node was asked for it, in seconds since the beginning.
+    /// When each status was requested, in seconds since the start of the run.
     pub asked: Vec<f64>,
     /// The leaders with their terms and start times (seconds since the beginning).
     pub leaders: Vec<(f64, usize, u64)>,
@@ -66,7 +66,7 @@ impl Seen {
         (self.nodes[node], self.asked[node]) = (status, asked);
     }
 
-    /// The leader in the newest term that any node claims to lead.
+    /// The node that claims leadership in the highest term.
     pub fn leader(&self) -> Option<usize> {
         let leads = |status: &NodeStatus| (status.state() == NodeState::Leader).then_some(status.term);
         let leaders =
@@ -74,7 +74,7 @@ impl Seen {
         leaders.max().map(|(_, i)| i)
     }
 
-    /// How many entries each node is behind the most advanced one; 0 for a node that does not answer.
+    /// How many entries each node lags behind the most advanced one; 0 for a node that does not respond.
     pub fn behind(&self) -> Vec<f64> {
         let applied = |status: &Option<NodeStatus>| status.as_ref().map(|status| status.applied_index);
         let most = self.nodes.iter().filter_map(applied).max().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Benchmarks of deciding writes, and of applying log entries to the tables.
+//! Benchmarks for deciding writes and for applying log entries to the tables.
 
 use std::hint::black_box;
 
@@ -10,7 +10,7 @@ use super::register::{Commands, InMemory, folder, stored};
 
 const PEOPLE: u64 = 10_000;
 
-/// A decision on rows in memory.
+/// Decides a write against in-memory rows.
 pub fn decide(criterion: &mut Criterion) {
     let mut commands = Commands::default();
     let register = InMemory::with(PEOPLE, &mut commands);
@@ -28,8 +28,8 @@ pub fn decide(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Applies log entries with patches, and with new people: decisions, encoding, hashing and the write, without an fsync.
-/// The time is per entry.
+/// Applies log entries with patches and with new people. This covers deciding, encoding, hashing and the write, but no fsync. The
+/// time is per entry.
 pub fn apply(criterion: &mut Criterion) {
     let folder = folder();
     let mut commands = Commands::default();

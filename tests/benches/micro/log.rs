@@ -1,4 +1,4 @@
-//! Benchmarks of the log on disk: durable appends, and reads.
+//! Benchmarks for the on-disk Raft log: durable appends, and reads.
 
 use std::sync::{Arc, mpsc};
 

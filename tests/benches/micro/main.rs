@@ -1,5 +1,4 @@
-//! Benchmarks of single functions with criterion: the cost of writes, verifications, the log and snapshots without a
-//! network.
+//! Criterion microbenchmarks. They measure the cost of writes, verifications, the log and snapshots without a network.
 //!
 //! `cargo bench --locked --bench micro` runs all of them; an argument after `--` selects some: `cargo bench --locked
 //! --bench micro -- apply`. The results are stored in target/criterion and compared with those of the previous run.

@@ -1,4 +1,4 @@
-//! Benchmarks of comparing texts, and of verifying claims.
+//! Benchmarks for comparing strings and verifying claims.
 
 use std::hint::black_box;
 

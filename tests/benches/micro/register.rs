@@ -1,5 +1,4 @@
-//! A register for benchmarks, in memory or in a state store, with people of the synthetic population; and commands for
-//! it.
+//! Benchmark fixtures: a registry of synthetic people, in memory or in a state store, and commands to apply to it.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -83,7 +82,7 @@ impl Commands {
     }
 }
 
-/// A folder on the disk of the build, because the system's temporary folder may be in memory.
+/// A temporary directory on the build's disk, because the system's temporary directory may be in memory.
 pub fn folder() -> TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
@@ -101,7 +100,7 @@ pub fn stored(folder: &TempDir, people: u64, commands: &mut Commands) -> StateSt
     store
 }
 
-/// The same in memory, for `decide` alone.
+/// An in-memory registry, for benchmarking `decide` alone.
 #[derive(Default)]
 pub struct InMemory {
     persons: BTreeMap<u64, Arc<PersonRow>>,
@@ -112,7 +111,7 @@ pub struct InMemory {
 }
 
 impl InMemory {
-    /// A register with the first people of a population.
+    /// A registry with the first people of a population.
     pub fn with(people: u64, commands: &mut Commands) -> Self {
         let (mut register, population) = (Self::default(), Population::new(1));
         for n in 0..people {

@@ -1,4 +1,4 @@
-//! Benchmarks of building a snapshot: the checkpoint, which blocks apply, and the whole operation.
+//! Benchmarks for building a snapshot: the checkpoint alone, which blocks apply, and the whole operation.
 
 use criterion::{BatchSize, Criterion};
 

@@ -1,15 +1,15 @@
-//! What callers notice of work in the background, at one node with many people.
+//! Measures how background work affects callers, on a single node with many people.
 //!
 //! ```text
-//! load        a file of people -> the node                    people a second, memory
-//! statistics  it counts its people                            the first answer, the next; verifications meanwhile
-//! joining     another node gets its snapshot                  writes and verifications meanwhile
-//! backup      it writes a base                                the same
-//! week        the log of a week in a slow store -> a node     until dancu restore ends
+//! load        bulk loads a file of people            people per second, memory
+//! statistics  counts the people                      time to the first and next result; concurrent verifications
+//! joining     sends a snapshot to a new node         concurrent writes and verifications
+//! backup      writes a base backup                   concurrent writes and verifications
+//! week        restores a week of log, slow store     time until dancu restore finishes
 //! ```
 //!
-//! Turns with the work and without it alternate. A turn with a backup begins with an empty place, to which the node writes a base at
-//! once, and the log every second: ten times as often as by default.
+//! Turns with and without the background work alternate. A turn with a backup starts with an empty backup location. The node
+//! writes a base backup to it immediately and archives its log every second, ten times as often as by default.
 
 use std::path::Path;
 use std::pin::pin;
@@ -20,18 +20,19 @@ use tokio::time::sleep;
 
 use super::contest::{Pace, step};
 use super::dancu::{BASES, Dancu, POLL, RECEIVED, run};
-use super::goals::{Bound, Found, Outcome, Row, Unit, paired};
-use super::register::{self, Backup, Loaded, TIMEOUT, check_room, command, empty_node, text};
+use super::goals::{Bound, Measurement, Outcome, Row, Unit, paired};
+use super::register::{self, Backup, Loaded, TIMEOUT, check_disk_space, command, empty_node, text};
 use super::sample::{Results, Sample, System, Work, median};
 use super::{statistics, week};
 
-/// The number of people in the requests.
+/// The number of distinct people that the requests refer to.
 const ASKED: u64 = 100_000;
-/// The workloads beside a backup.
+/// The workloads that run during a backup.
 const WORKS: [(&str, Work); 2] =
     [("Verify, 64 clients", Work::Read(64)), ("PatchPerson, 64 clients", Work::Write(64))];
 const CLIENTS: u32 = 64;
-/// The loads while a node joins: their arguments, the method whose calls count, and the least share of them that is to remain.
+/// The workloads that run while a node joins: their arguments, the method whose calls are counted, and the minimum share of
+/// throughput that must remain.
 const LOADS: [(Work, [&str; 2], &str, f64); 2] = [
     (Work::Read(64), ["verify", "--clients=64"], "Verification/Verify", 0.9),
     (Work::Write(8), ["write", "--clients=8"], "PopulationRegistry/PatchPerson", 0.8),
@@ -40,8 +41,8 @@ const INSTALLED: &str = "dancu_snapshots_installed_total";
 
 /// Loads this many people and runs all measurements. Fails if the load fails.
 pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome, String> {
-    // The file takes twice the room of the node.
-    check_room(folder, people, 4)?;
+    // The file takes twice as much disk space as the node.
+    check_disk_space(folder, people, 4)?;
     let (mut found, file) = (Outcome::default(), folder.join("people.ndjson"));
     step(&format!("writing a file of {people} people"));
     command(&["generate", "--count", &people.to_string(), "--output", text(&file)]).await?;
@@ -75,7 +76,7 @@ fn load(Loaded { seconds, memory, .. }: &Loaded, people: u64) -> Vec<Row> {
 }
 
 /// Writes and verifications with a backup and without: A B B A ...
-async fn backup(dancu: &mut Dancu, backup: &Backup, pace: &Pace) -> Found {
+async fn backup(dancu: &mut Dancu, backup: &Backup, pace: &Pace) -> Measurement {
     let (mut results, mut bases) = (Results::default(), 0.0);
     for round in 0..pace.rounds {
         let on_first = round.is_multiple_of(2);
@@ -100,12 +101,12 @@ async fn backup(dancu: &mut Dancu, backup: &Backup, pace: &Pace) -> Found {
     Ok((WORKS.map(row).into(), figures))
 }
 
-/// Calls while a node joins, and just before. The node is removed after each round.
+/// Measures calls just before and while a node joins. The node is removed after each round.
 async fn joining(
     dancu: &mut Dancu,
     (work, arguments, method, least): (Work, [&str; 2], &str, f64),
     pace: &Pace,
-) -> Found {
+) -> Measurement {
     let counter = format!(r#"dancu_grpc_requests_total{{method="{method}",code="OK"}}"#);
     let endless = [&arguments[..], &["--seconds=86400", "--existing", "--target=leader"]].concat();
     let (mut results, mut speeds) = (Results::default(), Vec::new());
@@ -150,7 +151,7 @@ async fn join(dancu: &mut Dancu, counter: &str, pace: &Pace) -> Result<Joined, S
     while calls().await?.1 == idle {
         sleep(POLL).await;
     }
-    // The node fills its caches first.
+    // Let the node warm its caches first.
     sleep(pace.measure).await;
     let alone = calls().await?;
     sleep(pace.measure).await;

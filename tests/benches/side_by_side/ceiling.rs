@@ -1,6 +1,6 @@
-//! The upper limit for gRPC reads: a minimal tonic service over one RocksDB, in a separate process. A call has a key
-//! and returns its value, without consensus, records or comparisons. The difference to dancu's read path is dancu's own
-//! cost.
+//! Measures the upper bound for gRPC reads, using a minimal tonic service over one RocksDB in a separate process. A call looks up
+//! a key and returns its value, with no consensus, records or comparisons. The gap between this and dancu's read path is dancu's
+//! own overhead.
 
 use std::convert::Infallible;
 use std::future::{Ready, ready};
@@ -91,7 +91,7 @@ pub async fn serve(folder: &Path, keys: u64, size: usize) -> Result<(), String> 
     let listener = tokio::net::TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], 0)));
     let listener = listener.await.map_err(|e| e.to_string())?;
     println!("{}", listener.local_addr().map_err(|e| e.to_string())?);
-    // Without nodelay, an answer waits 40 ms for the acknowledgement of the previous one.
+    // Without nodelay, a response waits 40 ms for the previous one to be acknowledged.
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
     let service = Bare { db: Arc::new(db) };
     let server = Server::builder().add_service(service).serve_with_incoming(incoming);

@@ -1,4 +1,4 @@
-//! Sets up all systems, and runs the rounds in which each system is measured at each workload.
+//! Sets up all the systems and runs the rounds. In each round, every system gets one turn (one timed run) at every workload.
 
 use std::path::Path;
 use std::time::Duration;
@@ -16,8 +16,8 @@ use super::sample::{Results, System, Work};
 pub const VALUE: usize = 600;
 /// Number of clients for calls with many items.
 const FEW: u32 = 8;
-/// Number of clients for batches of 64 writes: their writes fit into the queue. More would be refused if eleven nodes
-/// share two cores.
+/// Number of clients for batches of 64 writes, chosen so that their writes fit in the queue. With more, writes would be rejected
+/// when eleven nodes share two cores.
 const WRITERS: u32 = 4;
 
 /// Length and number of the turns.
@@ -57,7 +57,7 @@ impl Pace {
 /// All measured systems.
 pub struct Contest {
     dancu: Dancu,
-    /// Three nodes with all protections of a real cluster.
+    /// Three nodes with all the security features of a production cluster.
     guarded: Option<Dancu>,
     etcd: Option<Etcd>,
     postgres: Option<Postgres>,
@@ -124,7 +124,7 @@ impl Contest {
             self.turn(Postgres, Work::Write(64), pace.plan(64), results).await;
             self.turn(Dancu, Work::ReadBesideWrites, pace.plan(256), results).await;
         }
-        // The rest only concerns dancu.
+        // The remaining measurements concern only dancu.
         (self.guarded, self.etcd, self.postgres, self.ceiling) = (None, None, None, None);
     }
 
@@ -157,7 +157,7 @@ impl Contest {
         results.add(system, work, found);
     }
 
-    /// Measures a learner beside the leader, and then the cost of many learners.
+    /// Compares a learner with the leader, then measures the cost of many learners.
     pub async fn learners(&mut self, pace: &Pace, results: &mut Results) {
         step("a node that does not vote joins");
         if let Err(why) = self.dancu.add_learner(1).await {

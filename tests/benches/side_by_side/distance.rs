@@ -1,8 +1,8 @@
-//! Nodes with network latency between them: the time without a leader after a failure, and the latency of calls in
-//! excess of the unavoidable round trips.
+//! Benchmarks a cluster with network latency between its nodes. It measures how long the cluster is without a leader after a
+//! failure, and how much calls take beyond the unavoidable round trips.
 //!
-//! All nodes are processes on this machine, behind proxies that delay the data (`tests/harness/distance.rs`).
-//! Clients are near the node that they call. The output is a Markdown table for tests/README.md.
+//! All nodes are processes on this machine, behind proxies that add the latency (`tests/harness/distance.rs`). There is no added
+//! latency between a client and its node. The output is a Markdown table for tests/README.md.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -21,13 +21,13 @@ use super::etcd::Etcd;
 use super::gaps;
 use super::sample::Work;
 
-/// Round trips at which leaders are killed, in milliseconds.
+/// The round-trip times at which failover is measured, in milliseconds.
 const KILLED_AT: [u64; 3] = [0, 50, 200];
-/// The round trip at which calls are measured.
+/// The round-trip time at which call latency is measured.
 const TIMED_AT: u64 = 50;
-/// Leaders killed at each distance, if the command line does not set the number of rounds.
+/// How many leaders to kill at each round-trip time, unless the command line sets the number of rounds.
 const KILLS: usize = 30;
-/// Time limit of every wait.
+/// The timeout for every wait.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 const WRITERS: u64 = 4;
 /// Three central nodes, and a provincial one for the measured calls.
@@ -59,7 +59,7 @@ pub async fn measure(
     Ok(text)
 }
 
-/// Delayed connections to the nodes.
+/// Puts every node behind a link with this round-trip time.
 pub fn far(ms: u64) -> Advertise {
     apart(vec![Distance { round_trip: Duration::from_millis(ms), jitter: Duration::ZERO }; NODES])
 }

@@ -1,4 +1,4 @@
-//! etcd: three nodes on loopback with default durability, and the three calls that the benchmark uses.
+//! The etcd side of the comparison: three nodes on loopback with default durability, and the three calls that the benchmark uses.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -70,7 +70,7 @@ pub struct Etcd {
     processes: Processes,
     /// Connections to all nodes, the leader first.
     channels: Vec<Channel>,
-    /// As many to the leader alone, for writes.
+    /// The same number of connections, all to the leader, for writes.
     to_leader: Vec<Channel>,
     keys: u64,
     value: Bytes,
@@ -88,7 +88,7 @@ impl Etcd {
         Self::start_far(folder, keys, value, Ok).await
     }
 
-    /// The same with another address for peers, which `far` derives from the real one.
+    /// Like `start`, but each node advertises the peer address that `far` derives from its real one.
     pub async fn start_far(
         folder: &Path,
         keys: u64,
@@ -144,7 +144,7 @@ impl Etcd {
         self.measure_on(if writes { &self.to_leader } else { &self.channels }, work, plan).await
     }
 
-    /// The same at one node: 0 is the leader.
+    /// Like `measure`, but at a single node; 0 is the leader.
     pub async fn measure_at(&self, place: usize, work: Work, plan: Loop) -> Result<Sample, String> {
         self.measure_on(&self.channels[place..=place], work, plan).await
     }

@@ -1,4 +1,4 @@
-//! Change feeds: how soon a change arrives, how fast a copy is made and catches up, and what a hundred feeds cost others.
+//! Benchmarks change feeds: delivery latency, snapshot and catch-up speed, and the impact of a hundred feeds on other calls.
 //!
 //! ```text
 //! few people     5,000 verifications/s and 200 writes/s, in turns with and without 100 feeds of a province each
@@ -6,7 +6,7 @@
 //! many people    a snapshot; then many changes, and a consumer that catches up with them
 //! ```
 //!
-//! The nodes have all protections of a real cluster, because a feed needs an agency with a licence.
+//! The nodes run with all the security features of a production cluster, because a feed requires an authorized agency.
 
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -32,19 +32,19 @@ use serde_json::json;
 
 use super::contest::{Pace, step};
 use super::dancu::{AGENCY, Dancu, run};
-use super::goals::{Bound, Found, Outcome, Row, Unit};
+use super::goals::{Bound, Measurement, Outcome, Row, Unit};
 use super::machine;
 use super::sample::{Results, System, Work, median};
 
-/// Agencies with feeds of a province, and the feeds of each.
+/// The number of agencies with single-province feeds, and the number of feeds per agency.
 const AGENCIES: usize = 10;
 const FEEDS: usize = 10;
-/// Writes a second while the delay is measured, and the clients that make them.
+/// The write rate while delivery latency is measured, and the number of clients that write.
 const WRITES_PER_S: f64 = 200.0;
 const WRITERS: usize = 64;
 /// The feed of all people.
 const ALL: &str = "all";
-/// The population of `dancu bench`.
+/// The seed of the population that `dancu bench` uses.
 const SEED: u64 = 1;
 
 /// Runs all measurements: the first ones with `few` people, the others with `many`.
@@ -91,7 +91,7 @@ async fn put_feed(operator: &Client, name: &str, agency: &str, province: Option<
     operator.put_feed(feed).await.map(drop).map_err(said)
 }
 
-/// The consumer of a feed, without its copy.
+/// A feed consumer that does not store the data.
 struct Consumer {
     client: Client,
     feed: String,
@@ -117,7 +117,7 @@ impl Consumer {
         }
     }
 
-    /// Follows the feed without end.
+    /// Follows the feed indefinitely.
     async fn follow(&mut self) -> Result<Infallible, String> {
         let mut session = self.client.follow(&self.feed, self.cursor.clone());
         loop {
@@ -126,8 +126,8 @@ impl Consumer {
     }
 }
 
-/// Verifications beside writes, with and without a hundred feeds.
-async fn verifications(dancu: &Dancu, operator: &Client, pace: &Pace) -> Found {
+/// Measures verifications with concurrent writes, with and without a hundred feeds.
+async fn verifications(dancu: &Dancu, operator: &Client, pace: &Pace) -> Measurement {
     let provinces =
         units::all().iter().filter(|unit| unit.parent_code.is_empty() && unit.edition == UnitEdition::V34);
     let mut provinces = provinces.map(|unit| unit.code).cycle();
@@ -165,7 +165,7 @@ async fn verifications(dancu: &Dancu, operator: &Client, pace: &Pace) -> Found {
 }
 
 /// The time from the acknowledgement of a write until its change arrives, by revision.
-async fn delay(dancu: &Dancu, pace: &Pace) -> Found {
+async fn delay(dancu: &Dancu, pace: &Pace) -> Measurement {
     let mut consumer = Consumer::new(&dancu.client(AGENCY, 1)?, ALL, None);
     consumer.catch_up().await?;
     let (finished, last) = tokio::sync::watch::channel(None);
@@ -229,7 +229,7 @@ async fn write(dancu: &Dancu, pace: &Pace) -> Result<Vec<(u64, Instant)>, String
     }
 }
 
-/// The personal ids of people who can move, among these of the population.
+/// The personal ids of those among the given people who are able to move.
 pub fn living(people: impl Iterator<Item = u64>) -> Vec<String> {
     use PhysicalStatusKind::{Deceased, Missing};
     let all = people.map(|index| Population::new(SEED).person(index));
@@ -256,7 +256,7 @@ pub fn moves(personal_id: &str, number: usize) -> PatchPerson {
     }
 }
 
-/// The rate at which a consumer receives what follows a cursor: the median of several times, and the number of items.
+/// The rate at which a consumer receives the items after a cursor (the median of several runs), and the number of items.
 async fn rate(client: &Client, cursor: Option<&FeedCursor>, pace: &Pace) -> Result<(f64, u64), String> {
     let (mut rates, mut items) = (Vec::new(), 0);
     for _ in 0..pace.rounds {
@@ -269,14 +269,14 @@ async fn rate(client: &Client, cursor: Option<&FeedCursor>, pace: &Pace) -> Resu
     Ok((median(rates).unwrap_or_default(), items))
 }
 
-async fn snapshot(consumer: &Client, people: u64, pace: &Pace) -> Found {
+async fn snapshot(consumer: &Client, people: u64, pace: &Pace) -> Measurement {
     let (per_s, items) = rate(consumer, None, pace).await?;
     let (name, beside) = (format!("snapshot of {people} people"), format!("{items} received"));
     let row = Row::bounded(&name, (per_s, Unit::PerSecond), Bound::AtLeast(50_000.0), beside);
     Ok((vec![row], json!({ "people": items, "per_s": per_s })))
 }
 
-async fn catching_up(dancu: &Dancu, client: &Client, pace: &Pace) -> Found {
+async fn catching_up(dancu: &Dancu, client: &Client, pace: &Pace) -> Measurement {
     let mut consumer = Consumer::new(client, ALL, None);
     consumer.catch_up().await?;
     let seconds = format!("--seconds={}", pace.measure.as_secs_f64() * pace.rounds as f64);

@@ -1,7 +1,7 @@
-//! Verifications at a province while the leader is killed: the longest time without an answer.
+//! Measures the longest time for which a provincial node serves no verifications when the leader is killed.
 //!
-//! Without a leader a province can confirm its state unless a write was under way (`src/node/raft/quorum_read.rs`). So this is
-//! measured without writes, and beside writers that never pause.
+//! Without a leader, a provincial node can still confirm that its state is current, unless a write was in flight
+//! (`src/node/raft/quorum_read.rs`). The gap is therefore measured both without writes and with continuous writes.
 
 use parking_lot::Mutex;
 use std::path::Path;
@@ -19,12 +19,12 @@ use tokio::time::Instant;
 use super::dancu::Dancu;
 use super::distance::{TIMEOUT, far, leader};
 
-/// Clients that verify at the province, one call after the other.
+/// The number of clients that verify at the provincial node, each making one call at a time.
 const VERIFIERS: usize = 8;
 /// Verifications before each kill.
 const BETWEEN: usize = 200;
 
-/// Kills leaders at this round trip, beside a number of writers. Returns a row of a table.
+/// Kills leaders at this round-trip time while a number of writers run. Returns a table row.
 pub async fn measure(folder: &Path, ms: u64, kills: usize, writers: u64) -> Result<String, String> {
     let open = |fleet: &mut dancu::cli::lab::fleet::Fleet| {
         fleet.settings.audit.enabled = false;
@@ -94,7 +94,7 @@ fn connect(addresses: Vec<String>) -> Result<Client, String> {
     Client::connect(addresses, options).map_err(|e| e.to_string())
 }
 
-/// Adds a person, and returns a true claim about them: wrong ones are counted by writes.
+/// Adds a person and returns a correct claim about them. An incorrect claim would cause a write to the guess budget.
 async fn somebody(addresses: &[String]) -> Result<Subject, String> {
     let load = Load::start(1, |_| connect(addresses.to_vec()))?;
     load.advance(1, TIMEOUT).await;

@@ -1,4 +1,4 @@
-//! The performance goals and whether they are met. Each row is computed from medians, or says that it was not measured.
+//! The performance goals and whether they are met. Each row is computed from medians, or is marked as not measured.
 
 use serde_json::{Map, Value, json};
 
@@ -10,10 +10,10 @@ use super::sample::{Results, Sample, System, Work};
 pub struct Row {
     /// The goal.
     pub goal: String,
-    /// dancu's figure.
+    /// dancu's result.
     pub figure: String,
-    /// The figure for comparison.
-    pub yardstick: String,
+    /// The baseline for comparison.
+    pub baseline: String,
     /// The ratio of the two, with its goal.
     pub ratio: String,
     /// Whether the goal is met; `None` if there is none, or it was not measured.
@@ -21,29 +21,29 @@ pub struct Row {
 }
 
 impl Row {
-    /// A figure with an absolute goal. `beside` adds details.
+    /// A result with an absolute goal. `beside` adds details.
     pub fn bounded(name: &str, (value, unit): (f64, Unit), bound: Bound, beside: String) -> Self {
         Self {
             goal: format!("{name}: {}", bound.within(unit)),
             figure: unit.text(value),
-            yardstick: beside,
+            baseline: beside,
             ratio: String::new(),
             met: Some(bound.holds(value)),
         }
     }
 
-    /// A figure without a goal.
+    /// A result without a goal.
     pub fn plain(name: &str, (value, unit): (f64, Unit), beside: String) -> Self {
         Self { goal: name.to_owned(), figure: unit.text(value), ..nothing(&beside) }
     }
 
-    /// A figure in relation to another one; without a ratio if that is 0.
+    /// A result relative to a baseline. There is no ratio if the baseline is 0.
     pub fn compared(name: &str, (value, beside): (f64, f64), unit: Unit, bound: Bound) -> Self {
         let ratio = (beside > 0.0).then(|| value / beside);
         Self {
             goal: format!("{name}: {} x", bound.text()),
             figure: unit.text(value),
-            yardstick: unit.text(beside),
+            baseline: unit.text(beside),
             ratio: ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}")),
             met: ratio.map(|ratio| bound.holds(ratio)),
         }
@@ -54,7 +54,7 @@ impl Row {
         json!({
             "goal": self.goal,
             "figure": self.figure,
-            "yardstick": self.yardstick,
+            "yardstick": self.baseline,
             "ratio": self.ratio,
             "met": self.met,
         })
@@ -68,19 +68,19 @@ impl Row {
             None => "-",
         };
         let [goal, figure] = [&self.goal, &self.figure].map(String::clone);
-        vec![goal, figure, self.yardstick.clone(), self.ratio.clone(), met.to_owned()]
+        vec![goal, figure, self.baseline.clone(), self.ratio.clone(), met.to_owned()]
     }
 }
 
-/// The goals and figures of one measurement, or why it failed.
-pub type Found = Result<(Vec<Row>, Value), String>;
+/// The rows and raw results of one measurement, or why it failed.
+pub type Measurement = Result<(Vec<Row>, Value), String>;
 
 /// The results of several measurements.
 #[derive(Default)]
 pub struct Outcome {
     /// The goals.
     pub rows: Vec<Row>,
-    /// The measured figures.
+    /// The raw results.
     pub figures: Map<String, Value>,
     /// Failed measurements.
     pub troubles: Vec<String>,
@@ -88,11 +88,11 @@ pub struct Outcome {
 
 impl Outcome {
     /// Adds and prints the result of one measurement.
-    pub fn add(&mut self, what: &str, found: Found) {
+    pub fn add(&mut self, what: &str, found: Measurement) {
         match found {
             Ok((rows, figures)) => {
                 for row in &rows {
-                    note(&format!("{}: {} {} {}", row.goal, row.figure, row.yardstick, row.ratio));
+                    note(&format!("{}: {} {} {}", row.goal, row.figure, row.baseline, row.ratio));
                 }
                 self.rows.extend(rows);
                 self.figures.insert(what.to_owned(), figures);
@@ -105,10 +105,10 @@ impl Outcome {
     }
 }
 
-/// Selects a figure of a sample.
+/// Selects one statistic from a sample.
 type Figure = fn(&Sample) -> Option<f64>;
 
-/// The limit of a figure or ratio.
+/// The bound on a result or ratio.
 #[derive(Clone, Copy)]
 pub enum Bound {
     /// `>=`
@@ -140,7 +140,7 @@ impl Bound {
     }
 }
 
-/// The unit in which a figure is shown.
+/// The unit in which a result is displayed.
 #[derive(Clone, Copy)]
 pub enum Unit {
     /// From operations per second.
@@ -187,7 +187,7 @@ pub fn rows(results: &Results) -> Vec<Row> {
     rows
 }
 
-/// The share of the throughput that remains with mutual TLS, licences, the audit trail and encryption.
+/// The share of throughput that remains with mutual TLS, permissions, the audit trail and encryption at rest.
 pub fn guards(results: &Results) -> Vec<Row> {
     let row = |(work, clients): (Work, u32)| {
         let (name, least) = match work {
@@ -200,7 +200,7 @@ pub fn guards(results: &Results) -> Vec<Row> {
     guards::WORKS.map(row).into()
 }
 
-/// The throughput of one system as a share of another's, from neighbouring turns.
+/// The throughput of one system as a share of another's, computed from adjacent turns.
 pub fn paired(results: &Results, name: &str, work: Work, (one, other): (System, System), least: f64) -> Row {
     let rate = |system| results.median(system, work).map(|sample| sample.per_s);
     match rate(one).zip(rate(other)).zip(results.ratio(work, one, other)) {
@@ -221,14 +221,14 @@ const NOT_MEASURED: [&str; 4] = [
     "verify latency at 10,000,000 people <= 1.3 x that at 100,000",
 ];
 
-/// People in an import that counts as sustained.
+/// How many people an import must have to count as sustained.
 const SUSTAINED: f64 = 1_000_000.0;
 
 fn nothing(why: &str) -> Row {
     Row {
         goal: String::new(),
         figure: "not measured".to_owned(),
-        yardstick: why.to_owned(),
+        baseline: why.to_owned(),
         ratio: String::new(),
         met: None,
     }
@@ -294,7 +294,7 @@ impl Goals<'_> {
         ]
     }
 
-    /// The ratio of dancu's figure to that of another system.
+    /// The ratio of dancu's result to another system's.
     fn ratio(&self, name: &str, what: (Work, Figure, Unit), other: (System, Work), bound: Bound) -> Row {
         self.ratio_of(System::Dancu, name, what, other, bound)
     }
@@ -316,16 +316,16 @@ impl Goals<'_> {
         Row {
             goal,
             figure: shown(own),
-            yardstick: shown(beside),
+            baseline: shown(beside),
             ratio: ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}")),
             met: ratio.map(|ratio| bound.holds(ratio)),
         }
     }
 
-    /// A figure of dancu alone.
+    /// A result for dancu alone.
     fn value(&self, name: &str, (work, figure, unit): (Work, Figure, Unit), bound: Bound) -> Row {
         let found = self.0.median(System::Dancu, work).as_ref().and_then(figure);
-        // etcd's figure for the same workload, for comparison.
+        // etcd's result for the same workload, for comparison.
         let etcd = self.0.median(System::Etcd, work).as_ref().and_then(figure);
         let beside = etcd.map_or_else(String::new, |value| format!("{} (etcd)", unit.text(value)));
         match found {
@@ -345,7 +345,7 @@ impl Goals<'_> {
         let enough = found.operations >= SUSTAINED;
         let met = enough.then_some(found.per_s >= 50_000.0);
         let over = format!("over {} people", found.operations);
-        Row { goal, figure: Unit::PerSecond.text(found.per_s), yardstick: over, ratio: String::new(), met }
+        Row { goal, figure: Unit::PerSecond.text(found.per_s), baseline: over, ratio: String::new(), met }
     }
 
     fn memory(&self) -> Row {
@@ -354,8 +354,8 @@ impl Goals<'_> {
         let found = found.filter(|sample| sample.operations >= SUSTAINED).and_then(|s| s.resident_bytes);
         let Some(bytes) = found else { return Row { goal, ..nothing("only without --quick") } };
         let met = Some(bytes <= 400e6);
-        let (yardstick, ratio) = ("after the import".to_owned(), String::new());
-        Row { goal, figure: Unit::Megabytes.text(bytes), yardstick, ratio, met }
+        let (baseline, ratio) = ("after the import".to_owned(), String::new());
+        Row { goal, figure: Unit::Megabytes.text(bytes), baseline, ratio, met }
     }
 
     /// The cost that each additional learner adds to a write at the leader.
@@ -368,8 +368,8 @@ impl Goals<'_> {
             return Row { goal, ..nothing("only without --quick") };
         };
         let each = (many - few) / 7.0;
-        let yardstick = format!("{few:.1} us with 1, {many:.1} us with 8");
+        let baseline = format!("{few:.1} us with 1, {many:.1} us with 8");
         let (figure, met) = (Unit::Microseconds.text(each), Some(each <= 2.0));
-        Row { goal, figure, yardstick, ratio: String::new(), met }
+        Row { goal, figure, baseline, ratio: String::new(), met }
     }
 }

@@ -1,11 +1,11 @@
-//! What grows with the number of people, at one node that does nothing else meanwhile.
+//! Measures the costs that grow with the number of people, on a single, otherwise idle node.
 //!
 //! ```text
 //! load -> restart -> look-ups -> history -> statistics -> memory -> a node joins -> backup -> restore
 //! ```
 //!
-//! Look-ups and histories are compared with those of a small node, in turns. The people are never in a file, and each copy is deleted
-//! before the next one is made: the disk holds the register twice at most.
+//! Lookups and history reads are compared with those on a small node, in alternating turns. The people are never written to a
+//! file, and each copy is deleted before the next one is made, so the disk holds at most two copies of the registry.
 
 use std::path::Path;
 use std::time::Instant;
@@ -19,19 +19,19 @@ use tokio::time::sleep;
 use super::contest::{Pace, step};
 use super::dancu::{AGENCY, BASES, Dancu, POLL, RECEIVED};
 use super::feed::{living, moves};
-use super::goals::{Bound, Found, Outcome, Row, Unit};
-use super::register::{self, Backup, TIMEOUT, check_room, command, empty_node, text};
+use super::goals::{Bound, Measurement, Outcome, Row, Unit};
+use super::register::{self, Backup, TIMEOUT, check_disk_space, command, empty_node, text};
 use super::sample::{Results, Sample, System, Work, median};
 use super::{machine, statistics};
 
 /// People in the small node.
 const SMALL: u64 = 100_000;
-/// About so many people get a history, of so many changes.
+/// Roughly how many people get a history, and how many changes each gets.
 const CHANGED: (u64, usize) = (1_000, 3);
 
 /// Loads a node with this many people and runs all measurements. Fails if a load fails.
 pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome, String> {
-    check_room(folder, people, 2)?;
+    check_disk_space(folder, people, 2)?;
     let mut found = Outcome::default();
     step(&format!("generating and loading {people} people"));
     let (mut grown, loaded) = register::load(&folder.join("grown"), people, None).await?;
@@ -41,7 +41,7 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome,
     found.add("restart", restart(&mut grown).await);
     step(&format!("look-ups and histories, beside a node with {SMALL} people"));
     let (mut small, _) = register::load(&folder.join("small"), SMALL, None).await?;
-    found.add("look-ups", look_ups([&grown, &small], pace).await);
+    found.add("look-ups", lookups([&grown, &small], pace).await);
     found.add("memory after look-ups", self::memory(&grown, "after these look-ups"));
     found.add("history", history([&mut grown, &mut small]).await);
     drop(small);
@@ -59,8 +59,8 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome,
     Ok(found)
 }
 
-/// The memory of the node now, and the most since its start.
-fn memory(grown: &Dancu, when: &str) -> Found {
+/// The node's current and peak memory usage.
+fn memory(grown: &Dancu, when: &str) -> Measurement {
     let process = grown.fleet.nodes[0].pid().ok_or("the node has ended")?;
     let (bytes, peak) = (machine::resident_bytes(process), machine::peak_bytes(process));
     let (name, beside) = (format!("memory {when}"), format!("at most {:.0} MB", peak / 1e6));
@@ -69,7 +69,7 @@ fn memory(grown: &Dancu, when: &str) -> Found {
 }
 
 /// The time from the stop command until the node is ready again.
-async fn restart(grown: &mut Dancu) -> Found {
+async fn restart(grown: &mut Dancu) -> Measurement {
     let begun = Instant::now();
     register::restart(grown).await?;
     let seconds = begun.elapsed().as_secs_f64();
@@ -78,8 +78,8 @@ async fn restart(grown: &mut Dancu) -> Found {
     Ok((vec![row], json!(seconds)))
 }
 
-/// Verifications of people from all over the large register, and the small one.
-async fn look_ups(both: [&Dancu; 2], pace: &Pace) -> Found {
+/// Verifies people spread across the whole registry, on the large node and on the small one.
+async fn lookups(both: [&Dancu; 2], pace: &Pace) -> Measurement {
     let mut all = [Results::default(), Results::default()];
     for _ in 0..pace.rounds {
         for clients in [64, 1] {
@@ -104,8 +104,8 @@ async fn look_ups(both: [&Dancu; 2], pace: &Pace) -> Found {
     Ok((rows, json!(all.each_ref().map(Results::json))))
 }
 
-/// The median time to read the versions of a person, which are in no cache of the node.
-async fn history(both: [&mut Dancu; 2]) -> Found {
+/// The median time to read a person's versions when the node does not have them cached.
+async fn history(both: [&mut Dancu; 2]) -> Measurement {
     let mut nodes = Vec::new();
     for dancu in both {
         let people = living((0..CHANGED.0).map(|part| part * (dancu.people / CHANGED.0)));
@@ -129,7 +129,7 @@ async fn history(both: [&mut Dancu; 2]) -> Found {
     Ok((vec![row], json!({ "p50_us": many, "small_p50_us": few })))
 }
 
-/// The microseconds until all versions of a person are read.
+/// The time to read all versions of a person, in microseconds.
 async fn versions(client: &Client, personal_id: &str) -> Result<f64, String> {
     let begun = Instant::now();
     let history =
@@ -140,8 +140,8 @@ async fn versions(client: &Client, personal_id: &str) -> Result<f64, String> {
     }
 }
 
-/// The size of a snapshot, which is that of the register, and the time until a new node is ready with it.
-async fn joining(grown: &mut Dancu) -> Found {
+/// The size of a snapshot, which equals that of the registry, and the time until a new node has installed it and is ready.
+async fn joining(grown: &mut Dancu) -> Measurement {
     let place = grown.spawn_learner(1)?;
     let begun = Instant::now();
     let node_id = grown.join(place, TIMEOUT).await?;
@@ -155,8 +155,8 @@ async fn joining(grown: &mut Dancu) -> Found {
     Ok((rows, json!({ "bytes": bytes, "seconds": seconds })))
 }
 
-/// The time until the first base of a backup is in a folder.
-async fn base(grown: &mut Dancu, backup: &Backup) -> Found {
+/// The time to write the first base backup to a directory.
+async fn base(grown: &mut Dancu, backup: &Backup) -> Measurement {
     let begun = Instant::now();
     backup.restart(grown, true).await?;
     while grown.metric(0, BASES).await? == 0.0 {
@@ -172,8 +172,8 @@ async fn base(grown: &mut Dancu, backup: &Backup) -> Found {
     ))
 }
 
-/// The time until a node with an empty folder is ready with the backup.
-async fn restore(dancu: &mut Dancu, backup: &Backup) -> Found {
+/// The time until a node with an empty data directory has restored the backup and is ready.
+async fn restore(dancu: &mut Dancu, backup: &Backup) -> Measurement {
     let (people, lost) = (dancu.people, &mut dancu.fleet.nodes[0]);
     lost.stop(TIMEOUT).and_then(|_| lost.wipe()).map_err(|e| e.to_string())?;
     let place = empty_node(&mut dancu.fleet, "central-1b")?;

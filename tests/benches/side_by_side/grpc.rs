@@ -1,4 +1,4 @@
-//! gRPC without generated code: a call is a path and two messages. Runs closed loops of such calls.
+//! A closed-loop gRPC load generator that needs no generated code: a call is just a path, a request and a response.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -59,8 +59,8 @@ pub struct Loop {
     pub measure: Duration,
 }
 
-/// Runs calls in a closed loop. `ask` makes a call from the number of the client and of the call. `cpu_seconds` returns
-/// the processor time of the servers so far.
+/// Runs calls in a closed loop. `ask` makes a call, given the client number and the call number. `cpu_seconds` returns the
+/// servers' CPU time so far.
 pub async fn closed_loop<F>(
     plan: Loop,
     channels: &[Channel],

@@ -1,12 +1,12 @@
-//! The cost of the protections: compares three nodes with mutual TLS, licences, the audit trail and encryption with
-//! three nodes without.
+//! Measures the cost of the security features. It compares three nodes that use mutual TLS, permissions, the audit trail and
+//! encryption at rest with three nodes that do not.
 //!
 //! ```text
 //! with  without   without  with   with  without  ...     the result is the ratio of neighbouring turns
 //! ```
 //!
-//! Within a minute the speed of a machine changes by more than the measured difference. So there are many short turns,
-//! and the ratio has a standard error.
+//! A machine's speed varies more within a minute than the difference being measured. The benchmark therefore uses many short
+//! turns, and reports the ratio with its standard error.
 
 use std::path::Path;
 
@@ -14,8 +14,8 @@ use super::contest::{Pace, note, step};
 use super::dancu::Dancu;
 use super::sample::{Results, System, Work};
 
-/// The workloads, with their numbers of clients. An answer waits until its audit record is on disk, so many clients are
-/// needed to keep the processors busy.
+/// The workloads and their numbers of clients. Each response waits until its audit record is on disk, so it takes many clients to
+/// keep the CPUs busy.
 pub const WORKS: [(Work, u32); 4] =
     [(Work::Read(1024), 1024), (Work::Read(256), 256), (Work::Read(64), 64), (Work::BatchRead, 32)];
 
@@ -42,7 +42,7 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Results,
                     results.add(System::Guarded, work, Ok(with));
                     results.add(System::Dancu, work, Ok(without));
                 }
-                // A single result cannot be compared.
+                // A result without its counterpart cannot be compared.
                 (with, without) => {
                     let failed = [(System::Guarded, with), (System::Dancu, without)];
                     let failed = failed.into_iter().filter(|(_, found)| found.is_err());

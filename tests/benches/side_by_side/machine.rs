@@ -1,4 +1,4 @@
-//! Processes on this machine: starts and kills them, and reads their processor time.
+//! Starts and kills processes on this machine, and reads their CPU time and memory usage.
 
 use std::net::TcpListener;
 use std::process::{Child, Command};
@@ -10,10 +10,10 @@ use tokio::time::sleep;
 /// Clock ticks per second in /proc: the same on every Linux.
 const TICKS: f64 = 100.0;
 
-/// A node is idle if it has used less than a twentieth of a processor for this time.
-const CALM: Duration = Duration::from_secs(5);
-/// The longest wait for that.
-const CALM_WITHIN: Duration = Duration::from_secs(300);
+/// A node counts as idle once it has used less than 5% of a CPU for this long.
+const IDLE_PERIOD: Duration = Duration::from_secs(5);
+/// How long to wait for a node to become idle.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Processes that are killed when this is dropped.
 #[derive(Default)]
@@ -27,7 +27,7 @@ impl Processes {
         Ok(self.0.last_mut().expect("it was pushed"))
     }
 
-    /// Processor time of all processes so far, in seconds.
+    /// The total CPU time of all the processes so far, in seconds.
     pub fn cpu_seconds(&self) -> f64 {
         self.0.iter().map(|child| cpu_seconds(child.id())).sum()
     }
@@ -43,7 +43,7 @@ impl Drop for Processes {
     }
 }
 
-/// Processor time of a process and its ended children so far, in seconds; 0 if the process has ended.
+/// The CPU time of a process and its exited children so far, in seconds; 0 if the process has exited.
 pub fn cpu_seconds(process: u32) -> f64 {
     fields(process).map_or(0.0, |fields| {
         // utime, stime, cutime, cstime
@@ -52,25 +52,26 @@ pub fn cpu_seconds(process: u32) -> f64 {
     })
 }
 
-/// Waits until a node is idle, because it has merged its files. False if it takes too long: then it is measured anyway.
+/// Waits until a node is idle, which means that its compactions have finished. Returns false on timeout, in which case the node
+/// is measured anyway.
 pub async fn calm(process: u32) -> bool {
     let begun = Instant::now();
-    while begun.elapsed() < CALM_WITHIN {
+    while begun.elapsed() < IDLE_TIMEOUT {
         let before = cpu_seconds(process);
-        sleep(CALM).await;
-        if cpu_seconds(process) - before < CALM.as_secs_f64() / 20.0 {
+        sleep(IDLE_PERIOD).await;
+        if cpu_seconds(process) - before < IDLE_PERIOD.as_secs_f64() / 20.0 {
             return true;
         }
     }
     false
 }
 
-/// Memory of a process, in bytes; 0 if it has ended.
+/// The resident memory of a process, in bytes; 0 if it has exited.
 pub fn resident_bytes(process: u32) -> f64 {
     memory(process, "VmRSS:")
 }
 
-/// The most memory that a process has had so far, in bytes; 0 if it has ended.
+/// The peak resident memory of a process, in bytes; 0 if it has exited.
 pub fn peak_bytes(process: u32) -> f64 {
     memory(process, "VmHWM:")
 }
@@ -97,7 +98,7 @@ fn fields(process: u32) -> Option<Vec<String>> {
     (fields.len() > 15).then_some(fields)
 }
 
-/// Free ports on 127.0.0.1. The system chooses them at the same time, so that they differ.
+/// Free ports on 127.0.0.1. They are all bound at the same time, so that they are distinct.
 pub fn free_ports<const N: usize>() -> io::Result<[u16; N]> {
     let listeners: Vec<TcpListener> =
         (0..N).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect::<Result<_, _>>()?;

@@ -1,26 +1,26 @@
-//! Compares dancu with other systems: in one run on one machine, taking turns, so that fluctuations of the machine
-//! affect all of them equally. `scripts/bench` builds and runs it; README.md in the parent folder has the method and
-//! figures.
+//! Benchmarks dancu against other systems. All systems run on one machine and take turns, so that fluctuations in the machine's
+//! speed affect them equally. `scripts/bench` builds and runs this program; README.md in the parent directory has the method and the
+//! results.
 //!
 //! ```text
 //! main      the command line, the order of measurements, the results
 //! contest   sets up all systems; runs rounds of turns: A B C, A B C ...
 //! dancu     three nodes (and learners), loaded by `dancu bench`       grpc     closed loops of bare calls
 //! etcd      three nodes                                               machine  processes and their resource usage
-//! postgres  a primary and two standbys, loaded by pgbench             sample   figures and their medians
-//! ceiling   a bare tonic service over one RocksDB                     goals    the table
-//! guards    three nodes with all protections, three without           plot     latency against throughput
-//! distance  nodes with network latency: killed leaders, single calls
-//! gaps      the same: verifications while the leader is killed
-//! feed      change feeds: delay, catching up, snapshots, cost for others
-//! register  one node with many people, made by `dancu load`
-//! grown     what grows with their number
-//! background, statistics   what callers notice of a count, a backup and a node that joins
-//! week      the log of a week, restored from a slow store
+//! postgres  a primary and two standbys, loaded by pgbench             sample   results and their medians
+//! ceiling   a bare tonic service over one RocksDB                     goals    the table of goals
+//! guards    three nodes with all security features, three without     plot     latency against throughput
+//! distance  nodes with network latency: failover time, call latency
+//! gaps      nodes with network latency: verifications during a failover
+//! feed      change feeds: latency, catch-up, snapshots, impact on other calls
+//! register  sets up one node with many people, using `dancu load`
+//! grown     the costs that grow with the number of people
+//! background, statistics   the impact of a count, a backup or a joining node on callers
+//! week      restores a week of log from a slow object store
 //! ```
 //!
-//! All systems use the same disk, with the same number of keys and values of 600 bytes, and their default durability.
-//! Exit code 0 means that the measurements succeeded, not that the goals are met.
+//! All systems use the same disk, the same number of keys, 600-byte values, and their default durability. Exit code 0 means that
+//! the measurements succeeded, not that the goals were met.
 
 #![allow(clippy::unwrap_used)]
 
@@ -147,7 +147,7 @@ async fn main() -> ExitCode {
         }
         None => tokio::select! {
             outcome = measure(&args) => outcome,
-            // Dropping the measurement ends all its processes.
+            // Dropping the measurement kills all its processes.
             () = stopped() => Err("interrupted".to_owned()),
         },
     };
@@ -268,7 +268,7 @@ fn report_outcome(
     report(args, how, &found, file)
 }
 
-/// Prints the goals and the method, and writes all results to a file in the output folder.
+/// Prints the goals and the method, and writes all results to a file in the output directory.
 fn report(
     args: &Args,
     (pace, begun): (&Pace, Instant),
@@ -305,7 +305,7 @@ fn report(
     keep(args, file, &format!("{summary:#}\n"))
 }
 
-/// Writes plots of latency against throughput, as two files in the output folder.
+/// Writes two plots of latency against throughput to the output directory.
 fn plots(args: &Args, results: &Results) -> Result<(), String> {
     let reads =
         plot::svg(results, "linearizable reads of one person or key: latency against throughput", |work| {

@@ -1,4 +1,5 @@
-//! PostgreSQL: a primary and two standbys, where a commit waits for one standby. The load is its own pgbench.
+//! The PostgreSQL side of the comparison: a primary and two standbys, with each commit waiting for one standby. pgbench generates
+//! the load.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use super::grpc::Loop;
 use super::machine::{children, cpu_seconds, free_ports, run};
 use super::sample::{Sample, Work};
 
-/// The user for PostgreSQL if this program runs as root, which PostgreSQL refuses.
+/// The user to run PostgreSQL as if this program runs as root, because PostgreSQL refuses to run as root.
 const USER: &str = "postgres";
 
 /// A primary, two standbys, and a table with the keys.
@@ -16,7 +17,7 @@ pub struct Postgres {
     programs: PathBuf,
     folder: PathBuf,
     port: u16,
-    /// The data folders of the primary and the standbys.
+    /// The data directories of the primary and the standbys.
     data: Vec<PathBuf>,
 }
 
@@ -125,7 +126,7 @@ impl Postgres {
         Ok(Sample { per_s, cpu_us, operations, ..Sample::default() })
     }
 
-    /// Processor time of all servers so far, including running and ended child processes.
+    /// The total CPU time of all servers so far, including running and exited child processes.
     fn cpu_seconds(&self) -> f64 {
         let first_line = |data: &PathBuf| {
             let text = fs::read_to_string(data.join("postmaster.pid")).ok()?;
@@ -137,7 +138,7 @@ impl Postgres {
         servers.map(with_children).sum()
     }
 
-    /// One of its programs, run as a permitted user.
+    /// A command for a PostgreSQL program, run as a user that PostgreSQL accepts.
     fn program(&self, name: &str) -> Command {
         let program = self.programs.join(name);
         let mut command = if rustix::process::geteuid().is_root() {
@@ -169,7 +170,7 @@ fn append(file: &Path, text: &str) -> Result<(), String> {
     fs::write(file, all).map_err(|e| format!("{}: {e}", file.display()))
 }
 
-/// The folder of its programs: Debian has one per version.
+/// The directory of PostgreSQL's programs. Debian has one per version.
 fn programs() -> Option<PathBuf> {
     let versions = fs::read_dir("/usr/lib/postgresql").ok()?.flatten();
     let folders = versions.map(|version| version.path().join("bin"));

@@ -1,4 +1,5 @@
-//! One node with many people, made by `dancu load`. It has the same data as each of three nodes, sealed.
+//! Sets up a single node with many people, using `dancu load`. It holds the same data as each node of a three-node cluster would,
+//! encrypted at rest.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -13,19 +14,19 @@ use tokio::time::sleep;
 use super::dancu::{Dancu, POLL};
 use super::machine;
 
-/// Time limit of every step.
+/// The timeout for every step.
 pub const TIMEOUT: Duration = Duration::from_secs(3600);
-/// The most disk space for a person in a node or a backup, in bytes.
-const BYTES_A_PERSON: u64 = 900;
-/// Interval of the backup of the log, in milliseconds.
+/// An upper bound on the disk space per person in a node or a backup, in bytes.
+const BYTES_PER_PERSON: u64 = 900;
+/// How often the log is archived, in milliseconds.
 const LOG_EVERY_MS: u64 = 1_000;
-/// The file that a node looks for before it writes to a folder.
+/// The marker file that a node checks for before it writes to a backup directory.
 const MARKER: &str = "dancu-backup";
 
-/// Fails early if the disk is too small for so many copies of these people.
-pub fn check_room(folder: &Path, people: u64, copies: u64) -> Result<(), String> {
+/// Fails early if the disk is too small for this many copies of the data.
+pub fn check_disk_space(folder: &Path, people: u64, copies: u64) -> Result<(), String> {
     let disk = dancu::machine::disk_space(folder).map_err(|e| format!("{}: {e}", folder.display()))?;
-    let (free, needed) = (disk.free, people * copies * BYTES_A_PERSON);
+    let (free, needed) = (disk.free, people * copies * BYTES_PER_PERSON);
     if free >= needed {
         return Ok(());
     }
@@ -37,16 +38,16 @@ pub fn check_room(folder: &Path, people: u64, copies: u64) -> Result<(), String>
     ))
 }
 
-/// What a load took.
+/// The cost of a bulk load.
 pub struct Loaded {
     pub seconds: f64,
-    /// The most memory, in bytes.
+    /// Peak memory, in bytes.
     pub memory: f64,
-    /// What the command said.
+    /// The command's JSON summary.
     pub summary: Value,
 }
 
-/// Loads people from a file, or without one from a generator that runs meanwhile, and starts the node.
+/// Loads people from a file or, if there is none, from a generator that runs concurrently. Then starts the node.
 pub async fn load(folder: &Path, people: u64, file: Option<&Path>) -> Result<(Dancu, Loaded), String> {
     std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
     let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
@@ -108,7 +109,7 @@ pub fn empty_node(fleet: &mut Fleet, name: &str) -> Result<usize, String> {
     Ok(place)
 }
 
-/// Where a node backs up to.
+/// A node's backup location and key.
 pub struct Backup {
     pub place: PathBuf,
     /// The file of the private key.
@@ -117,7 +118,7 @@ pub struct Backup {
 }
 
 impl Backup {
-    /// A place and a key in this folder.
+    /// Creates a backup location and key in this directory.
     pub async fn new(folder: &Path) -> Result<Self, String> {
         let key = folder.join("backup.key");
         let made = command(&["backup", "key", text(&key)]).await?;
@@ -125,7 +126,7 @@ impl Backup {
         Ok(Self { place: folder.join("backup"), key, public })
     }
 
-    /// Starts the node anew, with a backup to an empty place or without one.
+    /// Restarts the node, either with a backup to an empty location or with no backup.
     pub async fn restart(&self, dancu: &mut Dancu, is_on: bool) -> Result<(), String> {
         let node = &mut dancu.fleet.nodes[0];
         node.stop(TIMEOUT).map_err(|e| e.to_string())?;
@@ -135,10 +136,10 @@ impl Backup {
         let config = NodeConfig { backup, ..node.config().clone() }.to_toml().map_err(|e| e.to_string())?;
         std::fs::write(node.config_file(), config).map_err(|e| e.to_string())?;
         if is_on {
-            // Missing at the first turn.
+            // The directory does not exist before the first turn.
             let _ = std::fs::remove_dir_all(&self.place);
             std::fs::create_dir(&self.place).map_err(|e| e.to_string())?;
-            // The node has written there before, and would take the empty folder for a disk that is not mounted.
+            // The node has written here before, so without the marker it would mistake the empty directory for an unmounted disk.
             std::fs::write(self.place.join(MARKER), "").map_err(|e| e.to_string())?;
         }
         start(dancu, 0).await?;
@@ -149,14 +150,14 @@ impl Backup {
     }
 }
 
-/// A command of the measured program.
+/// A command that runs the `dancu` binary under test.
 pub fn tool(arguments: &[&str]) -> Command {
     let mut tool = Command::new(env!("CARGO_BIN_EXE_dancu"));
     tool.arg("--json").args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     tool
 }
 
-/// Runs a command, and returns what it answers.
+/// Runs a command and returns its JSON output.
 pub async fn command(arguments: &[&str]) -> Result<Value, String> {
     answer(&tool(arguments).output().await.map_err(|e| e.to_string())?)
 }

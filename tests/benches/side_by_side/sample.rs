@@ -7,17 +7,17 @@ use serde_json::{Value, json};
 /// The measured systems.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum System {
-    /// Three nodes of this project with the same guarantees as the others.
+    /// Three dancu nodes with the same guarantees as the other systems.
     Dancu,
-    /// The same with all protections of a real cluster.
+    /// Three dancu nodes with all the security features of a production cluster.
     Guarded,
-    /// A node with work in the background: a backup, a count, a snapshot for another node.
+    /// A node that is doing background work: a backup, a count, or a snapshot for another node.
     Busy,
     /// Three nodes of etcd.
     Etcd,
     /// PostgreSQL: a primary and two standbys, where a commit waits for one standby.
     Postgres,
-    /// A minimal tonic service over one RocksDB: the upper limit for gRPC.
+    /// A minimal tonic service over one RocksDB, which is the upper bound for gRPC.
     Ceiling,
 }
 
@@ -75,18 +75,18 @@ impl Work {
     }
 }
 
-/// The result of one measurement; `None` for figures that the system does not report.
+/// The result of one measurement. A statistic that the system does not report is `None`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sample {
     /// Operations per second.
     pub per_s: f64,
     /// Median latency of a call, in microseconds.
     pub p50_us: Option<f64>,
-    /// 99th percentile of the same.
+    /// The 99th percentile latency, in microseconds.
     pub p99_us: Option<f64>,
-    /// Processor time of all nodes per operation, in microseconds.
+    /// The CPU time of all nodes per operation, in microseconds.
     pub cpu_us: Option<f64>,
-    /// The share of the leader.
+    /// The leader's part of that CPU time.
     pub leader_cpu_us: Option<f64>,
     /// Memory of the largest node afterwards, in bytes.
     pub resident_bytes: Option<f64>,
@@ -125,7 +125,7 @@ impl Results {
         }
     }
 
-    /// The medians of a system at a workload, for each figure separately; `None` if it was not measured.
+    /// The medians for a system and workload, taken separately for each statistic; `None` if it was not measured.
     pub fn median(&self, system: System, work: Work) -> Option<Sample> {
         let all = self.samples.get(&(work, system))?;
         let of = |figure: fn(&Sample) -> Option<f64>| median(all.iter().filter_map(figure).collect());
@@ -140,8 +140,8 @@ impl Results {
         })
     }
 
-    /// The ratio of one system to another in neighbouring turns: the median and its standard error. The results were
-    /// added in pairs.
+    /// The median ratio of one system to another in adjacent turns, and its standard error. The results must have been added in
+    /// pairs.
     pub fn ratio(&self, work: Work, one: System, other: System) -> Option<(f64, f64)> {
         let of = |system| Some(self.samples.get(&(work, system))?.iter().map(|sample| sample.per_s));
         let ratios: Vec<f64> = of(one)?.zip(of(other)?).map(|(one, other)| one / other).collect();
@@ -171,7 +171,7 @@ impl Results {
     }
 }
 
-/// The median; for an even number the mean of the two middle figures.
+/// The median. For an even count, it is the mean of the two middle values.
 pub fn median(mut figures: Vec<f64>) -> Option<f64> {
     figures.sort_by(f64::total_cmp);
     let middle = figures.len() / 2;

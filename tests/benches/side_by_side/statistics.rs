@@ -1,4 +1,5 @@
-//! Statistics of a large register: the first figures, those of a later revision, and what verifications pay for the count.
+//! Benchmarks statistics on a large registry: the first count, a count at a later revision, and the impact of a count on
+//! verifications.
 
 use std::pin::pin;
 use std::time::Instant;
@@ -10,15 +11,15 @@ use serde_json::json;
 
 use super::contest::Pace;
 use super::dancu::{AGENCY, Dancu};
-use super::goals::{Bound, Found, Row, Unit, paired};
+use super::goals::{Bound, Measurement, Row, Unit, paired};
 use super::register;
 use super::sample::{Results, System, Work};
 
 const CLIENTS: u32 = 64;
 const WORK: Work = Work::Read(CLIENTS);
 
-/// Counts the people of a node that has just started, twice, and then beside verifications.
-pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
+/// Counts the people on a freshly started node twice, and then again with concurrent verifications.
+pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Measurement {
     let client = dancu.client(AGENCY, 0)?;
     let first = count(&client, people).await?;
     dancu.measure(Work::Write(CLIENTS), pace.plan(CLIENTS)).await?;
@@ -26,7 +27,7 @@ pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
 
     let mut results = Results::default();
     for _ in 0..pace.rounds {
-        // A node that has just started knows no result.
+        // A freshly started node has no cached result.
         register::restart(dancu).await?;
         results.add(System::Dancu, WORK, dancu.measure(WORK, pace.plan(CLIENTS)).await);
         let (verifying, counting) = (dancu.measure(WORK, pace.plan(CLIENTS)), count(&client, people));
@@ -53,14 +54,14 @@ pub async fn measure(dancu: &mut Dancu, people: u64, pace: &Pace) -> Found {
     Ok((rows, json!({ "first_s": first, "next_s": next, "beside": results.json() })))
 }
 
-/// The row of the first count. The goal is that of ten million people, and grows with more.
+/// The row for the first count. The goal is set for ten million people, and scales up for more.
 pub fn first(people: u64, seconds: f64) -> Row {
     let (name, most) =
         (format!("statistics of {people} people, the first answer"), 30.0 * (people as f64 / 1e7).max(1.0));
     Row::bounded(&name, (seconds, Unit::Seconds), Bound::AtMost(most), String::new())
 }
 
-/// The seconds until people are counted by province, gender and age.
+/// The time to count people by province, gender and age, in seconds.
 pub async fn count(client: &Client, people: u64) -> Result<f64, String> {
     let by = [StatisticsGroup::Province, StatisticsGroup::Gender, StatisticsGroup::Age];
     let request = CountPopulationRequest {

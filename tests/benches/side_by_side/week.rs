@@ -1,7 +1,7 @@
-//! The log of a week, restored from a store that takes 20 ms a request.
+//! Measures restoring a week of log from an object store with a latency of 20 ms per request.
 //!
-//! The code of a node archives it, one interval after the other without waiting for the clock. It goes by the number of segments when it
-//! merges them, so that as many are left as after a week.
+//! The node's own archiving code writes the backup, one interval after another, without waiting for real time to pass. That code
+//! merges log segments based on their number, so the backup ends up with as many segments as after a real week.
 
 use std::error::Error;
 use std::path::Path;
@@ -27,18 +27,18 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::goals::{Bound, Found, Row, Unit};
+use super::goals::{Bound, Measurement, Row, Unit};
 use super::register::{answer, text, tool};
 
-/// The default interval of the log, in milliseconds, and so many of them.
+/// The default log archiving interval in milliseconds, and the number of intervals in a week.
 const EVERY_MS: u64 = 10_000;
 const INTERVALS: u64 = 7 * 86_400_000 / EVERY_MS;
-/// New people in each.
+/// The number of people added in each interval.
 const PEOPLE: u64 = 1;
 const LATENCY: Duration = Duration::from_millis(20);
 
-/// Restores it with the configuration of a node whose folder is empty.
-pub async fn restore(config: &Path) -> Found {
+/// Restores the backup, using the configuration of a node whose data directory is empty.
+pub async fn restore(config: &Path) -> Measurement {
     measure(config).await.map_err(|error| error.to_string())
 }
 
@@ -76,7 +76,7 @@ async fn measure(config: &Path) -> Result<(Vec<Row>, Value), Box<dyn Error>> {
     Ok((vec![row], json!({ "seconds": seconds, "segments": segments })))
 }
 
-/// Archives an empty register, and its log of a week.
+/// Archives an empty registry, followed by a week of log.
 async fn archive(folder: &Path, objects: &Arc<InMemory>, key: &PrivateKey) -> Result<(), Box<dyn Error>> {
     let log = LogStore::open(folder, &LogOptions::default(), Arc::new(()))?;
     let state = StateStore::open(folder, &StateOptions::default(), Arc::new(()))?;

@@ -1,8 +1,8 @@
-//! Replaces the system's random numbers by seeded ones, for threads that run a simulation.
+//! Replaces the system's random number source with a seeded generator in threads that run a simulation.
 //!
-//! The standard library uses `getrandom` for the keys of its hash maps, and tokio uses such a hash for the order in
-//! which it wakes waiting tasks. A reproducible simulation must control both. This is a separate crate because it
-//! defines a symbol of the C library, which needs unsafe code, and dancu has none.
+//! The standard library seeds its hash maps from `getrandom`, and tokio uses such a hash to choose the order in which it wakes
+//! waiting tasks. A reproducible simulation must control both. This is a separate crate because overriding a C library symbol
+//! requires unsafe code, and dancu has none.
 
 use std::cell::Cell;
 
@@ -11,13 +11,13 @@ thread_local! {
     static STATE: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
-/// Seeds the system's random numbers for this thread. Must be called first in the thread, because the keys of its hash
-/// maps are only generated once.
+/// Seeds the random number source for this thread. Call it before anything else in the thread, because the thread's hash map keys
+/// are generated only once.
 pub fn seed(seed: u64) {
     STATE.set(Some(seed));
 }
 
-/// Replaces getrandom(2) of the C library: the linker uses this function for the whole program.
+/// Overrides the C library's getrandom(2). The linker uses this function for the whole program.
 #[unsafe(no_mangle)]
 extern "C" fn getrandom(buffer: *mut u8, length: usize, _flags: u32) -> isize {
     if buffer.is_null() || length == 0 {
