@@ -1,11 +1,11 @@
-//! `dancu bench` on a real cluster: every operation is counted, timed and charged to the nodes, and errors are
-//! reported. Speed is not checked, because other tests may run at the same time.
+//! Tests `dancu bench` against a real cluster: every operation is counted and timed, its cost is attributed to the nodes, and
+//! errors are reported. Speed is not checked, because other tests may run at the same time.
 
 use dancu_harness::Cluster;
 use dancu_harness::command::{dancu, ended};
 use serde_json::Value;
 
-/// The type of a file system in memory (`statfs(2)`).
+/// The `statfs(2)` type of an in-memory file system.
 const TMPFS: u64 = 0x0102_1994;
 
 /// Runs `dancu bench` on a cluster, with runs of half a second; returns the exit code and the runs.
@@ -53,7 +53,7 @@ async fn bench_counts_times_and_charges_every_operation() {
         assert_eq!(leads, 1);
         assert!(number(run, "/server/cpu_us_per_operation") > 0.0, "{run:#}");
         assert!(number(run, "/load_cpu_us_per_operation") > 0.0);
-        // A folder in memory is no device to which anything is written.
+        // An in-memory file system causes no device writes.
         let in_memory = rustix::fs::statfs(std::env::temp_dir()).unwrap().f_type as u64 == TMPFS;
         if ["import", "write", "batch-write"].contains(&operation) {
             assert!(in_memory || number(run, "/server/written_bytes_per_operation") > 0.0, "{run:#}");
@@ -64,7 +64,7 @@ async fn bench_counts_times_and_charges_every_operation() {
     let sum: f64 = kinds.iter().map(|kind| number(kind, "/operations")).sum();
     assert_eq!(sum, number(&runs[7], "/operations"));
 
-    // Imported and written people are in the registry, each once.
+    // Each imported or written person is in the registry exactly once.
     let leader = cluster.leader().await;
     let persons = cluster.only(leader).digest(0).await.unwrap().persons as f64;
     assert!(persons >= 1000.0 + number(&runs[0], "/operations"), "{persons} people");
@@ -87,7 +87,7 @@ async fn bench_follows_its_options_and_fails_on_errors() {
     assert_eq!((code, runs.len()), (0, 2), "{runs:#?}");
     for run in &runs {
         assert_eq!(run["asked"], serde_json::json!(["province-1"]));
-        // 60 are due, 50 of them after the warm-up, even if the machine is too busy for them.
+        // 60 operations are scheduled, 50 of them after the warm-up, even if the machine is too busy to send them.
         let all = number(run, "/operations") + number(run, "/unsent");
         assert!((50.0..=60.0).contains(&all), "{run:#}");
         assert_eq!(

@@ -1,4 +1,5 @@
-//! Lists held against the register: each planted error is found, and none is invented.
+//! Tests `dancu check`, which compares a list of people with the registry. Every planted error must be found, with no false
+//! positives.
 
 use std::path::Path;
 
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::register_tools::{Clerk, two_clerks};
 
-/// Imports made-up people and returns them as the file says them.
+/// Imports synthetic people and returns them as they appear in the file.
 pub fn population(clerk: &Clerk, folder: &Path) -> Vec<Value> {
     let file = folder.join("people.ndjson");
     let file = file.to_str().unwrap();
@@ -17,7 +18,7 @@ pub fn population(clerk: &Clerk, folder: &Path) -> Vec<Value> {
     std::fs::read_to_string(file).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// What is written into a list instead of a value, then the result and the values that differ.
+/// An error to plant in a list: the field and its replacement value, then the expected result and the fields expected to differ.
 type Planted = (&'static str, fn(&Value) -> Value, &'static str, &'static [&'static str]);
 
 fn unit(code: &str) -> Value {
@@ -95,7 +96,7 @@ fn at<'p>(person: &'p mut Value, field: &str) -> &'p mut Value {
 }
 
 #[test]
-fn check_finds_each_planted_error_and_invents_none() {
+fn check_finds_each_planted_error_without_false_positives() {
     let (folder, dev, here, there) = two_clerks();
     let mut people = population(&here, folder.path());
     let is_usual = |person: &Value| {
@@ -116,7 +117,8 @@ fn check_finds_each_planted_error_and_invents_none() {
         *value = error(value);
         expected[person] = (result, differing);
     }
-    // Somebody else's number, a new number, a death that the list does not know, nobody at all, and what is no name.
+    // Five cases: someone else's id, a replaced id, a death that the list does not reflect, an unknown person, and an invalid
+    // name.
     let [other, renewed, dead, nobody, nameless] = [(); 5].map(|()| usual.pop().unwrap());
     people[other]["personal_id"] = people[0]["personal_id"].clone();
     let old = people[renewed]["personal_id"].as_str().unwrap().to_owned();
@@ -167,7 +169,7 @@ fn check_finds_each_planted_error_and_invents_none() {
 }
 
 #[test]
-fn check_writes_a_table_again_as_a_table() {
+fn check_writes_table_output_for_table_input() {
     let (folder, dev, here, _) = two_clerks();
     let people = population(&here, folder.path());
     let mut text = "Số định danh,Họ và tên,Ngày sinh,Ghi chú\n".to_owned();
@@ -199,14 +201,14 @@ fn check_writes_a_table_again_as_a_table() {
         "{copy}"
     );
 
-    // The workbook is a list itself, with the same people and the same errors.
+    // The output workbook is itself a valid list, with the same people and the same errors.
     let book = folder.path().join("copy.xlsx");
     let book = book.to_str().unwrap();
     here.ends(1, &["check", list, "--output", book]);
     let second = here.ends(1, &["check", book]);
     assert_eq!(second["outcomes"], first["outcomes"]);
 
-    // A column that cannot be compared is named.
+    // A column that cannot be compared is reported.
     let id = people[0]["personal_id"].as_str().unwrap();
     let streets = folder.path().join("streets.csv");
     std::fs::write(&streets, format!("Số định danh,Nơi thường trú\n{id},Số 5\n")).unwrap();
@@ -221,7 +223,7 @@ fn check_writes_a_table_again_as_a_table() {
     dev.interrupt();
 }
 
-/// A policy that gives tokens, for these agencies.
+/// A policy that grants tokens, and the agencies that use it.
 fn shops(policies: &str) -> String {
     let agency =
         |id: &str| format!("[[agency]]\nid = \"{id}\"\nname = \"a shop\"\npolicies = [{policies}]\n");
@@ -233,9 +235,9 @@ fn shops(policies: &str) -> String {
     )
 }
 
-/// An agency that keeps tokens checks its customers by them, and learns which ones lead nowhere.
+/// An agency that stores tokens checks its customers by token, and learns which tokens do not resolve.
 #[test]
-fn check_names_people_by_tokens_in_place_of_numbers() {
+fn check_identifies_people_by_token() {
     let (folder, dev, here, there) = two_clerks();
     let at = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     let policies = at("policy.toml");
@@ -258,7 +260,7 @@ fn check_names_people_by_tokens_in_place_of_numbers() {
         parts.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     };
 
-    // The first check is by number, and its copy has the tokens.
+    // The first check is by personal id, and its output contains the tokens.
     let numbers = at("numbers.ndjson");
     let stated = ["personal_id", "birth_name", "birth_date"];
     let known = people.iter().map(|person| {
@@ -293,7 +295,7 @@ fn check_names_people_by_tokens_in_place_of_numbers() {
     std::fs::write(&list, format!("Mã thay thế,Họ và tên,Ngày sinh\n{}", lines.collect::<String>())).unwrap();
     let expected = json!({ "unknown_token": 3, "differs": 1, "same": 2 });
     assert_eq!(check("SHOP1", 1, &list, &book)["outcomes"], expected);
-    // The copy is a workbook with tokens.
+    // The output is a workbook with tokens.
     assert_eq!(check("SHOP1", 1, &book, &again)["outcomes"], expected);
     let copy = std::fs::read_to_string(&again).unwrap();
     for (line, (token, _, result)) in copy.lines().skip(1).zip(&rows) {
@@ -302,7 +304,7 @@ fn check_names_people_by_tokens_in_place_of_numbers() {
         assert_eq!(says_why, *result == "unknown_token", "{line}");
     }
 
-    // The end of a licence makes all tokens void.
+    // Ending an agency's authorization invalidates all its tokens.
     license("");
     license("\"know-again\"");
     assert_eq!(check("SHOP1", 1, &list, &again)["outcomes"], json!({ "unknown_token": 6 }));

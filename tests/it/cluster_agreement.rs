@@ -1,5 +1,5 @@
-//! The state of a voter is falsified while it is stopped. Together with one other voter it must acknowledge nothing, whichever of the
-//! two leads, and say why; the third voter decides which one is wrong.
+//! Tests divergence detection by tampering with a voter's state while it is stopped. That voter and one other must not
+//! acknowledge any write, whichever of them leads, and must report why. The third voter then determines which one has diverged.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
         assert!(load.advance(50, TIMEOUT).await, "nothing is written before {wrong:?}");
         acks.extend(load.stop().await.unwrap());
         for node in 0..3 {
-            // Its whole state is then on disk, and not read from the log again.
+            // After a clean stop the whole state is on disk, so it is not replayed from the log.
             cluster.node(node).stop(TIMEOUT).unwrap();
         }
         let (victim, other, third) = (round, round + 1, (round + 2) % 3);
@@ -45,7 +45,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
         let status = cluster.status(victim).await;
         assert!(status.not_ready.contains("differs from that of"), "{}", status.not_ready);
 
-        // With the third one there is a majority. The wrong node ends, and the reported remedy works.
+        // The third voter restores the quorum. The diverged node exits, and the remedy that it reports works.
         cluster.node(third).start().unwrap();
         let node = cluster.node(victim);
         eventually("the node with the wrong state to end", TIMEOUT, async || node.ended().unwrap()).await;
@@ -71,7 +71,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
     }
 }
 
-/// Whichever node has the wrong row, it ends, the right name stays, and no other write is lost.
+/// Whichever node has the corrupt row, that node exits, the correct name survives, and no other write is lost.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
     for leader in [0, 1] {
@@ -111,7 +111,7 @@ async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
     }
 }
 
-/// The third voter was away for so long that it needs a snapshot. Each of the two that differ has one from before they parted.
+/// The third voter was down for so long that it needs a snapshot. Each of the other two has a snapshot from before they diverged.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_agreement_third_voter_that_needs_a_snapshot_decides() {
     let no_catching_up = |config: &mut NodeConfig| {

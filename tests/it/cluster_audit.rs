@@ -1,5 +1,5 @@
-//! The audit trail of a cluster: complete whichever node answered and whichever was killed, and protected against
-//! unnoticed edits.
+//! Tests the cluster's audit trail. It must be complete, whichever node served a read and whichever node was killed, and it must
+//! be tamper-evident.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tonic::Code;
 
-/// Answers before the answering node is killed.
+/// How many requests are served before the serving node is killed.
 const ANSWERS: u64 = 10_000;
 
 /// Concurrent callers.
@@ -118,7 +118,7 @@ async fn cluster_audit_returns_accesses_at_every_node() {
     cluster.assert_no_errors();
 }
 
-/// The log of the provincial node 4, as stored on a central node: exported, proven, verified, edited.
+/// Takes a central node's copy of the log of provincial node 4, and exports, proves, verifies and tampers with it.
 async fn exported_and_edited(cluster: &Cluster) {
     let (central, province) =
         (cluster.fleet.nodes[0].client_address(), cluster.fleet.nodes[3].client_address());
@@ -154,7 +154,7 @@ async fn exported_and_edited(cluster: &Cluster) {
     let (code, ..) = command::run(["audit", "prove", "-e", &central, "4/999999"]);
     assert_eq!(code, 2);
 
-    // One byte of record 2.
+    // Change one byte of record 2.
     let place = text.find("\"position\":2,").unwrap();
     let mut edited = text.into_bytes();
     edited[place + 40] ^= 1;
@@ -163,7 +163,7 @@ async fn exported_and_edited(cluster: &Cluster) {
     assert_eq!(found["first_bad"], 2, "{found}");
 }
 
-/// The newest checkpoint as a note, verified with both forms of the key that `audit checkpoint` prints.
+/// Verifies the newest checkpoint as a signed note, with both forms of the key that `audit checkpoint` prints.
 fn witnessed(address: &str, folder: &Path) {
     let shown = command::json(&mut command::dancu(["--json", "audit", "checkpoint", "-e", address]), 0);
     let (code, note, err) = command::run(["audit", "checkpoint", "--note", "-e", address]);
@@ -181,7 +181,7 @@ fn witnessed(address: &str, folder: &Path) {
     }
 }
 
-/// Calls until the node is gone; returns the ids of the answered requests.
+/// Makes calls until the node is gone, and returns the ids of the requests that got a response.
 async fn ask(address: String, caller: u64, uid: u64, answered: Arc<AtomicU64>) -> Vec<String> {
     let mut verification = api::verification(&address);
     let mut ids = Vec::new();
@@ -245,7 +245,7 @@ async fn cluster_audit_has_each_answer_of_a_killed_node_exactly_once() {
     cluster.assert_no_errors();
 }
 
-/// Checks that the log in the folder of a stopped node is intact and has at least this many records.
+/// Checks that the audit log in a stopped node's data directory is intact and has at least this many records.
 fn verified(folder: &Path, records: u64) {
     let mut verify = command::dancu(["--json", "audit", "verify"]);
     let found = command::json(verify.arg(folder), 0);

@@ -1,5 +1,5 @@
-//! All disks of a cluster are lost: it is restored from the backup and the private half of the backup key. And a backup that cannot go on
-//! says so.
+//! Tests backup and restore. After all its disks are lost, a cluster is restored from the backup and the private backup key. A
+//! backup that cannot make progress reports the problem.
 
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
@@ -18,14 +18,14 @@ use serde_json::Value;
 
 use crate::data_format::unpacked;
 
-/// More revisions than a lost cluster can have given out: the restored one goes on behind them.
+/// More revisions than a lost cluster could have assigned. The restored cluster resumes after them.
 const SKIPPED: u64 = 1_000_000_000_000;
 
 fn run(words: &[&str]) -> Value {
     command::json(command::dancu(words).arg("--json"), 0)
 }
 
-/// The content of the backup of the first cluster in a location.
+/// The status of the first cluster's backup in a location.
 fn status(place: &str) -> Option<Value> {
     let (_, text, _) = command::run(["backup", "status", place, "--json"]);
     let all: Value = serde_json::from_str(&text).ok()?;
@@ -37,10 +37,10 @@ pub fn newest(place: &str) -> Option<u64> {
     status(place)?["restorable"].as_array()?.last()?["to"]["revision"].as_u64()
 }
 
-/// The location of the backup: a folder, or one in an object store from the environment, as in `scripts/try-backup`.
+/// The backup location: a directory, or an object store set in the environment, as by `scripts/try-backup`.
 fn place(folder: &Path) -> String {
     if let Ok(store) = std::env::var("DANCU_BACKUP_TO") {
-        // s3s-fs refuses names of objects with more than 161 characters.
+        // s3s-fs rejects object names longer than 161 characters.
         let name = folder.file_name().unwrap().to_str().unwrap();
         return format!("{store}/{}", name.trim_start_matches(".tmp"));
     }
@@ -53,7 +53,7 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-/// A new key in a file, and nodes that back up to a place for it.
+/// Writes a new backup key to a file, and starts nodes that back up to a location with that key.
 pub async fn backed_up(nodes: usize, to: &str, key: &str) -> Cluster {
     let public = run(&["backup", "key", key])["public_key"].as_str().unwrap().to_owned();
     Cluster::start_with(nodes, 0, |settings| {
@@ -63,7 +63,7 @@ pub async fn backed_up(nodes: usize, to: &str, key: &str) -> Cluster {
     .await
 }
 
-/// Waits until nothing is wrong with the backup.
+/// Waits until the backup reports no problem.
 async fn is_well(to: &str) {
     eventually("a backup without complaints", TIMEOUT, async || {
         let (code, ..) = command::run(["backup", "status", to]);
@@ -72,7 +72,7 @@ async fn is_well(to: &str) {
     .await;
 }
 
-/// Waits until a node complains of this about its backup, or of nothing.
+/// Waits until a node reports this backup problem, or no problem if `of` is empty.
 async fn complains(cluster: &Cluster, node: usize, of: &str) {
     eventually(&format!("the complaint {of:?}"), TIMEOUT, async || {
         let nodes = cluster.only(node).status(true).await.ok()?.nodes;
@@ -82,7 +82,7 @@ async fn complains(cluster: &Cluster, node: usize, of: &str) {
     .await;
 }
 
-/// Destroys the disks of all nodes, and the keys of their values.
+/// Destroys the disks of all nodes, and their encryption keys.
 pub fn burn(cluster: &mut Cluster) {
     for i in 0..3 {
         cluster.node(i).kill().unwrap();
@@ -95,7 +95,7 @@ pub fn burn(cluster: &mut Cluster) {
     }
 }
 
-/// Restores the newest state into the first node, starts it, and lets agencies in. Returns what the command says.
+/// Restores the newest state into the first node, starts it, and confirms the recovery. Returns the command's output.
 pub async fn restore(cluster: &mut Cluster, to: &str, key: &str) -> Value {
     let config = cluster.node(0).config_file().to_owned();
     let restored = run(&["restore", to, "--key", key, "--config", text(&config)]);
@@ -120,7 +120,7 @@ async fn cluster_backup_restores_a_cluster_after_the_loss_of_all_disks() {
     })
     .await;
 
-    // Three nodes write to one place, and the voters confirm each.
+    // Three nodes write to one location, and the voters confirm each node's backup.
     is_well(&to).await;
     for node in 0..3 {
         complains(&cluster, node, "").await;
@@ -140,7 +140,7 @@ async fn cluster_backup_restores_a_cluster_after_the_loss_of_all_disks() {
     let restored = restore(&mut cluster, &to, text(&key)).await;
     let last = restored["revision"].as_u64().unwrap();
     assert!(last >= archived.max(held.revision), "{restored}");
-    // The writers go on: they repeat the writes whose answers they never got.
+    // The writers continue, retrying the writes that never got a response.
     assert!(load.advance(20, TIMEOUT).await);
     let later = load.stop().await.unwrap();
     let lost = |ack: &&Ack| ack.revision > last && ack.revision < SKIPPED;
@@ -149,7 +149,7 @@ async fn cluster_backup_restores_a_cluster_after_the_loss_of_all_disks() {
     cluster.holds_acks(&kept).await;
 }
 
-/// Waits for this many more answered calls.
+/// Waits for this many more completed calls.
 async fn answers(tally: &Tally, more: u64) {
     let answered = || tally.reads.load(Relaxed) + tally.writes.load(Relaxed);
     let goal = answered() + more;
@@ -157,14 +157,14 @@ async fn answers(tally: &Tally, more: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_backup_restores_a_history_that_is_judged_sound_up_to_the_stated_cut() {
+async fn cluster_backup_restores_a_history_that_is_linearizable_up_to_the_reported_revision() {
     let seed = seed("cluster_backup_restores_a_history");
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
     let mut cluster = backed_up(3, &to, text(&key)).await;
     let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
     let tally = workload.tally();
-    // What counts of a history is only known after the restore.
+    // Which calls in a history survive is known only after the restore.
     workload.keep_whole();
     answers(&tally, 800).await;
     eventually("a backup", TIMEOUT, async || newest(&to)).await;
@@ -204,7 +204,7 @@ async fn cluster_backup_restores_a_history_that_is_judged_sound_up_to_the_stated
 
 #[expect(clippy::disallowed_methods, reason = "the age of a backup is told by the wall clock")]
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_backup_of_nodes_that_are_removed_or_cut_off_is_not_called_fresh() {
+async fn cluster_backup_of_a_removed_or_isolated_node_is_not_reported_as_fresh() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
     let mut cluster = backed_up(3, &to, text(&key)).await;
@@ -215,7 +215,8 @@ async fn cluster_backup_of_nodes_that_are_removed_or_cut_off_is_not_called_fresh
     cluster.only(leader).remove_node(id).await.unwrap();
     complains(&cluster, removed, "removed from the cluster and writes no backup").await;
 
-    // The leader has no majority now, and cannot know what others have written. By its own clock the backup would stay a second old.
+    // The leader has lost its quorum and cannot know what others have written. Judged by its own clock alone, the backup would
+    // keep looking one second old.
     cluster.node(other).kill().unwrap();
     eventually("the backup to grow old", TIMEOUT, async || {
         let newest: Timestamp = status(&to)?["newest_at"].as_str()?.parse().ok()?;
@@ -227,14 +228,14 @@ async fn cluster_backup_of_nodes_that_are_removed_or_cut_off_is_not_called_fresh
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_backup_waits_for_its_disk_and_says_so() {
+async fn cluster_backup_reports_a_missing_disk_and_waits_for_it() {
     let folder = tempfile::tempdir().unwrap();
     let [to, disk, key] = ["backup", "disk", "backup.key"].map(|name| folder.path().join(name));
     std::fs::create_dir(&to).unwrap();
     let mut cluster = backed_up(1, text(&to), text(&key)).await;
     is_well(text(&to)).await;
 
-    // The node starts before its disk is there; then the folder is there on which the disk is mounted.
+    // The node starts before its backup disk is available. Then only the empty mount point exists.
     cluster.node(0).stop(TIMEOUT).unwrap();
     std::fs::rename(&to, &disk).unwrap();
     cluster.restart(0).await;
@@ -256,7 +257,7 @@ async fn cluster_backup_waits_for_its_disk_and_says_so() {
 
 /// The fixture is described in src/node/backup/tests/restoring.rs.
 #[test]
-fn backup_of_an_earlier_version_is_restored_and_its_losses_are_named() {
+fn backup_of_an_earlier_version_is_restored_and_its_losses_are_reported() {
     let (folder, data) = unpacked("backup_format_1");
     let (to, key, config) = (data.join("backup"), data.join("backup.key"), folder.path().join("node.toml"));
     let node = NodeConfig::loopback("central-9", Role::Central, &folder.path().join("new"));

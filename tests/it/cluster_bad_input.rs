@@ -1,4 +1,4 @@
-//! Bad input and failures: each error has its code, its reason and the invalid field, and nothing changes.
+//! Tests invalid input and failures. Each error must have the right status code, reason and field, and must change nothing.
 
 use std::time::{Duration, Instant};
 
@@ -54,7 +54,7 @@ fn bad_people() -> Vec<(&'static str, &'static str, Person)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_bad_input_is_refused_with_reason_and_field() {
-    // With the most detailed log, to check that it has no personal data.
+    // Use the most verbose log level, to check that the log contains no personal data.
     let cluster = Cluster::start_with(3, 1, |config| config.log.level = "trace".to_owned()).await;
     let address = cluster.fleet.nodes[cluster.named("province-1")].client_address();
     let mut registry = api::registry(&address);
@@ -149,7 +149,7 @@ async fn cluster_bad_input_without_a_majority_is_unavailable_in_time() {
         assert!(took < limit * 2 + Duration::from_millis(500));
     }
     cluster.restart(1).await;
-    // The writes above may have been applied. Repeating them returns the outcome, and applies them at most once.
+    // The writes above may have been applied. Retrying them returns the outcome, and applies them at most once.
     for n in [2, 3] {
         registry.create_person(api::create(&format!("alone-{n}"), citizen(n))).await.unwrap();
     }
@@ -161,7 +161,7 @@ async fn cluster_bad_input_without_a_majority_is_unavailable_in_time() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_bad_input_excess_requests_are_refused_at_once() {
     let mut cluster = Cluster::start_with(3, 0, |config| config.limits.max_requests_in_flight = 8).await;
-    // Without a majority a linearizable read waits until its deadline, so eight of them fill the node.
+    // Without a quorum, a linearizable read waits until its deadline, so eight of them fill the node's request limit.
     cluster.node(1).kill().unwrap();
     cluster.node(2).kill().unwrap();
     let mut asked = tokio::task::JoinSet::new();
@@ -184,7 +184,7 @@ async fn cluster_bad_input_excess_requests_are_refused_at_once() {
     }
     let slowest = refused.iter().map(|(_, took)| *took).max().unwrap();
     println!("40 reads at a node that takes 8: {} refused, the slowest after {slowest:.1?}", refused.len());
-    // A late reader may get the place of an earlier one whose deadline has passed.
+    // A late reader may take the slot of an earlier one whose deadline has expired.
     assert!((24..=32).contains(&refused.len()), "{} refused", refused.len());
     assert!(refused.iter().all(|(reason, took)| reason == "OVERLOADED" && *took < Duration::from_secs(1)));
     cluster.assert_no_errors();

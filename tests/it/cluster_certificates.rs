@@ -1,4 +1,4 @@
-//! Certificates and authorities expire and are replaced while nodes run.
+//! Tests the expiry and rotation of certificates and CAs while nodes are running.
 
 use std::fs;
 use std::path::Path;
@@ -10,10 +10,10 @@ use dancu_harness::command::run;
 use dancu_harness::{Cluster, TIMEOUT, eventually, http_get};
 use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, Issuer, KeyPair, SanType};
 
-/// Validity of a certificate, long enough for a node to start.
+/// A short certificate lifetime that is still long enough for a node to start.
 const SHORT: Duration = Duration::from_secs(10);
 
-/// Replaces the certificate in a folder by one for the same node and address with a short validity.
+/// Replaces the certificate in a directory with a short-lived one for the same node and address.
 #[expect(clippy::disallowed_methods, reason = "certificates end by the wall clock")]
 fn shorten(authority: &Path, folder: &Path, urn: &str, address: std::net::IpAddr) {
     let read = |name: &str| fs::read_to_string(authority.join(name)).unwrap();
@@ -72,14 +72,14 @@ async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() 
     assert_eq!(run(status).0, 0);
 }
 
-/// Replaces the authorities of nodes and clients during writes. Each step waits for all nodes, as an operator would.
+/// Rotates the node CA and the client CA during writes. Each step waits for all nodes, as an operator would.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_certificates_authority_is_replaced_without_downtime() {
+async fn cluster_certificates_ca_is_rotated_without_downtime() {
     let cluster = Cluster::start(3, 0).await;
     let root = cluster.certified.root().to_str().unwrap().to_owned();
     let load = cluster.load(2);
     assert!(load.advance(50, TIMEOUT).await);
-    // Creates the list of revoked certificates.
+    // This creates the certificate revocation list.
     let issue = ["certs", "issue", "--folder", &root, "operator", "gone"];
     assert_eq!(run(issue).0, 0);
     assert_eq!(run(["certs", "revoke", "--folder", &root, "operator", "gone"]).0, 0);

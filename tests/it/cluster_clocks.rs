@@ -1,4 +1,4 @@
-//! A node with a wrong wall clock.
+//! Tests a cluster in which one node's wall clock is wrong.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
@@ -11,7 +11,7 @@ use dancu::proto::registry::ReadOptions;
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-/// Gives a process another time. Not libfaketime, because a node does not start with it.
+/// A shim that shifts a process's clock. libfaketime cannot be used, because a node does not start under it.
 const SHIM: &str = r"
 #include <sys/syscall.h>
 #include <time.h>
@@ -24,7 +24,7 @@ int clock_gettime(clockid_t id, struct timespec *now) {
 }
 ";
 
-/// The prefix of a command that runs with a fast clock.
+/// A command prefix that runs a process with its clock set ahead.
 fn ahead(folder: &Path, by: Duration) -> Vec<String> {
     let (source, library) = (folder.join("clock.c"), folder.join("clock.so"));
     std::fs::write(&source, SHIM).unwrap();
@@ -37,7 +37,7 @@ fn ahead(folder: &Path, by: Duration) -> Vec<String> {
     vec!["env".to_owned(), format!("LD_PRELOAD={}", library.display())]
 }
 
-/// The leader's clock determines which requests and versions expire, so a wrong one must not enter the log.
+/// The leader's timestamps determine when request ids and old versions expire, so an incorrect time must not enter the log.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_clocks_fast_clock_of_a_leader_does_not_change_the_log_time() {
     let folder = tempfile::tempdir().unwrap();

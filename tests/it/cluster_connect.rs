@@ -1,4 +1,5 @@
-//! Calls as agencies make them: the `curl` lines of `proto/README.md` as printed, and programs in other languages.
+//! Tests the API the way agencies call it: with the `curl` commands of `proto/README.md`, exactly as printed, and with clients in
+//! other languages.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -13,21 +14,21 @@ use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{Cluster, TIMEOUT, api};
 use serde_json::Value;
 
-/// The shell commands of the manual's block that has this text.
+/// The shell commands in the manual's code block that contains this string.
 fn printed(text: &str) -> String {
     let manual = std::fs::read_to_string("proto/README.md").unwrap();
     let mut blocks = manual.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
     blocks.find(|block| block.contains(text)).unwrap_or_else(|| panic!("no block has {text}")).to_owned()
 }
 
-/// Runs a program of `tests/clients` or `tests/python`, which takes the addresses, the folder of a certificate, and an id.
+/// Runs a program from `tests/clients` or `tests/python`, passing it the addresses, a certificate directory and a personal id.
 fn client(program: &str, addresses: &str, certificate: &Path, id: &str) -> Command {
     let mut client = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/run"));
     client.args([program, addresses]).arg(certificate).arg(id);
     client
 }
 
-/// What the manual prints holds for a bank with the licence in `cluster/policy.toml`.
+/// The manual's examples work for a bank that has the permissions in `cluster/policy.toml`.
 fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
     let address = dev.address(0);
     let clients = dev.folder("tls").parent().unwrap().to_owned();
@@ -62,7 +63,7 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_goes_on_answering_a_channel_when_a_node_stops() {
+async fn cluster_keeps_serving_a_channel_when_a_node_stops() {
     let mut cluster = Cluster::start(3, 0).await;
     let addresses: Vec<String> = cluster.fleet.nodes.iter().map(Process::client_address).collect();
     api::registry(&addresses[0]).create_person(api::create("add", citizen(1))).await.unwrap();
@@ -75,7 +76,7 @@ async fn cluster_goes_on_answering_a_channel_when_a_node_stops() {
         writeln!(questions).unwrap();
         answers.next().unwrap().unwrap()
     };
-    // Each node answers in its turn, once the channel is connected to it.
+    // Each node serves calls in turn, once the channel has connected to it.
     let (begun, mut answered) = (Instant::now(), BTreeSet::new());
     while answered.len() < 3 {
         assert!(begun.elapsed() < TIMEOUT, "only these answered: {answered:?}");

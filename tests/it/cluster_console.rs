@@ -1,7 +1,7 @@
-//! The console over HTTP: all pages in both languages, while the cluster loses its leader and then its majority; other sites are
-//! refused.
+//! Tests the console over HTTP. Every page must load in both languages while the cluster loses its leader and then its quorum,
+//! and cross-site requests must be rejected.
 //!
-//! `scripts/try-console` looks at the same pages in a real browser, in each state of the cluster.
+//! `scripts/try-console` opens the same pages in a real browser, in each state of the cluster.
 
 use dancu::cli::lab::fleet::Process;
 use dancu::proto::registry::CreatePerson;
@@ -9,7 +9,7 @@ use dancu_harness::browser::Browser;
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, eventually};
 
-/// The most bytes of a page.
+/// The maximum size of a page, in bytes.
 const PAGE: usize = 200 << 10;
 
 /// The links in a part of a page.
@@ -17,7 +17,7 @@ fn links(part: &str) -> impl Iterator<Item = &str> {
     part.split("href=\"").skip(1).filter_map(|link| link.split('"').next())
 }
 
-/// Looks at every page of the menu and at that of a node in both languages, and in a real browser if there is one.
+/// Checks every page in the menu and a node's page, in both languages, and in a real browser if one is available.
 fn is_whole(browser: &Browser, state: &str) {
     let [first, nodes] = ["/", "/nodes"].map(|path| browser.page(path, "en"));
     let menu = first.split_once("<nav").and_then(|(_, rest)| rest.split_once("</nav>")).expect("a menu").0;
@@ -29,7 +29,7 @@ fn is_whole(browser: &Browser, state: &str) {
         assert!(page.contains("content-security-policy: default-src 'none'"), "{path}");
         assert!(page.contains(&format!("<html lang=\"{language}\"")) && page.contains("<h1>"), "{path}");
         assert!(page.len() < PAGE, "{path} has {} bytes", page.len());
-        // The policy forbids both.
+        // The content security policy forbids both.
         assert!(!page.contains(" style=") && !page.contains(" onclick="), "{path}");
     }
     browser.look(state, &paths);
@@ -79,7 +79,7 @@ async fn cluster_console_admits_only_its_own_browser() {
     };
     let (cookie, own) = (browser.cookie.as_str(), format!("http://{}", browser.host));
     assert_eq!(status("GET", &browser.link, &[]), "403", "the link works once");
-    // Other servers of this machine get the cookies of every port, but not those of another path.
+    // Browsers send a cookie to every port of this machine, but not to other paths.
     let path = browser.path.as_str();
     assert!(path.len() > 20 && status("GET", path, &[]) == "403", "{path}");
     let page = browser.page(&format!("{path}/nodes"), "en");

@@ -1,5 +1,6 @@
-//! A node's machine is restored from an image, or its data folder is copied and both run: the outdated copy is detected
-//! at the first contact and excluded, and no acknowledged write is lost.
+//! Tests the detection of outdated copies of a node. Either the node's machine is restored from a disk image, or its data
+//! directory is copied and both nodes run. The outdated copy must be detected and excluded on first contact, and no acknowledged
+//! write may be lost.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use dancu_harness::command::dancu;
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually, image};
 
-/// The message of such a node.
+/// The error message of an outdated copy.
 const OUTDATED: &str = "its data folder is an outdated copy";
 
 /// Writes people through a node.
@@ -26,7 +27,7 @@ fn people(count: u32) -> Vec<(PersonKey, Person)> {
     (0..count).map(|n| (api::by_id(&citizen(n).personal_id), citizen(n))).collect()
 }
 
-/// Starts a node that must end by itself with this message.
+/// Starts a node and expects it to exit with [`OUTDATED`].
 async fn leaves(cluster: &mut Cluster, victim: usize) {
     cluster.node(victim).start().unwrap();
     let node = cluster.node(victim);
@@ -42,7 +43,8 @@ async fn seen_from(cluster: &Cluster, from: usize, of: &str) -> NodeStatus {
     all.into_iter().find(|node| node.member.as_ref().is_some_and(|member| member.name == of)).unwrap()
 }
 
-/// A cluster with five people: its leader, the node to be restored, the third node, and the data folder of the second.
+/// Starts a cluster with five people. Also returns the indexes of the leader, the node to be restored and the third node, and the
+/// data directory of the node to be restored.
 async fn with_people() -> (Cluster, [usize; 3], PathBuf) {
     let mut cluster = Cluster::start(3, 0).await;
     let leader = cluster.leader().await;
@@ -73,7 +75,7 @@ async fn cluster_copies_voter_restored_from_an_image_is_excluded() {
     leaves(&mut cluster, victim).await;
     assert!(cluster.node(victim).log_tail(30).contains(" ERROR "));
 
-    // It must also end after the next start, although no node with newer data may be running.
+    // The node must also exit after its next start, even if no node with newer data is running.
     cluster.node(leader).kill().unwrap();
     leaves(&mut cluster, victim).await;
 
@@ -95,7 +97,7 @@ async fn cluster_copies_image_of_a_running_voter_is_excluded() {
     let kept = data.with_extension("kept");
     cluster.ready(victim).await;
 
-    // The image has all incarnations of the node, but the leader knows of later acknowledgements.
+    // The image contains the node's latest incarnation, but the leader knows of later acknowledgments.
     image::take(&data, &kept);
     cluster.node(third).kill().unwrap();
     write(&cluster, leader, 5..10).await;
@@ -108,7 +110,7 @@ async fn cluster_copies_image_of_a_running_voter_is_excluded() {
     cluster.holds_exactly(&people(12)).await;
 }
 
-/// The configuration of a node on a copy of another one's folder, with other ports.
+/// The configuration for a node that runs on a copy of another node's data directory, with different ports.
 fn twin(of: &NodeConfig, data_dir: PathBuf) -> NodeConfig {
     let anywhere = |address: std::net::SocketAddr| (address.ip(), 0).into();
     NodeConfig {
@@ -121,10 +123,10 @@ fn twin(of: &NodeConfig, data_dir: PathBuf) -> NodeConfig {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_copies_copied_folder_beside_its_original_is_excluded() {
+async fn cluster_copies_copy_running_alongside_its_original_is_excluded() {
     let (mut cluster, [_, original, _], _) = with_people().await;
     let config = cluster.node(original).config().clone();
-    // Once for a stopped node, and once for a running one, whose copy has all incarnations of the original.
+    // Copy a stopped node first, then a running one, whose copy contains the original's latest incarnation.
     for (round, stopped) in [true, false].into_iter().enumerate() {
         let copy = twin(&config, config.data_dir.with_extension(format!("copy-{round}")));
         if stopped {

@@ -1,5 +1,6 @@
-//! A voter's log or a table is damaged while it is stopped. The node either returns with all acknowledged entries and may lead, or
-//! it reports the damage and does not start. The others continue, and the reported remedy works.
+//! Corrupts a voter's log or a table file while the voter is stopped. The node must either come back with all acknowledged
+//! entries and be able to lead, or report the corruption and refuse to start. The other nodes keep serving, and the reported
+//! remedy works.
 
 use std::path::Path;
 
@@ -8,14 +9,14 @@ use dancu::proto::cluster::{PromoteRequest, RemoveNodeRequest};
 use dancu_harness::damage::{cut, delete, flip, flip_table, tear, unmark};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-/// A kind of damage to a data folder, and whether the node may start afterwards.
+/// A kind of corruption in a data directory, and whether the node may start afterwards.
 struct Damage {
     what: &'static str,
     inflict: fn(&Path),
     starts: bool,
 }
 
-/// The kinds of damage: at the end, in the middle, a whole file, and the mark that protects the log.
+/// The kinds of corruption: at the end of the log, in the middle, a whole file, and the durability watermark.
 const TABLE: [Damage; 5] = [
     Damage { what: "a torn write behind the last", inflict: tear, starts: true },
     Damage { what: "the second half is cut off", inflict: cut, starts: false },
@@ -37,7 +38,7 @@ async fn leads(cluster: &mut Cluster, victim: usize) {
     .await;
 }
 
-/// The damaged node does not start, reports the reason in one message, and is replaced by the reported remedy.
+/// The damaged node refuses to start, reports why in a single message, and is replaced by following the remedy in that message.
 async fn is_replaced(cluster: &mut Cluster, victim: usize, old_id: u64, what: &str) {
     cluster.node(victim).start().unwrap();
     let node = cluster.node(victim);

@@ -1,4 +1,4 @@
-//! People learn which agencies have seen their data, except where a policy withholds that for a time.
+//! Tests that people can learn which agencies have seen their data, unless a policy temporarily withholds that.
 
 use dancu::cli::lab::bootstrap;
 use dancu::client::Client;
@@ -11,7 +11,7 @@ use dancu_harness::{AGENCY, Cluster, api};
 
 use crate::cluster_licences::{client, policy};
 
-/// Licenses an agency for one purpose, which has its name.
+/// Authorizes an agency for a single purpose, which is named after the agency.
 async fn licensed(cluster: &Cluster, operator: &Client, id: &str, permitted: AccessPolicy) -> Client {
     let purpose = permitted.name.clone();
     operator.put_policy(permitted).await.unwrap();

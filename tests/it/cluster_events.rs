@@ -1,5 +1,5 @@
-//! Life events on a cluster: each has the outcome that a model predicts, although the leader is killed meanwhile. At
-//! the end every node has the people of the model, and all nodes have identical data.
+//! Applies random life events to a cluster and kills the leader along the way. Each event must have the outcome that the model
+//! predicts. At the end, every node must have the model's people, and all nodes must have identical data.
 
 use dancu::client::Client;
 use dancu::proto::registry::person_key::Key;

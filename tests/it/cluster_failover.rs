@@ -1,5 +1,4 @@
-//! The leader is repeatedly killed or disconnected during writes: no acknowledged write is lost, and none is applied
-//! twice.
+//! Repeatedly kills or disconnects the leader during writes. No acknowledged write may be lost, and none may be applied twice.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually};
 use tokio::time::Instant;
 
-/// Number of killed leaders, unless `DANCU_KILLS` sets another one.
+/// How many leaders to kill, unless `DANCU_KILLS` overrides it.
 const KILLS: usize = 20;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -52,7 +51,7 @@ async fn cluster_failover_leaders_killed_in_a_row() {
     cluster.assert_no_errors();
 }
 
-/// Without measured time-outs and persistent connections no leader would be elected here.
+/// Without adaptive timeouts and persistent connections, this cluster could not elect a leader.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_failover_nodes_that_are_far_apart_need_no_settings() {
     let distance = Distance { round_trip: Duration::from_millis(80), jitter: Duration::ZERO };
@@ -84,8 +83,8 @@ async fn cluster_failover_paused_leader_serves_no_stale_reads() {
         let new = cluster.leader().await;
         assert_ne!(new, old);
 
-        // Written while the old leader was paused, and read from it as soon as it wakes, when it may still consider
-        // itself the leader.
+        // Write while the old leader is paused, and read from it as soon as it resumes, when it may still believe that it is the
+        // leader.
         let other = cluster.fleet.nodes[new].client_address();
         let write = api::create(&request_id(), citizen(round));
         let written = api::registry(&other).create_person(write).await.unwrap().into_inner().meta.unwrap();
@@ -146,7 +145,7 @@ async fn cluster_failover_import_survives_the_loss_of_the_leader_and_of_its_node
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_failover_dead_node_is_contacted_with_pauses() {
+async fn cluster_failover_dead_node_is_retried_with_backoff() {
     const MEASURED: Duration = Duration::from_secs(3);
     let mut cluster = Cluster::start(3, 1).await;
     let load = cluster.load(2);

@@ -1,8 +1,8 @@
-//! Change feeds of a cluster: the copy of an agency equals the part of the register that it may read, whatever fails on
-//! the nodes or the consumer.
+//! Tests change feeds on a cluster. An agency's copy must equal the part of the registry that the agency may read, whatever fails
+//! on the nodes or in the consumer.
 //!
-//! Ways in which users of other systems lose changes, and the tests that exclude them here. Those without a path are in
-//! `src/node/service/tests/live/feed.rs`:
+//! The table lists the ways in which users of other systems lose changes, and the test that rules each one out here. Tests
+//! without a path are in `src/node/service/tests/live/feed.rs`.
 //!
 //! | what fails | test |
 //! |---|---|
@@ -17,7 +17,7 @@
 //! | people who move out and back, or are merged | the same; `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`) |
 //! | people who are no longer covered stay in the copy | the same |
 //! | a consent ends while nothing is written | `feed_by_consent_drops_people_after_their_consents_end` |
-//! | a policy is narrowed during the snapshot | `cluster_feed_obeys_the_licence_of_the_moment` |
+//! | a policy is narrowed during the snapshot | `cluster_feed_obeys_current_permissions` |
 //! | a receiver refuses, hangs, or answers too late | `messages_are_taken_in_order_however_often_they_are_refused` (`src/cli/feed/tests/answers.rs`) |
 //! | a receiver skips new data with a known id | `receiver_that_skips_known_ids_has_the_truth_in_the_end` (`src/cli/feed/tests/truth.rs`) |
 //! | a receiver is too small or too slow for a message | the same; `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`) |
@@ -66,7 +66,7 @@ const FIELDS: [PersonField; 5] = [
     PersonField::PhysicalStatus,
 ];
 
-/// Permits the agency to read these fields.
+/// Authorizes the agency to read these fields.
 async fn license(operator: &Client, fields: &[PersonField]) {
     let read = fields.iter().map(|field| i32::from(*field)).collect();
     operator.put_policy(AccessPolicy { read, ..policy("tax", "tax") }).await.unwrap();
@@ -90,7 +90,7 @@ async fn put_feed(cluster: &Cluster) {
         fields: FIELDS.map(i32::from).to_vec(),
         ..Feed::default()
     };
-    // Feeds need the level at which all members support them.
+    // Feeds require a cluster version that supports them.
     operator.raise_level().await.unwrap();
     operator.put_feed(feed).await.unwrap();
 }
@@ -115,13 +115,13 @@ async fn add_people(client: &Client, numbers: Range<u32>) {
     client.commit_batch(context, numbers.map(create).collect(), Atomicity::AllOrNothing).await.unwrap();
 }
 
-/// A number from the environment.
+/// A size from an environment variable, or the default.
 fn size(name: &str, usual: usize) -> usize {
     std::env::var(name).map_or(usual, |text| text.parse().expect("a number"))
 }
 
-/// The leader, the connection and the consumer fail at random. At each revision at which the copy is complete, it must
-/// equal the register as of that revision.
+/// The leader, the connection and the consumer fail at random. Whenever the copy is complete at a revision, it must equal the
+/// registry as of that revision.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_feed_copy_stays_correct_whatever_is_killed() {
     let mut random = ChaCha8Rng::seed_from_u64(seed("cluster_feed_copy"));
@@ -170,12 +170,12 @@ async fn cluster_feed_copy_stays_correct_whatever_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_feed_obeys_the_licence_of_the_moment() {
+async fn cluster_feed_obeys_current_permissions() {
     let small = |config: &mut NodeConfig| config.limits.max_message_bytes = 64 << 10;
     let cluster = Cluster::start_with(1, 0, small).await;
     put_feed(&cluster).await;
     let operator = cluster.only(0);
-    // More than fit into a message.
+    // More people than fit in one message.
     for part in 0..4 {
         add_people(&operator, 200 * part..200 * (part + 1)).await;
     }
@@ -246,7 +246,7 @@ async fn cluster_feed_is_fetched_over_http_and_its_streams_are_limited() {
     let (status, next, events) = fetch(address, address, "/", &secret);
     let whole = ["snapshot", "changed", "changed", "changed", "complete"];
     assert_eq!((&status[..], kinds(&events)), ("200", whole.map(str::to_owned).to_vec()));
-    // A consumer that skips known ids repairs its copy by a new snapshot.
+    // A consumer that skips known event ids can still repair its copy from a new snapshot.
     let (_, _, again) = fetch(address, address, "/", &secret);
     assert!(again.len() == 5 && again.iter().all(|event| events.iter().all(|it| it["id"] != event["id"])));
     // The next request waits for a change.

@@ -1,4 +1,4 @@
-//! Compaction of the history: the same at every node, whichever node leads.
+//! Tests that history compaction has the same result at every node, whichever node leads.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use dancu_harness::people::{citizen, residence};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tonic::Code;
 
-/// Versions are kept for the shortest permitted time, that of the longest request.
+/// Sets the shortest allowed retention, which equals the longest request deadline.
 fn short_history(config: &mut NodeConfig) {
     config.limits.default_deadline_ms = 2_000;
     config.limits.max_deadline_ms = 2_000;

@@ -1,5 +1,5 @@
-//! The history of eight clients on a few records at every node, while leaders are killed and paused. Both checkers of
-//! `tests/testkit/check` must accept it. `scripts/chaos` is the long version.
+//! A short linearizability test. Eight clients work on a few records at every node while leaders are killed and paused, and both
+//! checkers in `tests/testkit/check` must accept the history. `scripts/chaos` is the long version.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -7,9 +7,9 @@ use dancu_harness::{Cluster, TIMEOUT, eventually, seed};
 use dancu_testkit::check::judge;
 use dancu_testkit::workload::{Tally, Told, Workload};
 
-/// Number of answered calls: enough for the first records to be closed and checked before the end.
+/// The number of calls to complete, which is enough for the first records to be closed and checked before the end.
 pub const CALLS: u64 = 4800;
-/// Number of lost leaders.
+/// The number of leader failures.
 const FAULTS: u64 = 4;
 
 /// Kills or pauses the leader until there is another one, and then restores it.
@@ -29,7 +29,7 @@ async fn lose_leader(cluster: &mut Cluster, kill: bool) {
     }
 }
 
-/// Fails unless both checkers accept the history, and it is long enough to tell something.
+/// Fails unless both checkers accept the history and the history is long enough to be conclusive.
 pub fn judge_all(told: &Told, tally: &Tally, seed: u64) {
     assert!(told.strange.is_empty(), "seed {seed}: {}", told.strange[0]);
     if let Some(wrong) = told.judged.wrong.first() {
@@ -39,8 +39,7 @@ pub fn judge_all(told: &Told, tally: &Tally, seed: u64) {
     for operations in &told.history {
         let found = judge(operations);
         assert!(found.broken.is_none(), "seed {seed}: {}", found.broken.unwrap());
-        // The search was abandoned because of too many concurrent calls without an answer. The other checker covered
-        // all of them.
+        // The search was abandoned because too many concurrent calls had an unknown outcome. The other checker covered them all.
         given_up += usize::from(found.gave_up);
     }
     let (writes, unknown) = (tally.writes.load(Relaxed), tally.unknown.load(Relaxed));

@@ -1,5 +1,6 @@
-//! Every method on people, for agencies with every kind of licence. The methods come from the descriptors, so that none
-//! is forgotten. Also checks the effect of a licence on parts of answers: items of batches, verdicts, identifiers.
+//! Calls every method that concerns people as agencies with every kind of permission. The methods are enumerated from the
+//! descriptors, so none can be missed. Also checks how permissions affect parts of a response: batch items, verdicts and
+//! identifiers.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +55,7 @@ pub fn certificate(cluster: &Cluster, agency: &str) -> Certificates {
     Certificates { agency: Some(Certificates::load(&folder).unwrap()), ..Certificates::default() }
 }
 
-/// A client of one node for an agency, with a purpose that has a law as its basis.
+/// A client for an agency that connects to one node and states this purpose with the legal basis LAW.
 pub fn client(cluster: &Cluster, node: usize, agency: &str, purpose: &str) -> Client {
     let options = ClientOptions {
         certificates: certificate(cluster, agency),
@@ -66,7 +67,7 @@ pub fn client(cluster: &Cluster, node: usize, agency: &str, purpose: &str) -> Cl
     Client::connect(vec![cluster.fleet.nodes[node].client_address()], options).unwrap()
 }
 
-/// A policy for one purpose, with a law as its basis.
+/// A policy for one purpose with the legal basis LAW.
 pub fn policy(name: &str, purpose: &str) -> AccessPolicy {
     AccessPolicy {
         name: name.to_owned(),
@@ -86,12 +87,12 @@ pub fn verifies(attributes: &[(Attribute, MatchStrength)]) -> Vec<VerifyPermissi
     attributes.iter().map(permission).collect()
 }
 
-/// A claim on a text.
+/// A claim with a string value.
 pub fn claim(attribute: Attribute, text: &str) -> Claim {
     Claim { attribute: attribute.into(), value: Some(Value::Text(text.to_owned())), ..Claim::default() }
 }
 
-/// A valid message for each method on people, about the person with this uid.
+/// A valid request for each method that concerns people, about the person with this uid.
 #[rustfmt::skip]
 fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     let context = || Some(context.clone());
@@ -161,7 +162,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     ]
 }
 
-/// A kind of licence: its agency, and the purpose of the calls.
+/// A permission scenario: the agency, and the purpose of its calls.
 struct Licence {
     name: &'static str,
     agency: &'static str,
@@ -176,8 +177,7 @@ const KINDS: [Licence; 5] = [
     Licence { name: "verify a name", agency: "BANK", purpose: "kyc" },
 ];
 
-/// The permitted errors of a method under a kind of licence. If empty, every result is permitted, except for an error
-/// about a missing licence.
+/// The errors that a method may return in a scenario. If empty, any result is accepted except a permission error.
 fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
     match kind.name {
         // Feeds are created by operators, and there is none.
@@ -193,7 +193,7 @@ fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
             "Verification/Verify"
                 | "Verification/BatchVerify"
                 | "Verification/VerifyStream"
-                // Published figures need no permission.
+                // Published counts need no permission.
                 | "Statistics/CountPopulation"
                 | "Statistics/CountEvents"
         ) =>
@@ -261,7 +261,7 @@ async fn cluster_licences_are_required_by_every_method() {
     let mut wrong = Vec::new();
     for name in &asked {
         print!("{name:36}");
-        // The unlimited licence comes last, because it changes data that the others read.
+        // The unrestricted agency comes last, because it changes data that the others read.
         let mut ended = Vec::new();
         for (kind, channel) in KINDS.iter().zip(&channels).rev() {
             let context = RequestContext {
@@ -292,15 +292,15 @@ async fn cluster_licences_are_required_by_every_method() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
-/// The id of an import must leave room for the number of a chunk.
+/// An import's request id must leave room for the chunk number.
 fn short(context: RequestContext) -> RequestContext {
     RequestContext { request_id: context.request_id[..20].to_owned(), ..context }
 }
 
-/// Personal data stays within the registry and its authorised callers: no log, metric, status or error contains a name,
-/// a number or an address, for any request and caller.
+/// Personal data reaches only authorized callers. No log, metric, status or error may contain a name, an id or an address, for
+/// any request or caller.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_licences_nothing_personal_is_said_on_the_way() {
+async fn cluster_licences_no_personal_data_leaks_into_logs_or_errors() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.log.level = "trace".to_owned()).await;
     let uid = people(&cluster, 3).await;
     let all = methods();
@@ -309,7 +309,7 @@ async fn cluster_licences_nothing_personal_is_said_on_the_way() {
         let address = cluster.fleet.nodes[node].client_address();
         let channel =
             dancu::client::channel(&address, certificate(&cluster, agency).agency.as_ref()).unwrap();
-        // The third calls concern an unknown person.
+        // The calls at the third node concern an unknown person.
         let uid = if node == 2 { uid + 900 } else { uid };
         let context = |n: usize| {
             let request_id = format!("r{node}-{n}");
@@ -318,7 +318,7 @@ async fn cluster_licences_nothing_personal_is_said_on_the_way() {
         for n in 0..messages(uid, &context(0)).len() {
             let (name, message) = messages(uid, &context(n)).swap_remove(n);
             let method = all.iter().find(|method| method.name == name).unwrap();
-            // Complete messages, and truncated ones, because errors about malformed messages count too.
+            // Send truncated messages as well as complete ones, because errors about malformed messages count too.
             for message in [message.slice(..message.len() * 2 / 3), message] {
                 if let Err(status) = call(&channel, method, message).await {
                     refusals += 1;
@@ -389,7 +389,7 @@ async fn cluster_licences_limit_the_content_of_answers() {
     operator.put_policy(narrow).await.unwrap();
     let agency = Agency { agency_id: "BANK".into(), policies: vec!["narrow".into()], ..Agency::default() };
     operator.put_agency(agency).await.unwrap();
-    // The person's first number is cancelled. A caller who only knows that one must not learn the new one.
+    // The person's first id is canceled. A caller who knows only that id must not learn the new one.
     operator.reissue_uin(operator.context(), api::by_uid(uid), "001".into()).await.unwrap();
 
     let bank = client(&cluster, 0, "BANK", "kyc");
@@ -419,7 +419,7 @@ async fn cluster_licences_limit_the_content_of_answers() {
         bank.read_attributes(api::by_uid(uid), &[PersonField::BirthName], ReadOptions::default()).await;
     let read = read.unwrap().person.unwrap();
     assert!(read.birth_name.is_some() && read.personal_id.is_empty());
-    // The same request by the agency that maintains the register.
+    // The same request from the agency that maintains the registry.
     let all = operator.verify(subject, ReadOptions::default()).await.unwrap();
     assert!(!all.resolution.unwrap().superseded_by.is_empty());
 }

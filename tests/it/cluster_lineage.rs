@@ -1,5 +1,5 @@
-//! After a lost majority: the advice to the operator, the nodes that keep their data, and the errors for clients that
-//! know a lost write.
+//! Tests recovery after a lost quorum: the advice given to the operator, the nodes that keep their data, and the errors for
+//! clients that saw a lost write.
 
 use dancu::client::{Client, ClientError};
 use dancu::proto::cluster::NodeState;
@@ -11,7 +11,7 @@ use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 use serde_json::Value;
 
-/// The remaining central node.
+/// The surviving central node.
 const LEFT: usize = 2;
 
 fn config(cluster: &Cluster, i: usize) -> String {
@@ -24,7 +24,7 @@ fn json(words: &[&str]) -> Value {
     serde_json::from_str(&out).unwrap()
 }
 
-/// Adds a person, and returns the revision. The second call repeats the request.
+/// Adds a person and returns the revision. Calling it again retries the same request.
 async fn create(client: &Client, n: u32) -> Result<u64, ClientError> {
     let create = CreatePerson { person: Some(citizen(n)), accept_existing: false };
     let context = RequestContext { request_id: format!("lineage-{n}"), ..client.context() };
@@ -35,7 +35,7 @@ async fn read(client: &Client, n: u32, options: ReadOptions) -> Result<u64, Clie
     Ok(client.read(api::by_id(&personal_id(n)), options).await?.meta.unwrap().revision)
 }
 
-/// Waits until a node of the ended cluster goes out of service, which ends its process.
+/// Waits until a node of the old cluster stops serving and exits.
 async fn is_fenced(cluster: &mut Cluster, i: usize) {
     eventually("a former voter to leave service", TIMEOUT, async || {
         cluster.node(i).ended().unwrap().map(|status| assert!(!status.success()))
@@ -44,7 +44,7 @@ async fn is_fenced(cluster: &mut Cluster, i: usize) {
     cluster.node(i).kill().unwrap();
 }
 
-/// Looks at the remaining central node and, in a file, at the provincial one, and follows the advice.
+/// Inspects the surviving central node and, through a file, the provincial node, and then follows the advice.
 fn recover(cluster: &Cluster, province: usize) {
     let (here, there) = (config(cluster, LEFT), config(cluster, province));
     let (code, _, refused) = command::run(["recover", "plan", &config(cluster, 0), &here]);
@@ -71,7 +71,7 @@ async fn confirm(address: &str) {
     assert_eq!(code, 0, "{out}{error}");
 }
 
-/// What a client is told that knows the lost write, and what becomes of its requests when it repeats them.
+/// Checks the errors for a client that saw the lost write, and what happens when it retries its requests.
 async fn knows_the_lost_write(agency: &Client, kept: u64, lost: u64) {
     for consistency in [Consistency::AtLeast, Consistency::AsOf] {
         let refused = read(agency, 1, api::at(consistency, lost)).await.unwrap_err();
@@ -85,7 +85,7 @@ async fn knows_the_lost_write(agency: &Client, kept: u64, lost: u64) {
     create(agency, 3).await.unwrap();
 }
 
-/// Follows a feed of everybody, and returns the reason of the snapshot if one begins, and the cursor.
+/// Follows a feed of all people. Returns the reason for the snapshot, if one starts, and the cursor.
 async fn follow(agency: &Client, cursor: Option<FeedCursor>) -> (SnapshotReason, Option<FeedCursor>) {
     let message = agency.follow("all", cursor).next().await.unwrap();
     (message.snapshot(), message.cursor)
@@ -104,7 +104,7 @@ async fn put_feed(operator: &Client) {
     operator.put_feed(feed).await.unwrap();
 }
 
-/// The provincial node joins with its data, a node with the lost write is refused. Returns the id of the new cluster.
+/// The provincial node joins with its data, and a node that has the lost write is rejected. Returns the new cluster's id.
 async fn join(cluster: &mut Cluster, province: usize) -> String {
     let peer = cluster.node(LEFT).peer_address();
     let joined = json(&["recover", "join", "--json", "--config", &config(cluster, province), &peer]);
@@ -123,8 +123,8 @@ async fn join(cluster: &mut Cluster, province: usize) -> String {
     joined["cluster_id"].as_str().unwrap().to_owned()
 }
 
-/// The old majority returns while the new leader is stopped: it serves only clients that do not know of the new cluster.
-/// Once the new leader runs, it goes out of service.
+/// The old quorum returns while the new leader is stopped. It serves only clients that have not seen the new cluster, and it
+/// stops serving once the new leader runs.
 async fn old_majority_returns(cluster: &mut Cluster, cluster_id: &str) {
     cluster.node(LEFT).kill().unwrap();
     for i in [0, 1] {
@@ -155,7 +155,7 @@ async fn cluster_lineage_after_a_lost_majority() {
     put_feed(&cluster.only(0)).await;
     let kept = create(&cluster.only(0), 1).await.unwrap();
     let (_, cursor) = follow(&cluster.only(0), None).await;
-    // The provincial node first, so that the central node has at least as much.
+    // Kill the provincial node first, so that the central node has at least as much data.
     for i in [province, LEFT] {
         read(&cluster.only(i), 1, ReadOptions::default()).await.unwrap();
         cluster.node(i).kill().unwrap();
@@ -163,7 +163,7 @@ async fn cluster_lineage_after_a_lost_majority() {
     // Written by the other two nodes alone.
     let lost = create(&cluster.only(0), 2).await.unwrap();
     assert!(lost > kept);
-    // The first one knows that the write was committed, also after it is stopped.
+    // The first node knows that the write was committed, even after it is stopped.
     read(&cluster.only(0), 2, ReadOptions::default()).await.unwrap();
     let (_, lost_cursor) = follow(&cluster.only(0), cursor.clone()).await;
     cluster.node(0).stop(TIMEOUT).unwrap();

@@ -1,5 +1,5 @@
-//! A linearizable read at a provincial node never returns a state older than a write acknowledged before: checked ten
-//! thousand times, while the leader is changed and killed.
+//! Tests that a linearizable read at a provincial node never returns a state older than a previously acknowledged write. It
+//! checks ten thousand reads while leadership is transferred and leaders are killed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +15,7 @@ const READS: u64 = 10_000;
 const READERS: u64 = 8;
 const CHANGES_OF_LEADER: u64 = 10;
 
-/// The state that writer and readers share about the single person.
+/// What the writer and the readers know about the single person under test.
 struct Shared {
     key: PersonKey,
     /// Number of the last acknowledged change.
@@ -24,7 +24,7 @@ struct Shared {
     revision: AtomicU64,
     /// Number of checked reads.
     reads: AtomicU64,
-    /// Reads that were refused for lack of a leader, instead of a stale answer.
+    /// Reads that were rejected for lack of a leader instead of returning stale data.
     refused: AtomicU64,
 }
 
@@ -118,7 +118,7 @@ async fn cluster_linearizable_reads_at_a_province_while_leaders_change() {
             cluster.node(leader).kill().unwrap();
             cluster.restart(leader).await;
         } else {
-            // May be refused while a node is still catching up after the last kill.
+            // The transfer may be rejected while a node is still catching up after the last kill.
             let _ = cluster.only(leader).transfer_leadership(0).await;
         }
     }
@@ -126,7 +126,7 @@ async fn cluster_linearizable_reads_at_a_province_while_leaders_change() {
         ended.unwrap();
     }
     let terms = cluster.status(province).await.term - first_term;
-    // Each kill starts at least one new term; a transfer may be refused.
+    // Each kill starts at least one new term, but a transfer may be rejected.
     assert!(terms >= CHANGES_OF_LEADER / 2, "the leader changed {terms} times only: this run shows nothing");
     println!(
         "{} linearizable reads at a province, none older than an acknowledged write; {} changes written; \

@@ -1,5 +1,5 @@
-//! A cluster under stress: a blocked log sink, a provincial node that hangs or is gone, and more writes than it can
-//! process. Accepted requests are still answered quickly, and memory does not grow.
+//! Tests a cluster under stress: a blocked log sink, a provincial node that hangs or is down, and more writes than the cluster
+//! can process. Accepted requests must still be served quickly, and memory must not grow.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 /// etcd issue 22214: a blocked log sink hung every read, while the node reported itself as healthy.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_load_a_log_that_nobody_reads_stops_nothing() {
+async fn cluster_load_blocked_log_sink_does_not_stall_the_node() {
     let mut cluster = Cluster::start_with(1, 0, |settings| settings.log.level = "trace".to_owned()).await;
     let written =
         api::registry(&cluster.node(0).client_address()).create_person(api::create("one", citizen(1))).await;
@@ -46,7 +46,7 @@ async fn cluster_load_a_log_that_nobody_reads_stops_nothing() {
 
 /// Each connection uses a file descriptor, and many systems allow a process only 1,024 by default.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_load_a_node_takes_all_descriptors_that_it_may_have() {
+async fn cluster_load_node_raises_its_file_descriptor_limit() {
     let allowed = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..allowed }).unwrap();
     let cluster = Cluster::start_with(1, 0, |_| {}).await;
@@ -77,7 +77,7 @@ async fn cluster_load_failed_provincial_node_does_not_slow_writes() {
     let mut cluster = Cluster::start(3, 1).await;
     let load = writers(&cluster, 3);
     assert!(load.advance(100, TIMEOUT).await);
-    // In turns, so that a busy machine affects all three cases equally.
+    // Alternate between the three cases, so that a busy machine affects them equally.
     let (mut well, mut hung, mut gone) = (0, 0, 0);
     for _ in 0..3 {
         well += acknowledged(&load).await;
@@ -89,8 +89,8 @@ async fn cluster_load_failed_provincial_node_does_not_slow_writes() {
         cluster.restart(3).await;
     }
     println!("writes acknowledged in 3 s each: {well} with it, {hung} while it hung, {gone} without it");
-    // A leader that waited for the node would acknowledge a hundredth. The limit of one half allows for noise of the
-    // machine.
+    // A leader that waited for the node would acknowledge a hundredth as many writes. The threshold of one half allows for
+    // machine noise.
     assert!(hung * 2 > well && gone * 2 > well, "a node that does not vote slows writes");
     let acks = load.stop().await.unwrap();
     eventually("it caught up", TIMEOUT, async || {

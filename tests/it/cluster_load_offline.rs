@@ -1,4 +1,4 @@
-//! `dancu load`: a cluster that starts with the people of a file.
+//! Tests `dancu load`, which bulk loads a file of people into a new cluster before it starts.
 
 use dancu::cli::lab::bootstrap;
 use dancu::domain::population::Population;
@@ -40,7 +40,7 @@ async fn cluster_begins_with_loaded_people() {
         people.into_iter().map(|person| (api::by_id(&person.personal_id), person)).collect();
     cluster.holds_exactly(&expected).await;
 
-    // The rules apply to the loaded people: importing the same file adds none. New people get the next uids.
+    // The usual rules apply to loaded people, so importing the same file adds no one. New people get the next uids.
     let address = cluster.node(2).client_address();
     let again = command::json(&mut command::dancu(["--json", "import", "-e", &address, &file]), 0);
     assert_eq!((&again["created"], &again["existing"]), (&0.into(), &PEOPLE.into()), "{again}");
@@ -52,7 +52,8 @@ async fn cluster_begins_with_loaded_people() {
     cluster.assert_no_errors();
 }
 
-/// Each file of a load becomes a file of the state: one for each of 3,321 communes, or for each 50,000 people of a country.
+/// Each file that a load writes becomes a table file of the state: one for each of the 3,321 communes, or for every 50,000 people
+/// of a country.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_keeps_the_files_of_a_large_register_open() {
     const FILES: u64 = 600;
@@ -71,7 +72,7 @@ async fn cluster_keeps_the_files_of_a_large_register_open() {
     command::json(&mut load, 0);
 
     cluster.restart(0).await;
-    // It reads every row.
+    // Computing the digest reads every row.
     cluster.only(0).digest(0).await.unwrap();
     let descriptors = std::fs::read_dir(format!("/proc/{}/fd", cluster.fleet.nodes[0].pid().unwrap()));
     let files = descriptors.unwrap().filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());

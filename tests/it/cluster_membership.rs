@@ -1,4 +1,4 @@
-//! Changes of members: nodes are added, promoted, removed, replaced and wiped, and leadership is transferred. Ids are
+//! Tests membership changes: adding, promoting, removing, replacing and wiping nodes, and transferring leadership. Node ids are
 //! never reused.
 
 use std::time::Duration;
@@ -54,7 +54,8 @@ async fn cluster_membership_replace_a_central_node_under_writes() {
     })
     .await;
 
-    // A leader can be removed too, after it has transferred leadership. Until all nodes have answered it, it refuses.
+    // A leader can be removed too, after it has transferred leadership. It rejects the request until all nodes have responded to
+    // it.
     eventually("the leader to be removed", TIMEOUT, async || {
         admin.remove_node(RemoveNodeRequest { node_id: new_id }).await.ok()
     })
@@ -102,7 +103,7 @@ async fn cluster_membership_wiped_node_does_not_return_with_its_old_id() {
         assert_eq!(cluster.status(wiped).await.state(), NodeState::Waiting, "it was given an identity");
     }
 
-    // An operator learns its old id from the others, because the node itself does not know it.
+    // The operator gets the node's old id from the other nodes, because the node itself no longer knows it.
     let all = cluster.only(0).status(false).await.unwrap().nodes;
     let as_seen = all.into_iter().find(|node| node.member.as_ref().is_some_and(|one| one.node_id == old_id));
     let as_seen = as_seen.expect("the wiped node is a member still");
@@ -155,8 +156,8 @@ async fn cluster_membership_stopping_leader_transfers_leadership() {
     cluster.assert_no_errors();
 }
 
-/// If one of three voters is dead, removing the other follower would leave two voters, one of them dead: no majority
-/// could confirm the removal or any later write.
+/// If one of three voters is dead, removing the other follower would leave two voters, one of them dead. No quorum could then
+/// commit the removal or any later write.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_membership_a_removal_that_would_stop_the_cluster_is_refused() {
     let mut cluster = Cluster::start(3, 0).await;
@@ -167,7 +168,7 @@ async fn cluster_membership_a_removal_that_would_stop_the_cluster_is_refused() {
     cluster.node(dead).kill().unwrap();
     let killed = Instant::now();
     let mut admin = api::admin(&cluster.node(leader).client_address());
-    // A node counts as present for three seconds after its last message.
+    // A node counts as alive for three seconds after its last message.
     eventually("the dead node to have been silent long enough", TIMEOUT, async || {
         (killed.elapsed() > Duration::from_secs(4)).then_some(())
     })
@@ -194,7 +195,7 @@ async fn cluster_membership_cluster_is_formed_once_from_valid_nodes() {
     let refused =
         api::refusal(admin.init(init(&[peers[0].clone(), peers[1].clone(), peers[3].clone()])).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"));
-    // A node has three ports, of which two are wrong here.
+    // A node has three ports, and two of them are the wrong ones here.
     let endpoint = cluster.node(0).client_address();
     let http = cluster.node(0).config().http_listen.unwrap().to_string();
     for (address, way_out) in

@@ -1,5 +1,5 @@
-//! The four read modes at a leader, a follower and a provincial node, also while the provincial node is disconnected
-//! from the central ones.
+//! Tests the four read modes at a leader, a follower and a provincial node, including while the provincial node is cut off from
+//! the central nodes.
 
 use std::time::{Duration, Instant};
 
@@ -30,7 +30,7 @@ async fn write(cluster: &Cluster) -> Written {
     Written { uid: created.person_uid, created: created.record_revision, patched: patched.record_revision }
 }
 
-/// The residence in the answer to a read, and the metadata of the answer.
+/// Reads a person, and returns the residence and the response metadata.
 async fn read(
     address: &str,
     uid: u64,
@@ -84,7 +84,7 @@ async fn cluster_modes_at_every_role() {
         assert_eq!((wrong.0, wrong.1.as_str()), (Code::InvalidArgument, "FIELD_INVALID"));
     }
 
-    // Every node accepts a write, and names the leader unless it leads.
+    // Every node accepts a write. A node that is not the leader returns the leader's address.
     let leads = cluster.fleet.nodes[leader].client_address();
     for (i, node) in cluster.fleet.nodes.iter().enumerate() {
         let write = api::create("at-every-role", citizen(2));
@@ -107,7 +107,7 @@ async fn cluster_modes_at_a_disconnected_province() {
         cluster.fleet.nodes[i].pause().unwrap();
     }
 
-    // Stale reads are still answered, with an increasing age.
+    // Stale reads are still served, with increasing staleness.
     let (detail, first) = read(&address, uid, api::stale(60_000)).await.unwrap();
     assert_eq!(detail, "moved");
     let older = eventually("the bound to grow", TIMEOUT, async || {
@@ -119,7 +119,7 @@ async fn cluster_modes_at_a_disconnected_province() {
     let refused = api::refusal(read(&address, uid, api::stale(300)).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::Unavailable, "STALENESS_EXCEEDED"));
 
-    // Reads that need no central node are answered; the others are refused in time.
+    // Reads that need no central node are served; the others are rejected before their deadline.
     read(&address, uid, at_least()).await.unwrap();
     read(&address, uid, api::at(Consistency::AsOf, written.created)).await.unwrap();
     let begun = Instant::now();

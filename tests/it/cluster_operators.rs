@@ -1,5 +1,5 @@
-//! The information for operators when a cluster has problems: the first line of its status, exit codes, error messages,
-//! the nodes' logs.
+//! Tests what operators see when a cluster has problems: the first line of the status, exit codes, error messages and the nodes'
+//! logs.
 
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ async fn cluster_operators_see_problems_and_remedies() {
     assert!(code == 0, "a new cluster is at the highest level: {out}{err}");
     knows_its_room(&cluster, leader, &endpoint).await;
 
-    // A voter dies: one line in the leader's log, and writes continue.
+    // When a voter dies, the leader logs one line, and writes continue.
     let before = lines_about(&cluster.fleet.nodes[leader], &dead_name).len();
     cluster.node(dead).kill().unwrap();
     let killed = Instant::now();
@@ -81,7 +81,7 @@ async fn cluster_operators_see_problems_and_remedies() {
     let expected = format!("the address for clients of {live_name}; name the one for peers");
     assert!(code == 2 && err.contains(&expected), "{err}");
 
-    // A removed node reports that, and returns the status of the others.
+    // A removed node reports its removal, and still returns the status of the others.
     let province = cluster.named("province-1");
     let (code, _, err) = run(["cluster", "remove", "-e", &endpoint, "province-1"]);
     assert_eq!(code, 0, "{err}");
@@ -96,20 +96,20 @@ async fn cluster_operators_see_problems_and_remedies() {
     let (code, _, err) = run(["cluster", "remove", "-e", &removed, "1", "--force"]);
     assert!(code == 1 && err.contains("this node was removed from the cluster"), "{err}");
 
-    // Without a majority no writes are possible.
+    // Without a quorum, no writes are possible.
     cluster.node(dead).kill().unwrap();
     cluster.node(live).kill().unwrap();
     no_writes(&endpoint);
 }
 
-/// The output of the tool for a cluster without a majority.
+/// Checks the CLI's output for a cluster that has no quorum.
 fn no_writes(endpoint: &str) {
     let (code, out, err) = run(["cluster", "status", "-e", endpoint]);
     assert!(
         code == 3 && out.starts_with("NO WRITES: 1 of 3 voters can be reached, 2 are needed"),
         "{out}{err}"
     );
-    // The outcome of a write without an answer is unknown: repeating it needs the request id that the tool generated.
+    // A write that got no response has an unknown outcome. Retrying it requires the request id that the CLI generated.
     let lan = r#"{"birth_date":"1990","gender":"female","birth_name":{"family":"Nguyễn","given":"Lan"}}"#;
     let (code, _, err) = run(["person", "create", "-e", endpoint, "--timeout", "3", lan]);
     assert!(code == 3 && err.contains("repeat the command with --request-id "), "{err}");

@@ -1,8 +1,8 @@
-//! Three times as many calls as the cluster can answer: accepted calls are answered quickly, the others are refused at
-//! once with a time to retry, and memory does not grow. `scripts/overload` does the same for minutes.
+//! Sends a cluster three times as many calls as it can serve. Accepted calls must complete quickly, the others must be rejected
+//! immediately with a retry delay, and memory must not grow. `scripts/overload` runs the same test for minutes.
 //!
-//! The nodes and the load each have one half of the processors. Otherwise the load would take processor time from the
-//! nodes, unlike clients on other machines.
+//! The nodes and the load generator each get half of the CPUs. Otherwise the load generator would take CPU time from the nodes,
+//! which clients on other machines would not.
 
 use std::process::Command;
 use std::thread::available_parallelism;
@@ -13,9 +13,9 @@ use dancu_harness::command::{dancu, ended};
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
 
-/// Duration of the overload in seconds, unless `DANCU_SECONDS` sets another one.
+/// The duration of the overload in seconds, unless `DANCU_SECONDS` overrides it.
 const SECONDS: u64 = 5;
-/// From this duration on, latency and memory growth are checked.
+/// Latency and memory growth are checked only in runs of at least this many seconds.
 const JUDGED: u64 = 60;
 /// Concurrent calls in the overload: more than a node accepts.
 const CLIENTS: &str = "--clients=4000";
@@ -30,7 +30,7 @@ struct Seen {
     refused: u64,
 }
 
-/// The processors of the nodes and of the load, in the notation of `taskset`.
+/// The CPU lists for the nodes and for the load generator, in `taskset` notation.
 fn processors() -> (String, String) {
     let all = available_parallelism().unwrap().get();
     match all / 2 {
@@ -52,7 +52,7 @@ fn bench(cluster: &Cluster, arguments: &[&str]) -> Seen {
     let mut pinned = taskset(&["-c", &processors().1]);
     pinned.arg(asked.get_program()).args(asked.get_args());
     pinned.envs(asked.get_envs().filter_map(|(variable, value)| Some((variable, value?))));
-    // The exit code reports refused calls, which are expected here.
+    // The exit code reports rejected calls, which are expected here.
     let (_, out, err) = ended(pinned.output().unwrap());
     let answer: Value = serde_json::from_str(&out).unwrap_or_else(|e| panic!("{e}: {out}{err}"));
     let run = &answer["runs"][0];
@@ -85,7 +85,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// Overloads the cluster with three times the rate that `sustained` clients reach without refused calls.
+/// Overloads the cluster with three times the rate that `sustained` clients reach without any rejections.
 async fn overload(operation: &'static str, batch: &'static str, sustained: &'static str) {
     let given = std::env::var("DANCU_SECONDS").ok();
     let seconds: u64 = given.map_or(SECONDS, |text| text.parse().expect("DANCU_SECONDS is a number"));
@@ -145,7 +145,7 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
         assert_eq!(elections, 0, "overload was taken for a failure of the leader");
         assert!(late < early * 1.1 + 16.0, "memory grows");
     }
-    // The cluster recovers: the next call is answered.
+    // The cluster recovers and serves the next calls.
     let after = bench(&cluster, &[operation, batch, "--clients=16", "--seconds=1"]);
     assert!(after.errors.is_empty() && after.per_second > 0.0, "{:?}", after.errors);
     cluster.assert_no_errors();
@@ -161,8 +161,8 @@ async fn cluster_overload_verifications() {
     overload("batch-verify", "--batch=64", "--clients=192").await;
 }
 
-/// An import is a stream that waits: if the leader accepts no more, chunks wait and take turns with those of other
-/// imports.
+/// An import applies backpressure instead of failing. When the leader accepts no more writes, chunks wait and take turns with the
+/// chunks of other imports.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_overload_imports_wait() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.raft.write_queue_ms = 1).await;

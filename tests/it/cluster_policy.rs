@@ -1,5 +1,5 @@
-//! Licences, consents and budgets apply at every node as soon as their change is answered, and survive restarts and
-//! snapshots.
+//! Tests that changes to permissions, consents and budgets apply at every node as soon as they are acknowledged, and that they
+//! survive restarts and snapshots.
 
 use std::time::Duration;
 
@@ -50,11 +50,11 @@ fn named(uid: u64, name: &str) -> Subject {
     Subject { key: Some(api::by_uid(uid)), claims: vec![claim(Attribute::FullName, name)] }
 }
 
-/// The name of all people here.
+/// The name that all people in these tests have.
 pub const NAME: &str = "Nguyễn Quỳnh Thúy";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_policy_wrong_claims_count_at_every_node() {
+async fn cluster_policy_failed_verifications_count_at_every_node() {
     let cluster = Cluster::start(3, 1).await;
     let (uid, other) = (create(&cluster, citizen(1)).await, create(&cluster, citizen(2)).await);
     bank(&cluster, Agency { guesses_per_person: 4, ..Agency::default() }).await;
@@ -64,8 +64,8 @@ async fn cluster_policy_wrong_claims_count_at_every_node() {
         assert!(!says(bank, uid, &format!("Nguyễn Văn {}", ["An", "Ba", "Tư", "Sáu"][node])).await.unwrap());
         assert!(!says(bank, uid, "Nguyễn Văn An").await.unwrap(), "what is known costs nothing");
     }
-    // The fifth wrong claim, at any node; afterwards correct claims are refused too, at every node at once, because an
-    // answer would reveal that the claim is right.
+    // The fifth failed attempt, at any node, exhausts the budget. Every node then immediately denies correct claims too, because
+    // a verdict would reveal that the claim is correct.
     assert_eq!(refused(says(&banks[3], uid, "Nguyễn Văn Bảy").await), ErrorReason::GuessBudget);
     for bank in &banks {
         assert_eq!(refused(says(bank, uid, NAME).await), ErrorReason::GuessBudget);
@@ -78,7 +78,7 @@ async fn cluster_policy_wrong_claims_count_at_every_node() {
     }
     let registrar = cluster.only(2);
     assert!(says(&registrar, uid, NAME).await.unwrap(), "another agency is not touched");
-    // An operator resets the budget, which applies at every node. Each answer has the remaining number.
+    // An operator resets the budget, which applies at every node. Each response reports the remaining budget.
     let spent = banks[0].verify(named(uid, NAME), ReadOptions::default()).await.unwrap_err();
     let lift = LiftGuessesRequest {
         agency_id: "BANK".into(),
@@ -96,7 +96,7 @@ async fn cluster_policy_wrong_claims_count_at_every_node() {
         assert_eq!(guesses.left, [3, 3, 2, 1][node]);
         assert!(guesses.until_ms > spent.until_ms().expect("a refusal says when it ends"));
     }
-    // Wrong claims in one batch count like those in several batches and single calls.
+    // Failed attempts within one batch count the same as those in separate batches or single calls.
     let wrong = |name: &str| Subject {
         key: Some(api::by_uid(other)),
         claims: vec![claim(Attribute::FullName, name)],
@@ -113,7 +113,7 @@ async fn cluster_policy_wrong_claims_count_at_every_node() {
     assert!(spent >= 5, "each refusal is in the trail, not {spent}");
 }
 
-/// A disconnected node cannot count wrong claims, but that does not allow more of them.
+/// A disconnected node cannot replicate failed verification attempts, but that must not allow more of them.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_policy_a_province_that_is_cut_off_is_no_oracle() {
     let mut cluster = Cluster::start(3, 1).await;
@@ -124,7 +124,7 @@ async fn cluster_policy_a_province_that_is_cut_off_is_no_oracle() {
     for central in 0..3 {
         cluster.node(central).kill().unwrap();
     }
-    // Single calls without retries: the client would repeat a claim without an answer.
+    // Make single calls without retries, because the client library would retry a claim that got no response.
     let mut province = one_call(&cluster, &bank);
     let mut stale = async |name: &str, limit: Duration| {
         let answer = province.verify(api::within(limit, stale_claim(&bank, uid, name))).await;
@@ -137,7 +137,7 @@ async fn cluster_policy_a_province_that_is_cut_off_is_no_oracle() {
         assert!(in_vain, "{name}: {code:?} {reason}");
     }
     assert_eq!(api::refusal(stale(NAME, TIMEOUT).await).1, "GUESS_BUDGET", "a fourth guess was made known");
-    // When the central nodes are back, the noted claims are counted together with the next one.
+    // When the central nodes are back, the pending failed attempts are counted together with the next one.
     for central in 0..3 {
         cluster.node(central).start().unwrap();
     }
@@ -157,7 +157,7 @@ fn one_call(cluster: &Cluster, agency: &Client) -> VerificationClient<Channel> {
     VerificationClient::new(shown.connect_to_host(&endpoint))
 }
 
-/// A claim on the name of a person that the node may answer from its own state.
+/// A claim about a person's name that the node may verify from its local state.
 fn stale_claim(agency: &Client, uid: u64, name: &str) -> VerifyRequest {
     let subject = Subject { key: Some(api::by_uid(uid)), claims: vec![claim(Attribute::FullName, name)] };
     VerifyRequest {
@@ -212,7 +212,7 @@ pub fn consent(uid_fields: &[PersonField]) -> ConsentRecord {
     }
 }
 
-/// The bank as a client of one node, with the consent "c-1".
+/// The bank's client for one node, relying on the consent "c-1".
 pub fn relying(cluster: &Cluster, node: usize) -> Client {
     let options = ClientOptions {
         certificates: certificate(cluster, "BANK"),
@@ -270,7 +270,7 @@ async fn cluster_policy_withdrawn_consent_ends_at_every_node_at_once() {
     assert_eq!(refused(registrar.check_consent("c-2".into()).await), ErrorReason::ConsentUnknown);
 }
 
-/// Otherwise an agency could test all other people as housemates of one person, each with a new budget.
+/// Otherwise an agency could test every other person as a housemate of one person, with a fresh budget for each.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_policy_a_guess_about_two_people_counts_for_both() {
     let cluster = Cluster::start(1, 0).await;
@@ -294,9 +294,9 @@ async fn cluster_policy_a_guess_about_two_people_counts_for_both() {
     assert_eq!(answers, [Unspecified, Unspecified, Unspecified, GuessBudget, GuessBudget]);
 }
 
-/// A missing answer reveals that a claim is wrong if correct ones are answered at once.
+/// If correct claims get an immediate response, the lack of one reveals that a claim is incorrect.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_policy_guesses_count_also_for_who_does_not_wait() {
+async fn cluster_policy_guesses_count_even_if_the_caller_does_not_wait() {
     let cluster = Cluster::start(3, 0).await;
     let uid = create(&cluster, citizen(1)).await;
     bank(&cluster, Agency { guesses_per_person: 3, ..Agency::default() }).await;
@@ -367,7 +367,7 @@ async fn cluster_policy_explains_decisions_and_records_refusals() {
     assert!(operator.explain_of(ask("kyc", "BANK")).await.unwrap().permitted);
     assert_eq!(operator.explain_of(ask("kyc", "G01")).await.unwrap().reason(), ErrorReason::AgencyUnknown);
 
-    // The explained call is refused with the explained reason, and so is a write. Both are in the audit trail.
+    // The real call is denied for the reason that Explain gave, and so is a write. Both are in the audit trail.
     assert_eq!(refused(says(&bank, uid, NAME).await), told.reason());
     let create = CreatePerson { person: Some(citizen(2)), accept_existing: false };
     assert_eq!(refused(bank.create(bank.context(), create).await), told.reason());
@@ -386,7 +386,7 @@ async fn cluster_policy_explains_decisions_and_records_refusals() {
     .await;
     assert_eq!(recorded, ["PopulationRegistry/CreatePerson", "Verification/Verify"]);
 
-    // The trail also has a reused request id, and a receipt with an unknown signature.
+    // The trail also records a reused request id, and a receipt with an unknown signature.
     let context = operator.context();
     let create = |n| CreatePerson { person: Some(citizen(n)), accept_existing: false };
     operator.create(context.clone(), create(3)).await.unwrap();

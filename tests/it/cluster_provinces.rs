@@ -1,4 +1,4 @@
-//! An agency that is limited to provinces learns nothing about people elsewhere, and an agency with access to one
+//! Tests that an agency restricted to some provinces learns nothing about people elsewhere, and that an agency with access to one
 //! person learns nothing about others.
 
 use dancu::client::Client;
@@ -127,7 +127,7 @@ async fn cluster_provinces_earlier_versions_of_former_residents_are_hidden() {
 
 /// An agency with access to one member of a household learns nothing about the others.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_provinces_a_household_shows_those_of_whom_the_caller_may_know() {
+async fn cluster_provinces_household_lists_only_members_the_caller_may_see() {
     let cluster = Cluster::start(1, 0).await;
     let operator = cluster.only(0);
     let member = |n| Person { residence_file_no: "H1".into(), ..citizen(n) };

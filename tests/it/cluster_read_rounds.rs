@@ -1,4 +1,4 @@
-//! Linearizable reads at a provincial node share their read-index requests to the leader.
+//! Tests that concurrent linearizable reads at a provincial node share ReadIndex rounds.
 
 use dancu::proto::registry::ReadOptions;
 use dancu_harness::people::citizen;

@@ -1,6 +1,6 @@
-//! Every error reason of the API is produced by a call, with its gRPC code and the invalid field. Reasons that need a
-//! broken disk, a lost majority or a long time are covered by the tests in [`ELSEWHERE`]. A new reason without a test
-//! fails this one.
+//! Triggers every error reason in the API with a real call, and checks its gRPC status code and field. Reasons that need a broken
+//! disk, a lost quorum or a long wait are covered by the tests in [`ELSEWHERE`]. Adding a reason without a test makes this test
+//! fail.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -18,9 +18,9 @@ use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{Cluster, api};
 use tonic::Code;
 
-/// Tests for reasons that a healthy new node never returns. They use calls, except for three reasons: NODE_FAULT, where
-/// the mapping of disk faults to a status is tested, and ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, which are
-/// decisions in a full register.
+/// The tests for reasons that a healthy new node never returns. They make real calls, with three exceptions. For NODE_FAULT, the
+/// test covers the mapping from disk faults to a status. For ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, the tests cover the
+/// decision on a full registry.
 const ELSEWHERE: [(ErrorReason, &str); 26] = [
     (ErrorReason::FeedUnknown, "tests/it/cluster_feed.rs"),
     (ErrorReason::OtherCluster, "tests/it/cluster_lineage.rs"),
@@ -55,7 +55,7 @@ const ELSEWHERE: [(ErrorReason, &str); 26] = [
 struct Reached(BTreeSet<ErrorReason>);
 
 impl Reached {
-    /// Records an error; fails if it has another reason, code or field.
+    /// Records an error, and fails unless it has the expected reason, code and field.
     fn by<T>(&mut self, answer: Result<T, ClientError>, reason: ErrorReason, code: Code, field: &str) {
         let error = answer
             .err()
@@ -107,7 +107,7 @@ fn named(given: &str) -> Person {
     person
 }
 
-/// Errors in a record itself.
+/// Errors caused by an invalid record.
 async fn forms(client: &Client, reached: &mut Reached) {
     use ErrorReason::{
         DateInvalid, FieldInvalid, FieldMaskInvalid, IdStructureInvalid, NameCharset, TooLarge,
@@ -147,7 +147,7 @@ async fn forms(client: &Client, reached: &mut Reached) {
     reached.by(answer, FieldMaskInvalid, Code::InvalidArgument, "update_mask");
 }
 
-/// Errors by conflict with the register.
+/// Errors caused by a conflict with the registry.
 async fn records(client: &Client, reached: &mut Reached) {
     let one = create(client, citizen(1)).await.unwrap();
     reached.by(
@@ -276,7 +276,7 @@ async fn reads(client: &Client, reached: &mut Reached) {
     reached.by(client.unit("03".to_owned(), UnitEdition::V34).await, UnitUnknown, Code::NotFound, "code");
 }
 
-/// A digest of a revision that is never reached.
+/// Requests a digest at a revision that is never reached.
 async fn deadline(address: &str, reached: &mut Reached) {
     let request = DigestRequest { at_least_revision: 1_000_000 };
     let answer = api::admin(address).digest(api::within(Duration::from_secs(1), request)).await;

@@ -1,5 +1,5 @@
-//! Receipts of a cluster of real nodes: signed by one node, verified with the keys from another, and still valid after
-//! the key was replaced.
+//! Tests receipts on a cluster of real nodes. A receipt signed by one node verifies with the keys published by another, and
+//! remains valid after key rotation.
 
 use std::path::{Path, PathBuf};
 
@@ -43,7 +43,7 @@ async fn keys_of(cluster: &Cluster, i: usize, count: usize) -> KeySet {
     .await
 }
 
-/// A receipt from node `i`, written by the command, once the node's key is replicated.
+/// Gets a receipt from node `i` with the CLI, once the node's key has been replicated.
 async fn receipt(cluster: &Cluster, i: usize, file: &Path) -> String {
     let address = cluster.fleet.nodes[i].client_address();
     let (id, name) = (personal_id(1), file.to_str().unwrap());
@@ -69,7 +69,7 @@ fn saved(folder: &Path, name: &str, text: &str) -> PathBuf {
     path
 }
 
-/// The audit record that a receipt names has a valid proof and the same content.
+/// Checks that the audit record that a receipt refers to has a valid inclusion proof and the same content.
 async fn record_is_there(cluster: &Cluster, checked: &Checked) {
     let audit = checked.content.audit;
     let address = cluster.fleet.nodes[0].client_address();
@@ -110,12 +110,12 @@ async fn cluster_receipt_stays_valid_with_the_keys_from_another_node() {
     let url = format!("http://{}", cluster.fleet.nodes[0].config().http_listen.unwrap());
     assert_eq!(command::run(["receipt", "verify", file.to_str().unwrap(), "--keys", &url]).0, 0);
 
-    // An agency gets the same keys at the address for clients.
+    // An agency gets the same keys from the client address.
     let agency = ["receipt", "keys", "-e", &cluster.fleet.nodes[2].client_address()];
     let (code, out, err) = command::run(agency);
     assert_eq!((code, KeySet::parse(out.as_bytes()).unwrap()), (0, set.clone()), "{err}");
 
-    // Without its subject it is genuine, and about nobody in particular.
+    // Without its subject disclosure, the receipt is genuine but identifies no one.
     let cut = saved(folder.path(), "cut", old.split('~').next().unwrap());
     let told = verified(&cut, &key_file, 0);
     assert_eq!(told["missing"], serde_json::json!(["subject", "claims[0]", "claims[1]"]), "{told}");
@@ -132,7 +132,7 @@ async fn cluster_receipt_stays_valid_with_the_keys_from_another_node() {
     let refused = verified(&edited, &key_file, 1);
     assert_eq!((&refused["valid"], &refused["verdict"]), (&false.into(), &"wrong_signature".into()));
 
-    // After a new key, old receipts stay valid, also after a restart. New ones need the new set.
+    // After key rotation, old receipts remain valid, even after a restart. New receipts need the new key set.
     let (code, out, err) =
         command::run(["cluster", "rotate-receipt-key", "-e", &cluster.fleet.nodes[1].client_address()]);
     assert!(code == 0 && out.contains("node 2 signs receipts with the key"), "{out}{err}");

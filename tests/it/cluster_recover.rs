@@ -1,5 +1,5 @@
-//! Central nodes and their disks are lost: `dancu recover` continues from the remaining central node, or from a
-//! provincial one.
+//! Tests `dancu recover` after central nodes and their disks are lost. The cluster continues from the surviving central node, or
+//! from a provincial node.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ fn json(ended: (i32, String, String)) -> Value {
     serde_json::from_str(&ended.1).unwrap()
 }
 
-/// All files below a folder, with their content.
+/// All files under a directory, with their content.
 fn content(folder: &Path) -> BTreeMap<PathBuf, String> {
     let mut all = BTreeMap::new();
     for entry in std::fs::read_dir(folder).unwrap() {
@@ -40,8 +40,8 @@ fn content(folder: &Path) -> BTreeMap<PathBuf, String> {
     all
 }
 
-/// A cluster of three central nodes and a provincial one, which all have these writes; and the uid in the reply to one
-/// request.
+/// Starts a cluster of three central nodes and one provincial node. Also returns the writes that all of them have, and the uid
+/// that one creation request returned.
 async fn with_people() -> (Cluster, Vec<Ack>, u64) {
     let cluster = Cluster::start(3, 1).await;
     let load = cluster.load(2);
@@ -58,7 +58,7 @@ fn expected(acks: &[Ack]) -> Vec<(PersonKey, Person)> {
     acks.iter().map(Ack::expected).chain([own]).collect()
 }
 
-/// Repeats the same creation with the same request id; returns the person's uid.
+/// Retries that creation with the same request id, and returns the person's uid.
 async fn create_again(cluster: &Cluster, i: usize) -> u64 {
     let address = cluster.fleet.nodes[i].client_address();
     eventually("an answer to the creation", TIMEOUT, async || {
@@ -68,7 +68,7 @@ async fn create_again(cluster: &Cluster, i: usize) -> u64 {
     .await
 }
 
-/// Adds nodes with emptied folders to the cluster of node `of`, and promotes the central ones.
+/// Adds wiped nodes to the cluster of node `of`, and promotes the central ones.
 async fn joined_by(cluster: &mut Cluster, of: usize, others: &[usize]) {
     for &i in others {
         cluster.node(i).wipe().unwrap();

@@ -1,5 +1,5 @@
-//! All nodes are killed at once under load: acknowledged writes are still there, and a repeated request gets its first
-//! reply. Restarts of one node after another are in `upgrade_under_load`.
+//! Kills all nodes at once under load. Acknowledged writes must survive, and a retried request must get its original response.
+//! Rolling restarts are tested in `upgrade_under_load`.
 
 use dancu::cli::lab::fleet::load::Ack;
 use dancu_harness::people::citizen;

@@ -1,5 +1,5 @@
-//! Every method of the API with every kind of certificate. The methods come from the descriptors that the node serves,
-//! so that none is forgotten.
+//! Calls every API method with every kind of certificate. The methods are enumerated from the descriptors that the node serves,
+//! so none can be missed.
 
 use bytes::Bytes;
 use dancu::client::Certificates;
@@ -20,7 +20,7 @@ use tonic_types::StatusExt as _;
 pub struct Method {
     path: String,
     pub name: String,
-    /// Numbers of the fields that lead to the context, if the message has one.
+    /// The path of field numbers to the request context, if the message has one.
     context: Option<Vec<u32>>,
 }
 
@@ -67,11 +67,11 @@ pub fn methods() -> Vec<Method> {
     methods
 }
 
-/// The reason for which a call with this message is refused; empty if it is not, or if the reason is not from this API.
+/// The reason for which a call with this message is rejected; empty if it succeeds or the error has no dancu reason.
 pub async fn reason(channel: &Channel, method: &Method, message: Bytes) -> String {
     match call(channel, method, message).await {
         Err(status) => status.get_details_error_info().map(|info| info.reason).unwrap_or_default(),
-        // A stream of verifications returns errors in its answers instead of a status.
+        // VerifyStream returns errors in its responses instead of in the status.
         Ok(Some(part)) if method.name == "Verification/VerifyStream" => {
             match VerifyStreamResponse::decode(part).unwrap().result {
                 Some(Part::Error(error)) => {
@@ -84,7 +84,7 @@ pub async fn reason(channel: &Channel, method: &Method, message: Bytes) -> Strin
     }
 }
 
-/// The first message in the answer to a call.
+/// Makes a call and returns the first response message.
 pub async fn call(channel: &Channel, method: &Method, message: Bytes) -> Result<Option<Bytes>, Status> {
     raw::call(channel, &method.path, message).await
 }
@@ -102,8 +102,8 @@ fn with_context(path: &[u32], context: &RequestContext) -> Bytes {
     message.into()
 }
 
-/// Who may call a method: agencies, observers, administrators, auditors. A second definition, by rules instead of a
-/// list of methods.
+/// Whether agencies, observers, administrators and auditors, in that order, may call a method. This is an independent second
+/// definition, written as rules instead of as a list of methods.
 pub fn expected(method: &str) -> [bool; 4] {
     let (service, name) = method.split_once('/').unwrap();
     match (service, name) {

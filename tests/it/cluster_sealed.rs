@@ -1,5 +1,5 @@
-//! Encryption at rest with real nodes: no value on disk contains personal data in plaintext. Nodes with different keys,
-//! and without keys, form one cluster. A missing key is reported, and a key can be replaced.
+//! Tests encryption at rest with real nodes. No value on disk may contain personal data in plaintext. Nodes with different keys
+//! and nodes without a key can form one cluster. A missing key is reported, and a key can be rotated.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use dancu::proto::registry::{Address, Person, PersonName, UpdatePerson, UpdatePe
 use dancu_harness::people::{citizen, residence};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-/// Texts that must not be found in any value of the log, the tables or a snapshot.
+/// Strings that must not appear in any value in the log, the tables or a snapshot.
 const SECRETS: [&str; 4] = ["Quỳnh-Sương", "ngõ 77 phố Cầu Gỗ", "+84987650123", "số 9 Hàng Quạt"];
 
 fn short_log(config: &mut NodeConfig) {
@@ -27,7 +27,7 @@ fn somebody(detail: &str) -> Person {
     }
 }
 
-/// All files below a folder.
+/// All files under a directory.
 fn files(folder: &Path, into: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -35,7 +35,7 @@ fn files(folder: &Path, into: &mut Vec<PathBuf>) {
     }
 }
 
-/// The files of a data folder that contain a text.
+/// The files in a data directory that contain a string.
 fn found(data: &Path, text: &str) -> Vec<PathBuf> {
     let mut all = Vec::new();
     files(data, &mut all);
@@ -57,7 +57,7 @@ fn configure(cluster: &mut Cluster, i: usize, change: impl FnOnce(&mut Encryptio
 fn refused(cluster: &mut Cluster, i: usize) -> String {
     cluster.node(i).start().unwrap();
     let said = cluster.node(i).wait_serving(TIMEOUT).unwrap_err().to_string();
-    // The process has ended; this updates the handle.
+    // The process has already exited; this only updates the handle.
     cluster.node(i).kill().unwrap();
     said
 }
@@ -101,7 +101,7 @@ async fn cluster_sealed_files_contain_no_personal_data() {
     for i in [province, clear] {
         assert!(cluster.metric(i, "snapshots_installed_total") >= 1.0, "it should have needed a snapshot");
     }
-    // In plaintext in the log of the node without a key, and encrypted in those of the others.
+    // This person is in plaintext in the log of the node without a key, and encrypted in the logs of the others.
     let last = Person { permanent_residence: Some(residence(SECRETS[1])), ..citizen(2) };
     let mut registry = api::registry(&cluster.node(0).client_address());
     registry.create_person(api::create("last", last)).await.unwrap();
@@ -130,7 +130,7 @@ async fn cluster_sealed_files_contain_no_personal_data() {
         cluster.ready(i).await;
         holds(&cluster, i).await;
     }
-    // The node gets a key: it encrypts the data keys from the snapshot, and continues.
+    // Once the node has a key, it encrypts the data keys that it got from the snapshot, and continues.
     cluster.node(clear).kill().unwrap();
     let key = master_key(&cluster.certified.root().join("late.key")).unwrap();
     configure(&mut cluster, clear, |encryption| encryption.key_file = Some(key));

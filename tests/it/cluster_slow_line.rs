@@ -1,5 +1,5 @@
-//! A node behind a slow connection that breaks repeatedly receives its snapshot and catches up, while writes continue
-//! and newer snapshots are made: a scaled-down version of 10 GB over 20 Mbit/s with a break every five minutes.
+//! Tests that a node behind a slow link that keeps dropping still receives its snapshot and catches up, while writes continue and
+//! newer snapshots are created. This is a scaled-down version of sending 10 GB over 20 Mbit/s with an outage every five minutes.
 
 use std::time::Duration;
 
@@ -11,28 +11,28 @@ use dancu_harness::line::Line;
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, eventually};
 
-/// The dimensions of the test.
+/// The parameters of the test.
 struct Shape {
     /// People before the node joins.
     people: u32,
-    /// Capacity of the connection in bytes per second.
+    /// The link's bandwidth in bytes per second.
     rate: u64,
-    /// Bytes between two breaks: a part of the snapshot.
+    /// The number of bytes between two outages, which is a fraction of the snapshot.
     span: u64,
-    /// Time limit.
-    patience: Duration,
+    /// The timeout.
+    max_duration: Duration,
 }
 
 impl Shape {
-    /// A few megabytes; with `DANCU_PEOPLE`, this many people over a realistic connection.
+    /// A few megabytes by default. With `DANCU_PEOPLE`, that many people over a realistic link.
     fn chosen() -> Self {
         let people = std::env::var("DANCU_PEOPLE").ok().map(|people| people.parse().unwrap());
         match people {
             Some(people) => {
                 let rate = 20_000_000 / 8;
-                Self { people, rate, span: 300 * rate, patience: Duration::from_hours(12) }
+                Self { people, rate, span: 300 * rate, max_duration: Duration::from_hours(12) }
             }
-            None => Self { people: 10_000, rate: 8 << 20, span: 1 << 19, patience: TIMEOUT },
+            None => Self { people: 10_000, rate: 8 << 20, span: 1 << 19, max_duration: TIMEOUT },
         }
     }
 }
@@ -67,7 +67,7 @@ async fn cluster_slow_line_transfers_a_complete_snapshot() {
     line.leads_to(cluster.node(far).config().peer_listen);
     client.add_node(cluster.node(far).peer_address()).await.unwrap();
 
-    // At each break there is a newer snapshot, with hardly any log before it.
+    // At each outage there is a newer snapshot, with almost no log retained before it.
     let (mut size, mut shown) = (0, Vec::new());
     let breaking = async {
         loop {
@@ -77,7 +77,7 @@ async fn cluster_slow_line_transfers_a_complete_snapshot() {
                     size = receiving.size_bytes;
                     shown.push(receiving.present_bytes);
                 }
-                // The writers are as fast as the node: the log alone fills a span in half a second.
+                // The writers are as fast as the node, so the log alone fills a span in half a second.
                 None if !shown.is_empty() => line.stops_breaking(),
                 None => {}
             }
@@ -89,7 +89,7 @@ async fn cluster_slow_line_transfers_a_complete_snapshot() {
     let there = cluster.only(far);
     tokio::select! {
         () = breaking => {}
-        ready = bootstrap::ready(&there, shape.patience) => drop(ready.unwrap()),
+        ready = bootstrap::ready(&there, shape.max_duration) => drop(ready.unwrap()),
     }
     println!("of {size} bytes there were, at each break, {shown:?}");
     assert!(size > 3 * shape.span, "the snapshot came between two breaks");

@@ -1,5 +1,5 @@
-//! The log is purged after a snapshot, and a node that joins later gets the snapshot, while writes continue. The
-//! snapshot is complete, including the request table.
+//! Tests that the log is purged after a snapshot, and that a node that joins later receives the snapshot while writes continue.
+//! The snapshot must be complete, including the request table.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use dancu::config::{NodeConfig, Role};
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-/// Frequent snapshots, and hardly any log kept before them.
+/// Configures frequent snapshots, with almost no log retained before them.
 pub fn short_log(config: &mut NodeConfig) {
     config.raft.snapshot_every_entries = 50;
     config.raft.keep_entries = 10;
@@ -39,7 +39,7 @@ async fn cluster_snapshot_adds_a_node_during_writes() {
     }
     assert!(load.advance(100, TIMEOUT).await, "writes stopped");
 
-    // The node with a request table from a snapshot now leads, and must know the reply to the first write.
+    // The new leader got its request table from a snapshot, and must still know the reply to the first write.
     let id = cluster.status(joiner).await.member.unwrap().node_id;
     eventually("the new node to be promoted", TIMEOUT, async || cluster.only(0).promote(id).await.ok()).await;
     eventually("the new node to lead", TIMEOUT, async || {
@@ -87,9 +87,9 @@ async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
     cluster.assert_no_errors();
 }
 
-/// An import has few entries with hundreds of people each, so snapshots must depend on the size of the log.
+/// An import has few entries with hundreds of people each, so the size of the log in bytes must also trigger snapshots.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_snapshot_comes_after_so_many_bytes_too() {
+async fn cluster_snapshot_is_also_triggered_by_log_size() {
     let mut cluster = Cluster::start_with(1, 0, |config| config.raft.snapshot_every_mb = 1).await;
     let client = cluster.only(0);
     let mut context = client.context();

@@ -1,4 +1,4 @@
-//! Statistics at two nodes, for an agency with and without a licence and for an operator; and `dancu stats`.
+//! Tests statistics at two nodes, for agencies with and without permission and for an operator, and tests `dancu stats`.
 
 use dancu::cli::lab::bootstrap;
 use dancu::client::{Certificates, Client, ClientOptions};

@@ -1,5 +1,5 @@
-//! Nodes and clients authenticate each other by certificates: without a certificate of the cluster's authorities a
-//! client gets no access, and with one it can only act as the certificate's holder.
+//! Tests mutual TLS between nodes and clients. A client without a certificate from the cluster's CAs gets no access, and a client
+//! with one can act only as the certificate's subject.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ fn refused_handshakes(cluster: &Cluster, circle: Circle, nodes: usize) -> f64 {
     (0..nodes).map(|i| cluster.metric_or_zero(i, &metric)).sum()
 }
 
-/// A client of the first node with this certificate, which names this agency.
+/// A client of the first node that presents this certificate and claims to be this agency.
 fn client(cluster: &Cluster, holder: &Principal, agency: &str) -> Client {
     let clients = Authority::open(cluster.certified.root(), Circle::Clients).unwrap();
     let tls = Certificates::load(&clients.ensure(holder, &[], 10).unwrap()).unwrap();
@@ -78,7 +78,7 @@ async fn cluster_tls_peers_need_a_certificate_of_the_cluster() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_tls_certificates_change_without_a_restart() {
     let mut cluster = Cluster::start(3, 0).await;
-    // A node with a unique name, because other tests' clusters share the certificates of the usual names.
+    // Use a unique node name, because the clusters of other tests share the certificates for the usual names.
     cluster.add("province-revoked", Role::Provincial).await;
     let load = cluster.load(2);
     assert!(load.advance(50, TIMEOUT).await);
@@ -91,7 +91,8 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     })
     .await;
     cluster.node(3).kill().unwrap();
-    // New connections are refused once the other nodes have read the list, so the node is restarted until that happens.
+    // New connections are rejected only once the other nodes have reloaded the revocation list, so restart the node until that
+    // happens.
     eventually("a node whose certificate was taken back is refused", TIMEOUT, async || {
         cluster.node(3).start().unwrap();
         cluster.node(3).wait_serving(TIMEOUT).unwrap();
@@ -100,7 +101,7 @@ async fn cluster_tls_certificates_change_without_a_restart() {
         refused.then_some(())
     })
     .await;
-    // The node's clients know the list too, and do not call the node until it has a new certificate.
+    // The node's clients have the revocation list too, and avoid the node until it has a new certificate.
     assert!(load.advance(50, TIMEOUT).await, "writes stopped");
     cluster.node(3).start().unwrap();
     cluster.node(3).wait_serving(TIMEOUT).unwrap();
@@ -121,14 +122,13 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     cluster.holds_acks(&acks).await;
 }
 
-/// The refused accesses in the audit trail of the first node.
+/// The denied accesses in the first node's audit trail.
 async fn refused_accesses(cluster: &Cluster) -> Vec<AccessRecord> {
     let asked = QueryAccessesRequest { refused: true, limit: 100, ..QueryAccessesRequest::default() };
     cluster.only(0).query_accesses(asked).await.unwrap().accesses
 }
 
-/// The error for a client with these certificates at this address. The client has a minute for retries, and must not
-/// need it.
+/// The error that a client with these certificates gets at this address. The client may retry for a minute, but must fail sooner.
 async fn unreachable(certificates: &Certificates, address: &str) -> ClientError {
     let options = ClientOptions { certificates: certificates.clone(), ..options() };
     let stranger = Client::connect(vec![address.to_owned()], options).unwrap();
@@ -138,7 +138,7 @@ async fn unreachable(certificates: &Certificates, address: &str) -> ClientError 
     error
 }
 
-/// Without a certificate, with one from another cluster, and with one for the other listener; at each other's ports.
+/// Connects without a certificate, with one from another cluster, with one meant for the other listener, and to the wrong port.
 async fn strangers_hear_why(cluster: &Cluster) {
     let node = &cluster.fleet.nodes[0];
     let http = node.config().http_listen.unwrap().to_string();
@@ -166,14 +166,14 @@ async fn strangers_hear_why(cluster: &Cluster) {
     assert!(refused_handshakes(cluster, Circle::Clients, 1) >= 2.0);
 }
 
-/// A client without a certificate, or with one for another name, gets no data, but an explanation.
+/// A client without a certificate, or with a certificate for another name, gets an explanation but no data.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_tls_clients_are_who_their_certificates_say() {
     let cluster = Cluster::start(1, 0).await;
     let address = cluster.fleet.nodes[0].client_address();
     let create = |n| CreatePerson { person: Some(people::citizen(n)), accept_existing: false };
 
-    // In its own name, and in that of another agency.
+    // Call as the certificate's own agency, and then as another agency.
     let agency = client(&cluster, &Principal::agency("G12"), "G12");
     bootstrap::license(&cluster.only(0), "G12").await.unwrap();
     agency.create(agency.context(), create(1)).await.unwrap();
@@ -197,7 +197,7 @@ async fn cluster_tls_clients_are_who_their_certificates_say() {
     let refused = agency.status(true).await.unwrap_err();
     assert_eq!(refused.reason(), ErrorReason::MethodNotPermitted, "{refused}");
 
-    // Refused calls are in the audit trail, with the holder of the certificate and not the claimed name.
+    // Denied calls are recorded in the audit trail under the certificate's subject, not the claimed name.
     let refused = refused_accesses(&cluster).await;
     for (caller, method) in [
         ("agency G12", "PopulationRegistry/ReadPerson"),
@@ -213,7 +213,7 @@ async fn cluster_tls_clients_are_who_their_certificates_say() {
     strangers_hear_why(&cluster).await;
     assert_eq!(agency.read(api::by_uid(1), ReadOptions::default()).await.unwrap().person.unwrap().uid, 1);
 
-    // The certificate is revoked: its connection is closed and new ones are refused, while others continue.
+    // When the certificate is revoked, its connection is closed and new ones are rejected. Other clients are unaffected.
     let folder = cluster.certified.root().join("clients/agency-G12");
     let tls = Certificates::load(&folder).unwrap();
     let mut open = PopulationRegistryClient::new(dancu::client::channel(&address, Some(&tls)).unwrap());

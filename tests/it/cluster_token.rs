@@ -1,4 +1,5 @@
-//! A token names its person at every node, after restarts, at new nodes, and in a cluster that was restored from a backup.
+//! Tests that a token resolves to its person at every node, after restarts, at new nodes, and in a cluster restored from a
+//! backup.
 
 use dancu::client::{Client, ClientError};
 use dancu::config::Role;
@@ -13,7 +14,7 @@ use crate::cluster_backup::{backed_up, burn, newest, restore};
 use crate::cluster_licences::{claim, client, policy, verifies};
 use crate::cluster_policy::{NAME, create, refused};
 
-/// Licenses two agencies that know people by tokens.
+/// Authorizes two agencies that identify people by token.
 async fn shops(cluster: &Cluster) {
     let verify = verifies(&[(Attribute::FullName, MatchStrength::Canonical)]);
     let sale = AccessPolicy { verify, operations: vec![Operation::Token.into()], ..policy("sale", "sale") };
@@ -29,7 +30,7 @@ fn by_token(token: &str) -> PersonKey {
     Key::Token(token.to_owned()).into()
 }
 
-/// The token in the answer to a right claim.
+/// The token in the response to a correct claim.
 async fn token(shop: &Client, key: PersonKey) -> Result<String, ClientError> {
     let subject = Subject { key: Some(key), claims: vec![claim(Attribute::FullName, NAME)] };
     let answer = shop.verify(subject, ReadOptions::default()).await?;

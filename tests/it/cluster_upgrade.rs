@@ -1,8 +1,8 @@
-//! A cluster of the first release (0f033e9) continues with this build, by the procedure in that release's README: all
-//! nodes are stopped with SIGTERM, then all are started.
+//! Tests upgrading a cluster from the first release (0f033e9) to this build. It follows the procedure in that release's README:
+//! stop all nodes with SIGTERM, then start them all.
 //!
-//! `fixtures/cluster_of_first_release.tar.gz` has the folders of its three central nodes, without LOG. It was made with
-//! that release and its `cluster/policy.toml`, for the agencies G01 and BANK01:
+//! `fixtures/cluster_of_first_release.tar.gz` contains the data directories of three central nodes, without the LOG files. It was
+//! created with that release and its `cluster/policy.toml`, for the agencies G01 and BANK01:
 //!
 //! ```text
 //! dancu cluster init; dancu policy apply; dancu generate --seed 7 --count 30; dancu import; dancu cluster snapshot at each node;
@@ -37,9 +37,9 @@ const REVISION: u64 = 32;
 const PERSONS: u64 = 31;
 const SHA256: &str = "a757d9a8a6eccbc4beeeb825dc972a79930a5af6092928ec0fe6cf579089d626";
 
-/// A node that finds no other one writes nothing.
+/// A node that cannot reach any other node writes nothing.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_upgrade_changes_nothing_that_is_there() {
+async fn cluster_upgrade_leaves_existing_data_unchanged() {
     let (_folder, data) = unpacked(FOLDERS);
     for name in NAMES {
         let node = start(name, &data.join(name)).await.unwrap();
@@ -97,7 +97,7 @@ async fn cluster_upgrade_continues_and_accepts_a_new_node() {
     let (_, last) = people.last_mut().unwrap();
     *last = brought_back(&client, PERSONS).await;
 
-    // New writes, and a new node that decides the whole log again.
+    // New writes, and a new node that replays the decisions of the whole log.
     let create = CreatePerson { person: Some(citizen(1)), accept_existing: false };
     client.create(client.context(), create).await.unwrap();
     people.push((api::by_id(&citizen(1).personal_id), citizen(1)));
@@ -106,10 +106,10 @@ async fn cluster_upgrade_continues_and_accepts_a_new_node() {
     cluster.assert_no_errors();
 }
 
-/// The only node of a register: a couple (31, 32) and their child (33) in a household. It has the policies and the feed in the
-/// release's `cluster/policy.toml` and `cluster/feed.toml`.
+/// The fixture is a single node with a couple (31, 32) and their child (33) in one household. It has the policies and the feed
+/// from that release's `cluster/policy.toml` and `cluster/feed.toml`.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_upgrade_from_the_second_release_goes_on_and_rises() {
+async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluster_version() {
     let (_folder, data) = unpacked(SECOND_RELEASE);
     let host = Host::near(data);
     let address = host.peer_address();
@@ -137,7 +137,7 @@ async fn cluster_upgrade_from_the_second_release_goes_on_and_rises() {
     let (code, out, err) = run(["cluster", "upgrade", "-e", &endpoint, "--now"]);
     assert!(code == 0 && out.contains("level 3"), "{out}{err}");
 
-    // What the release recorded stays, and what is recorded now has more.
+    // What the old release recorded is unchanged, and new records have more detail.
     let spouse =
         |person: &Person| person.relations.iter().find(|it| it.kind() == RelationKind::Spouse).cloned();
     assert_eq!(spouse(&read(31).await).map(|it| (it.person_uid, it.since)), Some((32, None)));
@@ -165,8 +165,8 @@ async fn cluster_upgrade_from_the_second_release_goes_on_and_rises() {
     cluster.assert_no_errors();
 }
 
-/// The tax office, with the policies and the feed of that release: it reads what it might read, and its feed goes on from a cursor
-/// of then, without a new snapshot.
+/// The tax office keeps the policies and the feed of the old release. It can read what it could before, and its feed resumes from
+/// an old cursor without a new snapshot.
 async fn tax(cluster: &Cluster) -> FeedSession {
     let certificates = certificate(cluster, "G12.01");
     let options = ClientOptions {
@@ -196,7 +196,7 @@ async fn tax(cluster: &Cluster) -> FeedSession {
     feed
 }
 
-/// The operator sees the state of the upgrade, holds the level, and raises it.
+/// The operator checks the state of the upgrade, holds the cluster version, and then raises it.
 async fn level_rises_when_an_operator_says_so(cluster: &Cluster) {
     let endpoint = cluster.fleet.nodes[0].client_address();
     let upgrade = |flags: &[&str]| run([&["cluster", "upgrade", "-e", &endpoint], flags].concat());

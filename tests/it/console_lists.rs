@@ -1,5 +1,5 @@
-//! The comparison of a list in the console, in the steps of a browser: from the file to the results, through a lost connection, to the
-//! end, after which nothing is left.
+//! Tests checking a list in the console, step by step as a browser would: uploading the file, getting the results, surviving a
+//! lost connection, and finishing, after which no files may be left behind.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use serde_json::Value;
 use crate::check_list::population;
 use crate::register_tools::Clerk;
 
-/// A console whose temporary files are in this folder.
+/// A console that keeps its temporary files in this directory.
 fn console(dev: &Dev, temporary: &Path) -> Browser {
     let mut command = dancu(["--json", "console", "--timeout", "2", "-e", &dev.address(0)]);
     Browser::of(command.env("TMPDIR", temporary))
 }
 
-/// Sends a form with a file. The answer leads to the page of the list, or says why there is none.
+/// Submits a form with a file. The response redirects to the list's page, or explains why the file was rejected.
 fn choose(browser: &Browser, name: &str, content: &[u8]) -> String {
     let head = format!("--B\r\nContent-Disposition: form-data; name=\"list\"; filename=\"{name}\"\r\n\r\n");
     let body = [head.as_bytes(), content, b"\r\n--B--\r\n"].concat();
@@ -32,7 +32,7 @@ fn choose(browser: &Browser, name: &str, content: &[u8]) -> String {
     if answer.starts_with("HTTP/1.1 303 ") { browser.page("/lists", "en") } else { answer }
 }
 
-/// Sends a form whose answer leads to the page of the list.
+/// Submits a form that redirects to the list's page.
 fn press(browser: &Browser, path: &str, entries: &str) {
     let origin = format!("http://{}", browser.host);
     let kind = "application/x-www-form-urlencoded";
@@ -41,7 +41,7 @@ fn press(browser: &Browser, path: &str, entries: &str) {
     assert!(answer.starts_with("HTTP/1.1 303 ") && answer.contains("location: /lists"), "{answer}");
 }
 
-/// Waits until the page of the list has this text.
+/// Waits until the list's page contains this string.
 fn shows(browser: &Browser, text: &str) -> String {
     let begun = std::time::Instant::now();
     loop {
@@ -58,7 +58,7 @@ fn files(folder: &Path) -> usize {
     std::fs::read_dir(folder).unwrap().count()
 }
 
-/// A table with living people, one of them once more with another name, and somebody whom the register does not know.
+/// A table of living people, plus one of them again under a different name, and one person who is not registered.
 fn table(people: &[Value]) -> String {
     let alive: Vec<&Value> =
         people.iter().filter(|person| person["physical_status"]["kind"] == "alive").take(20).collect();
@@ -78,7 +78,7 @@ fn table(people: &[Value]) -> String {
 }
 
 #[test]
-fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
+fn console_list_check_survives_a_lost_connection_and_cleans_up() {
     let folder = tempfile::tempdir().unwrap();
     let (data, temporary) = (folder.path().join("data"), folder.path().join("temporary"));
     std::fs::create_dir(&temporary).unwrap();
@@ -88,7 +88,7 @@ fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
     let people = population(&here, folder.path());
     let browser = console(&dev, &temporary);
 
-    // Files that are no list of people.
+    // Files that are not lists of people.
     assert!(browser.page("/lists", "vi").contains("type=\"file\""));
     assert!(choose(&browser, "", b"").contains("Choose a file first."));
     let refused = choose(&browser, "<b>.csv", b"a,b\n1,2\n");
@@ -98,7 +98,7 @@ fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
     );
     assert_eq!(files(&temporary), 0);
 
-    // A workbook with a person of another name, and one whom nobody knows.
+    // A workbook with one person whose name differs and one who is not registered.
     let at = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     let (list, book) = (at("list.csv"), at("danh sách.xlsx"));
     std::fs::write(&list, table(&people)).unwrap();
@@ -111,7 +111,7 @@ fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
     assert_eq!(files(&temporary), 1);
     browser.look("list-columns", &["/lists"]);
 
-    // Nobody answers, until the register is back.
+    // No node responds until the cluster is back.
     dev.interrupt();
     press(&browser, "/lists/compare", "");
     let waiting = shows(&browser, "The register does not answer.");
@@ -126,7 +126,7 @@ fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
     browser.look("list-results", &["/lists"]);
     assert!(browser.page("/lists", "vi").contains("2 trong 22 dòng cần xem lại."));
 
-    // The copy is a workbook with the same results.
+    // The download is a workbook with the same results.
     let cookie = [("cookie", browser.cookie.as_str())];
     let answer = browser.exchange("GET", "/lists/copy", &cookie, b"");
     let end = answer.windows(4).position(|end| end == b"\r\n\r\n").unwrap();
@@ -139,7 +139,7 @@ fn console_compares_a_list_through_a_lost_connection_and_leaves_nothing() {
     press(&browser, "/lists/end", "");
     assert!(browser.page("/lists", "en").contains("type=\"file\"") && files(&temporary) == 0);
 
-    // The clerk says what a column means, and leaves one out.
+    // The clerk maps one column manually and excludes another.
     let misleading = table(&people).replace("Số định danh", "Mã").replace("Ghi chú", "Giới tính");
     let columns = choose(&browser, "misleading.csv", misleading.as_bytes());
     assert!(columns.contains("<option value=\"personal_id\">"), "{columns}");

@@ -1,4 +1,5 @@
-//! The clerk's page of the console, in the steps of a browser: finds a person, records an event once, and corrects a mistake.
+//! Tests the clerk's page in the console, step by step as a browser would: finding a person, recording an event exactly once, and
+//! correcting a mistake.
 
 use std::thread;
 
@@ -11,7 +12,7 @@ fn entries(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
-/// The unseen entries of a page, and the button that is pressed.
+/// A page's hidden form fields, plus the button that is pressed.
 fn and_press(page: &str, button: &str) -> Vec<(String, String)> {
     let hidden = page.split("<input type=\"hidden\" name=\"").skip(1).map(|input| {
         let (name, rest) = input.split_once("\" value=\"").unwrap();
@@ -64,12 +65,12 @@ fn console_records_an_event_once_and_keeps_what_was_entered() {
     assert_eq!((versions(&minh), versions(&hoa)), (2, 2));
     let history = browser.post("/register/history", &entries(&[("key", &minh)]));
     assert!(history.contains("marriage: ") && history.contains("Trần Thị Bình"), "{history}");
-    // The officer is remembered, also on a page without a form before it; a page to print has no menu.
+    // The officer is remembered, even on a page that was not reached through a form. A printable page has no menu.
     assert!(browser.page("/register", "vi").contains("value=\"Trần Thị Bình\""));
     let paper = browser.post("/register/paper", &entries(&[("key", &minh)]));
     assert!(paper.contains("Nguyễn Hoa") && !paper.contains("<nav") && !paper.contains("<form"), "{paper}");
 
-    // The same marriage from a new form, and one that cannot be.
+    // The same marriage from a new form, and an impossible marriage.
     let record = |entered: &[(String, String)]| {
         browser.post(marriage, &and_press(&browser.post(marriage, entered), "record"))
     };
@@ -86,9 +87,9 @@ fn console_records_an_event_once_and_keeps_what_was_entered() {
     dev.interrupt();
 }
 
-/// Whoever would write over what somebody else has recorded meanwhile is told first, wherever the form began.
+/// A user who is about to overwrite someone else's concurrent change is warned first, whichever page the form was opened from.
 #[test]
-fn console_register_replaces_nothing_that_its_reader_did_not_see() {
+fn console_register_does_not_overwrite_unseen_changes() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));
     let endpoint = dev.address(0);
@@ -102,7 +103,7 @@ fn console_register_replaces_nothing_that_its_reader_did_not_see() {
     let correct = "/register/event/correct";
     let entered = entries(&[("id", &id), ("name", "Trần Hòa")]);
 
-    // From the record of the person, and from an empty form, whose check is the first to show her.
+    // Open the form from the person's record, and then open an empty form, where the review step is the first to show the person.
     let record = browser.post("/register/person", &entries(&[("key", &id), (".officer", "Bình")]));
     somebody_else("Trần Hoà Bình");
     let from_record = browser.post(correct, &[and_press(&record, "check"), entered.clone()].concat());
@@ -114,7 +115,7 @@ fn console_register_replaces_nothing_that_its_reader_did_not_see() {
     assert!(refused.contains("has changed"), "{refused}");
     assert_eq!(does(&["person", "get", "--id", &id])["person"]["birth_name"]["given"], "Hoàn");
 
-    // Now it was shown.
+    // The user has now seen the change.
     let check = browser.post(
         correct,
         &[and_press(&refused, "check"), entries(&[("id", &id), ("name", "Trần Hòa")])].concat(),

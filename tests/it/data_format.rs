@@ -1,17 +1,17 @@
-//! Data folders of other builds: those of earlier builds are read completely, and those of later builds are refused
-//! with an explanation.
+//! Tests compatibility with the data directories of other builds. Those from earlier builds must be read completely, and those
+//! from later builds must be rejected with an explanation.
 //!
-//! Each fixture is the folder of a node that ran alone and was killed: 30 people, a snapshot of them, and more in the log. A build
-//! that cannot open it, or reads other data from it, has changed a format. Then the number of the format must be raised, and a
-//! folder of the new build added here.
+//! Each fixture is the data directory of a single node that was killed. It has 30 people, a snapshot of them, and further writes
+//! in the log. If a build cannot open a fixture, or reads different data from it, the build has changed a format. In that case,
+//! increment the format number and add a fixture from the new build here.
 //!
-//! | folder | of | format | in the log |
+//! | fixture | written by | format | in the log |
 //! |---|---|---|---|
-//! | `data_folder` | a cluster at level 0 | 2 | 10 people of another import |
-//! | `data_folder_second_release` | 3ceb2a4, at level 2 | 3 | a couple in a household, their child, policies and a feed |
-//! | `data_folder_level_3` | level 3: the couple's marriage has its day | 3 | the family |
+//! | `data_folder` | a cluster at version 0 | 2 | 10 people of another import |
+//! | `data_folder_second_release` | 3ceb2a4, at cluster version 2 | 3 | a couple in a household, their child, policies and a feed |
+//! | `data_folder_level_3` | cluster version 3, which records the date of the marriage | 3 | the family |
 //!
-//! They were made by:
+//! The fixtures were created with:
 //!
 //! ```text
 //! dancu node --config node.toml (central, raise_level_after_ms = 0, no audit log); dancu cluster init; dancu generate --seed 7
@@ -31,15 +31,16 @@ use dancu_harness::{TIMEOUT, eventually};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-/// The oldest folder, and the name of its node.
+/// The oldest fixture, and the name of its node.
 const FOLDER: &str = "data_folder";
 const NAME: &str = "node-1";
 const REVISION: u64 = 40;
 
-/// A folder of the second release (3ceb2a4).
+/// The fixture from the second release (3ceb2a4).
 pub const SECOND_RELEASE: &str = "data_folder_second_release";
 
-/// Each folder, the name of its node, and the output of `dancu cluster digest` before it was killed: revision, people, hash.
+/// Each fixture, the name of its node, and the output of `dancu cluster digest` before the node was killed: revision, people,
+/// hash.
 const FOLDERS: [(&str, &str, u64, u64, &str); 3] = [
     (FOLDER, NAME, REVISION, 40, "8917b86952b716ae3277103474e1ce2717c327138f5da8fcbe2642ee6abae788"),
     (SECOND_RELEASE, "central-1", 35, 33, "0804d45dae19b03eda56e8faaccdfa3b246437d8dfaa7dcb9033d3d170af280f"),
@@ -57,7 +58,7 @@ pub fn unpacked(name: &str) -> (TempDir, PathBuf) {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
     std::fs::create_dir(&data).unwrap();
-    // Read at run time, so that the tests also work from a target folder that several clones share.
+    // Read at run time, so that the tests also work from a target directory that several clones share.
     let root = std::env::var("CARGO_MANIFEST_DIR").unwrap();
     let packed = Path::new(&root).join(format!("tests/it/fixtures/{name}.tar.gz"));
     let tar = Command::new("tar").arg("-xzf").arg(packed).arg("-C").arg(&data).status().unwrap();
@@ -65,7 +66,7 @@ pub fn unpacked(name: &str) -> (TempDir, PathBuf) {
     (folder, data)
 }
 
-/// Starts the central node with this name on its folder.
+/// Starts the central node with this name on its data directory.
 pub async fn start(name: &str, data: &Path) -> Result<Arc<Node>, String> {
     start_with(name, data, |_| {}).await
 }
@@ -119,7 +120,7 @@ fn overwrite(file: &Path, offset: usize, bytes: &[u8]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_format_of_a_later_build_is_refused() {
-    // The location of the format's number in each part of the folder.
+    // The location of the format number in each part of the data directory.
     let identity = ("IDENTITY", "format = ".len(), b"9".as_slice());
     let mark = ("raft.mark", 0, [9].as_slice());
     for (file, offset, newer) in [identity, mark] {
@@ -130,15 +131,16 @@ async fn data_format_of_a_later_build_is_refused() {
         for word in [file, "format 9", "newer"] {
             assert!(refused.contains(word), "{word:?} is missing in: {refused}");
         }
-        // Nothing was changed: the build that wrote the folder can still read it.
+        // Nothing was changed, so the build that wrote the directory can still read it.
         overwrite(&data.join(file), offset, if file == "IDENTITY" { b"2" } else { &[1] });
         start(NAME, &data).await.unwrap().shutdown().await;
     }
 }
 
-/// Earlier builds refuse a folder by its format, as soon as the level rises above what they support.
+/// Once the cluster version rises above what an earlier build supports, the format number makes that build reject the data
+/// directory.
 #[tokio::test(flavor = "multi_thread")]
-async fn data_format_follows_the_level_of_the_cluster() {
+async fn data_format_follows_the_cluster_version() {
     let (_folder, data) = unpacked(FOLDER);
     let format =
         || std::fs::read_to_string(data.join("IDENTITY")).unwrap().lines().next().unwrap().to_owned();

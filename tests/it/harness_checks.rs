@@ -1,4 +1,4 @@
-//! Tests of the harness: it detects the errors for which it checks.
+//! Tests that the harness detects the errors that it checks for.
 
 use dancu::cli::lab::fleet::load::read_back;
 use dancu_harness::{Cluster, api};

@@ -1,5 +1,5 @@
-//! An import in which one row in a hundred is invalid: all others are imported, each invalid row is listed with its
-//! line, its field and the reason, and the exit code reports them. The same rules apply to NDJSON and CSV.
+//! Tests an import in which one row in a hundred is invalid. All other rows are imported, each invalid row is listed with its
+//! line, field and reason, and the exit code reports the rejections. The same rules apply to NDJSON and CSV.
 
 use std::path::Path;
 
@@ -38,7 +38,8 @@ impl File {
         self.bytes.push(b'\n');
     }
 
-    /// Imports it twice: the first time all valid rows are added, the second time, in other chunks, they exist already.
+    /// Imports the file twice. The first run adds all valid rows. The second uses a different chunk size and finds that they
+    /// already exist.
     fn import(&self, dev: &Dev, path: &Path, options: &[&str]) {
         std::fs::write(path, &self.bytes).unwrap();
         let address = dev.address(3);
@@ -85,7 +86,7 @@ fn person(index: u64) -> Value {
     serde_json::to_value(Population::new(SEED).person(index)).unwrap()
 }
 
-/// A woman born in 1990 with her own number, for an invalid record.
+/// A woman born in 1990 with a unique personal id, as the basis for an invalid record.
 fn woman(number: usize) -> Value {
     json!({
         "personal_id": format!("001190{number:06}"), "birth_date": "1990-05-17", "gender": "female",
@@ -142,7 +143,7 @@ fn import_of_ndjson_lists_invalid_rows_and_adds_the_others() {
     dev.interrupt();
 }
 
-/// The number agrees with the future birth date, so that only the date is wrong.
+/// The personal id is consistent with the future birth date, so that only the date is invalid.
 fn future(person: &mut Value) {
     person["personal_id"] = "001599000001".into();
     person["birth_date"] = "2199-01-01".into();
@@ -236,7 +237,7 @@ fn import_of_csv_lists_invalid_rows_and_adds_the_others() {
     add(&|cells| cells[HOME] = "ễ".repeat(201), woman(21), ("Địa chỉ", "TOO_LARGE"));
     // An unclosed quote does not affect the following rows.
     add(&|cells| cells[HOME] = "\"Số 1".into(), woman(22), ("", "FIELD_INVALID"));
-    // The name in an encoding older than Unicode.
+    // The name in a pre-Unicode encoding.
     let mut bytes = cells(&woman(23)).join(";").replace('\n', " ").into_bytes();
     let name = bytes.windows(2).position(|pair| pair == "ú".as_bytes()).unwrap();
     bytes.splice(name..name + 2, [0xFA]);
@@ -314,7 +315,8 @@ fn import_of_standard_input_writes_rejects_to_the_given_file_only() {
         let listed: Value = serde_json::from_str(&std::fs::read_to_string(&rejects).unwrap()).unwrap();
         assert_eq!(listed["line"], 2);
     }
-    // The same name with other content cannot continue an import, and the list of rejects must not overwrite the input.
+    // An import cannot be resumed under the same name with different content, and the list of rejects must not overwrite the
+    // input.
     std::fs::write(&file, format!("{}\n", person(2))).unwrap();
     let mut other = dancu(import);
     let (code, _, err) = ended(other.arg(&file).output().unwrap());
@@ -351,7 +353,7 @@ fn import_of_a_later_list_shows_changes_before_writing_them() {
         079092001513;Lê Văn Ba;03/04/1992;Nam;;\n";
     assert_eq!(counts(&import(january, &[], 0)), [3, 0, 0, 0]);
 
-    // A person with fewer values on the list counts as existing; one with another name is reported as the same person.
+    // A row with fewer values than the record counts as existing. A row with a different name is reported as the same person.
     assert_eq!(counts(&import(february, &[], 1)), [1, 1, 0, 1]);
     let reject = std::fs::read_to_string(folder.path().join("people.csv.rejects.ndjson")).unwrap();
     assert!(reject.contains("registered already, with another birth_name, phone_numbers"), "{reject}");

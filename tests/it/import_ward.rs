@@ -1,5 +1,5 @@
-//! A ward's list as exported by the national system: imported with one command after one review of the mapping,
-//! completely and without duplicates, however often it is imported, and also after an interruption.
+//! Tests importing a ward's list as the national system exports it. After one review of the mapping, a single command must import
+//! it completely and without duplicates, even if the import is rerun or interrupted.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write};
@@ -20,8 +20,7 @@ const HEADER: &str = "\"STT\",\"Họ và tên\",\"Ngày sinh\",\"Giới tính\",
 /// People in the list; every tenth is a child without a personal id.
 const PEOPLE: usize = 600;
 
-/// The list. Its numbers have lost their leading zeros, and the header is repeated on each page. With `later`, all
-/// children have numbers.
+/// The list. Its ids have lost their leading zeros, and the header is repeated on each page. With `later`, all children have ids.
 fn ward(later: bool) -> String {
     let families = ["NGUYỄN", "TRẦN", "LÊ", "PHẠM", "VŨ", "ĐẶNG", "BÙI"];
     let (men, women) = (["BÁ TÒNG", "VĂN DŨNG", "HỮU KHOA"], ["THỊ SEN", "NGỌC HƯƠNG", "THỊ LIỄU"]);
@@ -76,7 +75,7 @@ fn import_of_a_ward_adds_everyone_once() {
     assert_eq!((&looked["checked"], &looked["passed_over"]), (&json!(PEOPLE), &json!(PEOPLE / 200 - 1)));
     let by_mapping = ["--mapping", mapping.to_str().unwrap()];
     assert_eq!(counts(&import(ward(false), &by_mapping)), json!([PEOPLE, 0, 0, 0]));
-    // The same list with other line endings is another import with the same people.
+    // The same list with different line endings counts as a separate import of the same people.
     let saved_again = ward(false).replace('\n', "\r\n");
     assert_eq!(counts(&import(saved_again, &by_mapping)), json!([0, PEOPLE, 0, 0]));
 
@@ -91,7 +90,7 @@ fn import_of_a_ward_adds_everyone_once() {
 #[test]
 fn interrupted_import_reports_its_progress_and_continues() {
     const CHUNK: usize = 10;
-    /// People sent before Ctrl-C: more chunks than may be unanswered, so that some have an answer.
+    /// How many people are sent before Ctrl-C. This is more chunks than may be in flight, so some have been acknowledged.
     const SENT: usize = 6 * CHUNK;
     let population = Population::new(5);
     let people: Vec<String> = (0..)

@@ -1,5 +1,5 @@
-//! Connections with a valid certificate that abuse the protocol: the node limits their memory, and answers other
-//! clients within their deadline. HTTP/2 frames are written byte by byte here, because no library sends such frames.
+//! Tests clients that have a valid certificate but abuse the protocol. The node must bound the memory that they use, and must
+//! serve other clients within their deadlines. The tests write HTTP/2 frames by hand, because no library sends such frames.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,13 +23,13 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 /// Duration of each flood, unless the node ends it.
 const FLOOD: Duration = Duration::from_secs(4);
 
-/// Time limit for answers to other clients meanwhile.
+/// The deadline for other clients' calls during a flood.
 const DEADLINE: Duration = Duration::from_secs(2);
 
 /// The most memory that a flood may add, in bytes.
 const MEMORY: f64 = (64 << 20) as f64;
 
-/// Connections without any data: more than the concurrent handshakes that a node allows.
+/// The number of connections that send nothing, which exceeds a node's limit on concurrent handshakes.
 const SILENT: usize = 1_500;
 
 mod kind {
@@ -116,13 +116,13 @@ impl Raw {
         self.stream - 2
     }
 
-    /// Sends until the node closes the connection or the time is over. Returns the number of messages, and the node's
-    /// last frames if it closed the connection.
+    /// Sends until the node closes the connection or the time is up. Returns the number of messages sent, and the node's last
+    /// frames if it closed the connection.
     async fn flood(mut self, mut bytes: impl FnMut(&mut Self) -> Vec<u8>) -> (u64, Option<Last>) {
         let (until, mut times) = (Instant::now() + FLOOD, 0);
         while Instant::now() < until {
             let bytes = bytes(&mut self);
-            // A node that accepts no more data is not flooded.
+            // If the node stops reading, the flood has been contained.
             match timeout(until - Instant::now(), self.sending.write_all(&bytes)).await {
                 Ok(Ok(())) => times += 1,
                 Ok(Err(_)) => return (times, Some(self.reading.await.unwrap())),
@@ -134,7 +134,7 @@ impl Raw {
     }
 }
 
-/// The node's frames before it closed a connection.
+/// The frames that the node sent before it closed a connection.
 #[derive(Debug, Default)]
 struct Last {
     /// Code and text of its GOAWAY.
@@ -189,7 +189,7 @@ fn request() -> VerifyRequest {
     VerifyRequest { subject, options: Some(ReadOptions::default()), ..VerifyRequest::default() }
 }
 
-/// Another client, which calls continuously on its own connections.
+/// A well-behaved client that calls continuously on its own connections.
 struct Witness {
     stop: Arc<AtomicBool>,
     answers: Arc<AtomicU64>,
@@ -266,7 +266,7 @@ async fn flooded(what: &str, cluster: &Cluster, bytes: impl FnMut(&mut Raw) -> V
 #[tokio::test(flavor = "multi_thread")]
 async fn node_flood_of_frames_is_bounded() {
     let cluster = cluster().await;
-    // A valid call made of such frames is answered.
+    // A valid call made of such frames is served.
     flooded("streams opened and reset", &cluster, |raw| {
         let open = headers("Verification/Verify");
         let mut bytes = Vec::new();
@@ -322,10 +322,10 @@ async fn node_flood_of_frames_is_bounded() {
 #[tokio::test(flavor = "multi_thread")]
 async fn node_flood_of_unread_answers_is_cut_off() {
     let cluster = cluster().await;
-    // INITIAL_WINDOW_SIZE is 0, so that no answer may be sent.
+    // INITIAL_WINDOW_SIZE is 0, so the node cannot send any response.
     unread(&cluster, 0, "Verification/Verify", &message(&request()), 500).await;
-    // With a window of 1, the transport buffers a whole piece of an answer for its first byte. The number is small
-    // enough for the connection's window to accept all requests.
+    // With a window of 1, the transport buffers a whole piece of a response in order to send its first byte. There are few enough
+    // requests for the connection's window to accept them all.
     let VerifyRequest { context, subject, .. } = request();
     let subjects = vec![subject.unwrap(); 1_000];
     let batch = message(&BatchVerifyRequest { context, subjects, options: None });
@@ -333,7 +333,7 @@ async fn node_flood_of_unread_answers_is_cut_off() {
     cluster.assert_no_errors();
 }
 
-/// Sends this many requests on one connection, whose answers have only the space of `window`.
+/// Sends this many requests on one connection, with a flow control window of only `window` bytes for each response.
 async fn unread(cluster: &Cluster, window: u8, method: &str, body: &[u8], count: usize) {
     let (before, ended) = (memory(cluster), cluster.metric(0, "unread_total"));
     let witness = Witness::start(cluster.fleet.nodes[0].client_address(), false);
@@ -367,7 +367,7 @@ async fn node_flood_of_silent_connections_blocks_no_other_client() {
     // With a new handshake for each call.
     let witness = Witness::start(address.clone(), true);
     let until = Instant::now() + FLOOD;
-    // As many as from a few hundred machines; more would only use up this machine's processors.
+    // This rate simulates a few hundred machines. A higher one would only exhaust this machine's CPUs.
     let mut pace = interval(Duration::from_millis(5));
     while Instant::now() < until {
         pace.tick().await;

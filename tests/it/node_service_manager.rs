@@ -1,4 +1,4 @@
-//! A node under a service manager, started as by systemd.
+//! Tests a node under a service manager, started the way systemd starts it.
 
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;

@@ -1,4 +1,5 @@
-//! A node that cannot start prints the reason in one message, exits with the matching code, and changes nothing.
+//! Tests startup failures. A node that cannot start must print the reason in one message, exit with the matching code, and change
+//! nothing.
 
 use std::path::{Path, PathBuf};
 
@@ -26,7 +27,7 @@ impl Folder {
     }
 }
 
-/// Runs a node that must not start. Its message must be one line with all of `says`.
+/// Runs a node that must refuse to start. Its message must be a single line that contains all of `says`.
 fn refused(config: &Path, code: i32, says: &[&str]) {
     let (got, out, err) = run(["node".as_ref(), "--config".as_ref(), config.as_os_str()]);
     assert_eq!(got, code, "{err}");
@@ -66,9 +67,9 @@ fn node_trouble_port_in_use() {
 }
 
 #[test]
-fn node_trouble_unwritable_folder() {
+fn node_trouble_unwritable_directory() {
     let folder = Folder::new();
-    // Even root cannot create a folder below a file.
+    // Even root cannot create a directory under a file.
     let file = folder.0.path().join("file");
     std::fs::write(&file, "").unwrap();
     refused(&folder.valid(&file.join("data"), "127.0.0.1:0"), 4, &["file"]);
@@ -76,15 +77,15 @@ fn node_trouble_unwritable_folder() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn node_trouble_folder_of_another_node() {
+async fn node_trouble_data_directory_of_another_node() {
     let mut cluster = Cluster::start(1, 0).await;
     let data = cluster.node(0).config().data_dir.clone();
     let folder = Folder::new();
 
-    // The node is running, and no other may use its folder.
+    // While the node is running, no other node may use its data directory.
     refused(&folder.valid(&data, "127.0.0.1:0"), 4, &["central-1"]);
 
-    // The node is stopped, but the folder still belongs to it.
+    // The node is stopped, but the data directory still belongs to it.
     cluster.node(0).stop(TIMEOUT).unwrap();
     refused(&folder.valid(&data, "127.0.0.1:0"), 4, &["central-1", "node-1"]);
     cluster.restart(0).await;
@@ -109,7 +110,7 @@ fn node_trouble_certificates() {
     let issue = |name| certs(&["issue", "node", name, "--host", "127.0.0.1,localhost"]);
     let (code, _, err) = issue("node-1");
     assert!(code == 2 && err.contains("dancu certs init"), "{err}");
-    // `init` makes all initial certificates in one command; if one of them is impossible, it makes none.
+    // `init` creates all the initial certificates in one command. If any of them is invalid, it creates none.
     let (code, _, err) = certs(&["init", "--node", "Node 1"]);
     assert!(code == 2 && err.contains("is not a valid name") && !root.exists(), "{err}");
     let (code, out, err) =

@@ -1,5 +1,5 @@
-//! What goes wrong at a registration desk, as commands: each mistake with others of its kind. Afterwards no record may contradict
-//! another one.
+//! Replays typical mistakes at a registration desk as CLI commands, each with its variants. Afterwards, no record may contradict
+//! another.
 
 use dancu_harness::command::run;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::register_tools::{Clerk, two_clerks};
 const HOME: &str = "Số 9, phường Hoàn Kiếm, Hà Nội";
 
 impl Clerk {
-    /// Adds a person with this personal id, from which gender and year of birth follow. The name has three words.
+    /// Adds a person with this personal id, which determines the gender and birth year. The name must have three words.
     fn adds(&self, id: &str, name: &str) {
         let mut words = name.split(' ');
         let name = ["family", "middle", "given"].map(|part| (part.to_owned(), json!(words.next())));
@@ -39,7 +39,7 @@ fn is_consistent(clerk: &Clerk) {
     assert!(findings.iter().all(|finding| finding["certain"] == false), "{checked}");
 }
 
-/// Records from elsewhere may contradict each other: he is married to her, and she is single.
+/// Records from other systems may contradict each other. Here, he is married to her, but she is single.
 fn contradiction_is_found(clerk: &Clerk) {
     let spouse = json!([{ "kind": "spouse", "name": "Lê Thị Hai", "personal_id": "001190240592" }]);
     for (id, gender, status, relations) in
@@ -62,7 +62,7 @@ fn contradiction_is_found(clerk: &Clerk) {
 }
 
 #[test]
-fn register_desk_births_and_papers() {
+fn register_desk_births_and_documents() {
     let (_folder, dev, here, there) = two_clerks();
     let born = |mother: &'static str, name: &'static str, day: &'static str| {
         ["birth", "--name", name, "--born", day, "--gender", "nam", "--mother", mother, "--place", "001"]
@@ -103,7 +103,7 @@ fn register_desk_births_and_papers() {
 #[test]
 fn register_desk_marriages_and_deaths() {
     let (_folder, dev, here, there) = two_clerks();
-    // The marriage of long ago is found after the death of one, of the other, of both.
+    // An old marriage is recorded after the death of one spouse, of the other, or of both.
     for (at, dead) in
         [&["001055240511"][..], &["001158240512"], &["001055240511", "001158240512"]].into_iter().enumerate()
     {
@@ -125,7 +125,7 @@ fn register_desk_marriages_and_deaths() {
             assert_eq!(status, (&json!("divorced_or_widowed"), &Value::Null), "{at}");
         }
     }
-    // The day of a death was typed wrong: the refusal names the way, and the way works.
+    // The date of a death was mistyped. The error explains how to correct it, and that procedure works.
     let (sai, on) = ("001070240801", |day: &'static str| ["death", "--id", "001070240801", "--on", day]);
     here.adds(sai, "Đỗ Văn Sai");
     here.event(&on("05/06/2026"));
@@ -141,7 +141,7 @@ fn register_desk_marriages_and_deaths() {
 fn register_desk_moves_and_households() {
     let (_folder, dev, here, there) = two_clerks();
     let elsewhere = "Số 1, phường Sài Gòn, TP Hồ Chí Minh";
-    // The head dies, moves out, or moves out with a household of his own: another one follows.
+    // The head dies, moves out, or moves out to found a new household, and another person becomes head.
     for (at, is_stranger) in [(1, false), (2, false), (3, true)] {
         let [father, mother, son, lodger] =
             ["0010602405", "0011622405", "0010902405", "0010802405"].map(|id| format!("{id}{at}0"));
@@ -175,7 +175,7 @@ fn register_desk_moves_and_households() {
         there.shows(1, &["verify", "--id", &mother, "--household-role", "spouse"]);
         assert_eq!(there.record(&mother)["household_role"], Value::Null, "{at}: not the wife of this head");
     }
-    // Extended, and the first day corrected; another stay at the same address, and one elsewhere.
+    // Extend a stay and correct its first day. Then add another stay at the same address, and one elsewhere.
     here.adds("001090240575", "Lý Văn Tạm");
     let stays = |to: &str, since: &str, until: &str| {
         let who = ["move", "--id", "001090240575", "--kind", "temporary"];
@@ -195,7 +195,7 @@ fn register_desk_moves_and_households() {
     dev.interrupt();
 }
 
-/// Results, refusals and what to do about them.
+/// Results, rejections and their remedies are all translated.
 #[test]
 fn register_desk_speaks_vietnamese() {
     let (folder, dev, here, _there) = two_clerks();

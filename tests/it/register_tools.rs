@@ -1,10 +1,10 @@
-//! The register on the command line: each command once, as a clerk would use it, at one node and then at another.
+//! Tests the CLI commands for records. Each command is run once, as a clerk would use it, first at one node and then at another.
 
 use dancu_harness::command::{dancu, json, run};
 use dancu_harness::dev::Dev;
 use serde_json::{Value, json};
 
-/// The node of a clerk.
+/// A clerk who runs commands against one node.
 pub struct Clerk {
     address: String,
 }
@@ -28,8 +28,8 @@ impl Clerk {
         self.ends(0, arguments)
     }
 
-    /// The text output of a command, without alignment spaces. The metadata of the answer is on standard error, so that
-    /// the output can be piped.
+    /// The text output of a command, without alignment spaces. The response metadata goes to standard error, so that the output
+    /// can be piped.
     pub fn shows(&self, code: i32, arguments: &[&str]) -> String {
         let (got, out, err) = run(self.arguments(arguments));
         assert_eq!(got, code, "{arguments:?}: {out}{err}");
@@ -41,7 +41,7 @@ impl Clerk {
         out.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()
     }
 
-    /// A failing command only prints the reason.
+    /// Asserts that a command fails and prints only the reason.
     pub fn fails(&self, code: i32, arguments: &[&str], why: &str) {
         let (got, out, err) = run(self.arguments(arguments));
         assert_eq!((got, out.as_str()), (code, ""), "{arguments:?}: {err}");
@@ -68,7 +68,7 @@ pub fn two_clerks() -> (tempfile::TempDir, Dev, Clerk, Clerk) {
 }
 
 #[test]
-fn register_tools_for_numbers_papers_and_accounts() {
+fn register_tools_for_ids_credentials_and_accounts() {
     let (_folder, dev, here, there) = two_clerks();
     let (minh, hoa) = (here.person("Minh", "male", "012345678"), here.person("Hoa", "female", "271450001"));
 
@@ -163,7 +163,7 @@ fn found(clerk: &Clerk, search: &[&str]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn register_tools_for_people_and_parts_of_them() {
+fn register_tools_for_people_and_selected_fields() {
     let (_folder, dev, here, there) = two_clerks();
     let (hoa, double) =
         (here.person("Hòa", "female", "271450001"), here.person("Hoà", "female", "012345679"));
@@ -206,7 +206,7 @@ fn register_tools_for_people_and_parts_of_them() {
     assert_eq!(merged["person"]["uid"].to_string(), hoa);
     assert_eq!(merged["resolution"]["merged_from"].to_string(), double);
 
-    // Records are printed as JSON without an option.
+    // Records are printed as JSON by default.
     for shown in [
         there.shows(0, &["person", "get", "--uid", &double]),
         there.shows(0, &["attributes", "--uid", &double, "--fields", "gender"]),
@@ -327,7 +327,7 @@ fn register_tools_report_a_cmnd_number_that_was_issued_twice() {
 }
 
 #[test]
-fn register_tools_report_doubtful_writes() {
+fn register_tools_report_plausibility_warnings() {
     let (_folder, dev, here, there) = two_clerks();
     let named = |family: &str, middle: &str, given: &str| json!({ "family": family, "middle": middle, "given": given });
     let person = |id: &str, born: &str, gender: &str, name: Value| {

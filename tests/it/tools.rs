@@ -1,4 +1,4 @@
-//! `dancu dev` and the other commands, run as by a user.
+//! Tests `dancu dev` and the other commands, run the way a user runs them.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use dancu_harness::dev::{Dev, base_port};
 use dancu_harness::{TIMEOUT, people};
 use serde_json::Value;
 
-/// The linker drops public test hooks because no command calls them; features keep the others out.
+/// The linker drops the public test hooks because no command calls them. Cargo features exclude the others.
 #[test]
 fn optimised_binary_has_no_test_hooks() {
     let contains = |text: &str| {
@@ -42,7 +42,7 @@ fn tools_dev_is_ready_soon_and_keeps_its_data() {
         r#"{{"personal_id":"{id}","birth_date":"1990-05-17","gender":"female","birth_name":{{"family":"Nguyễn","given":"Thúy"}}}}"#
     );
     let written = json(&mut dancu(["--json", "person", "create", "-e", &central, &person]), 0);
-    // A second cluster, in another folder.
+    // A second cluster, in another directory.
     let second = folder.path().join("second");
     let (code, _, err) = run(["dev", "--base-port", &port.to_string(), "--data", second.to_str().unwrap()]);
     assert!(code == 4 && err.contains(&format!("--base-port {}", port + 10)), "{err}");
@@ -120,8 +120,8 @@ fn tools_verify_distinguishes_match_mismatch_and_error() {
         assert!(err.starts_with("revision "), "{err}");
     };
 
-    // One word with the other tone style, a birth year, and a unit of the other edition that contains the registered
-    // one.
+    // The claims have one word with the other tone mark placement, only a birth year, and a unit from the other edition that
+    // contains the registered one.
     verify(
         &[
             "--name=nguyễn thị thúy",
@@ -140,7 +140,7 @@ fn tools_verify_distinguishes_match_mismatch_and_error() {
     verify(&["--age-at-least=18", "--on=2026-01-31"], 0, &["age match compared to the year"]);
     verify(&["--name=nguyễn thị thúy", "--require=exact"], 1, &["full_name no_match canonical"]);
     verify(&["--given=Thùy", "--gender=female"], 1, &["given_name no_match folded", "gender match"]);
-    // A value that the register lacks is neither a match nor a mismatch.
+    // A value that the registry lacks is neither a match nor a mismatch.
     verify(&["--religion=00"], 1, &["religion not_available"]);
     let open = "age not_available compared to the year; the record's birth date is too imprecise to decide";
     verify(&["--age-at-least=18", "--on=2008-05-17"], 1, &[open]);
@@ -176,7 +176,7 @@ fn tools_killed_import_is_completed_by_a_second_run_without_duplicates() {
 
     let mut first = dancu(["import", "-e", &address, "--chunk", "100", path]).spawn().unwrap();
     let begun = Instant::now();
-    // The provincial node may be behind the acknowledged writes, so the read requires a revision that it must reach.
+    // The provincial node may lag behind the acknowledged writes, so the read specifies a minimum revision.
     let persons = |revision: &str| {
         let arguments = ["--json", "cluster", "digest", "-e", &address, "--at-least", revision];
         let digest = json(&mut dancu(arguments), 0);
@@ -195,7 +195,7 @@ fn tools_killed_import_is_completed_by_a_second_run_without_duplicates() {
     assert_eq!(second["rejected"], 0);
     assert_eq!(held, COUNT, "people were lost or doubled");
 
-    // A third run, of the same file in other chunks, finds all people registered already.
+    // A third run, of the same file with a different chunk size, finds all people already registered.
     let third = json(&mut dancu(["--json", "import", "-e", &address, "--chunk", "777", path]), 0);
     assert_eq!((&third["created"], &third["existing"]), (&Value::from(0), &Value::from(COUNT)));
 
@@ -241,7 +241,7 @@ fn tools_report_errors_by_exit_code_and_message() {
 
 /// Scripts rely on these exit codes.
 #[test]
-fn tools_end_with_3_when_no_node_can_be_reached() {
+fn tools_exit_with_3_when_no_node_is_reachable() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));
     let port = |step: u16| {
@@ -272,7 +272,7 @@ fn tools_end_with_3_when_no_node_can_be_reached() {
             assert!(code == 3 && out.is_empty() && err.contains(why), "{asked:?} {why}: {code} {err}");
         }
     }
-    // A node that refuses a call was reached.
+    // A node that rejects a call still counts as reachable.
     let mut refused = dancu(["cluster", "digest", "-e", &clients]);
     let (code, _, err) = ended(refused.env("DANCU_OPERATOR_TLS", &own).output().unwrap());
     assert!(code == 2 && err.contains("this method is for operators"), "{code} {err}");
@@ -281,7 +281,7 @@ fn tools_end_with_3_when_no_node_can_be_reached() {
 
 /// A small version of the demonstration in `scripts/demo`.
 #[test]
-fn tools_demo_holds_what_it_states() {
+fn tools_demo_meets_its_expectations() {
     let told = json(&mut dancu(["--json", "demo", "--count", "2000"]), 0);
     println!("{told}");
     assert_eq!((&told["held"], &told["broken"]), (&Value::Bool(true), &serde_json::json!([])));

@@ -1,13 +1,16 @@
-//! An upgrade under load: the nodes of a cluster are restarted one after another, with another build if there is one.
+//! Tests a rolling upgrade under load. The nodes are restarted one at a time, with a different build if one is provided.
 //!
 //! ```text
 //! for each node:                    restart
 //! scripts/upgrade, for each node:   new build -> leads, if it votes -> back to the old build -> new build
-//!                  then:            the level rises; the old build no longer starts
+//!                  then:            the cluster version rises; the old build no longer starts
 //! ```
 //!
-//! Three kinds of clients call meanwhile: those of `tests/testkit/workload`, whose history both checkers must accept, services that know
-//! all nodes, none of whose calls may fail, and a registrar of marriages, whose rules may differ between the builds.
+//! Three kinds of client run throughout:
+//!
+//! * the clients of `tests/testkit/workload`, whose history both checkers must accept;
+//! * simulated services that know all nodes, none of whose calls may fail;
+//! * a registrar that records marriages, for which the builds may have different rules.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
@@ -27,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster_judged::{CALLS, judge_all};
 
-/// Number of central nodes, and of all.
+/// The number of central nodes, and the total number of nodes.
 const CENTRAL: usize = 3;
 const NODES: usize = 5;
 
@@ -37,7 +40,7 @@ const SERVICES: u32 = 4;
 /// Log entries that must be applied after each step.
 const ENTRIES: f64 = 50.0;
 
-/// The program that a variable names; this build without one.
+/// The binary given by an environment variable, or this build if the variable is unset.
 fn program(variable: &str) -> PathBuf {
     std::env::var_os(variable).map_or_else(|| Place::default().program, PathBuf::from)
 }
@@ -90,7 +93,8 @@ async fn upgrade_under_load_fails_no_call() {
     cluster.assert_no_errors();
 }
 
-/// Women of 19 years marry, one after the other. Returns how many did, and how many a build with another rule refused.
+/// Records marriages of 19-year-old women, one after another. Returns how many succeeded, and how many were rejected by a build
+/// with a different rule.
 async fn marriages(client: Client, stop: CancellationToken) -> (u32, u32) {
     let (mut married, mut refused) = (0, 0);
     // Lower numbers belong to the people of the services.
@@ -114,18 +118,19 @@ async fn marriages(client: Client, stop: CancellationToken) -> (u32, u32) {
     (married, refused)
 }
 
-/// Leaves out reads as of an instant: the first release answers them before the instant is over for the cluster.
+/// Drops point-in-time reads from the history, because the first release serves them before that time has passed for the whole
+/// cluster.
 fn forget_instants(told: &mut Told) {
     let found = told.judged.wrong.len();
     told.judged.wrong.retain(|wrong| !wrong.what.starts_with("as-of"));
-    // Such a record was closed like others, and its history is complete, so that it is judged again without these reads.
+    // Such a record was closed like the others, and its history is complete, so it is checked again without these reads.
     told.judged.cut += found - told.judged.wrong.len();
     for operations in &mut told.history {
         operations.retain(|operation| !matches!(operation.call, Call::AsOf { .. }));
     }
 }
 
-/// The level rises, and then no node runs the old build any more.
+/// The cluster version rises, after which no node can run the old build.
 async fn rise(cluster: &mut Cluster, before: LevelStatus, old: &Path, new: &Path) {
     let level = cluster.client(0).raise_level().await.unwrap();
     assert_eq!(level, before.highest);
@@ -165,7 +170,7 @@ async fn goes_on(cluster: &Cluster, node: usize) {
     .await;
 }
 
-/// Makes a node the leader, so that it leads members with both builds.
+/// Makes a node the leader, so that it leads members that run both builds.
 async fn lead(cluster: &Cluster, node: usize) {
     let id = cluster.status(node).await.member.unwrap_or_default().node_id;
     eventually("a leader of the new build", TIMEOUT, async || {
@@ -179,7 +184,7 @@ async fn levels(cluster: &Cluster, node: usize) -> LevelStatus {
     cluster.status(node).await.levels.expect("the new build reports its level")
 }
 
-/// The old build must no longer start on the folder of a node.
+/// The old build must no longer start on a node's data directory.
 async fn refuses(cluster: &mut Cluster, node: usize, old: &Path) {
     let process = cluster.node(node);
     process.stop(TIMEOUT).unwrap();
@@ -195,11 +200,11 @@ async fn refuses(cluster: &mut Cluster, node: usize, old: &Path) {
         "the old build started on a folder of the new level"
     );
     println!("the old build refuses the folder: {}", process.log_tail(1));
-    // The process has ended; this updates the handle.
+    // The process has already exited; this only updates the handle.
     process.kill().unwrap();
 }
 
-/// All nodes hold the same in the end.
+/// Checks that all nodes end up with the same state.
 async fn alike(cluster: &Cluster) {
     eventually("all nodes to hold the same", TIMEOUT, async || {
         let mut found = Vec::new();

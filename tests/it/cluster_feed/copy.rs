@@ -1,5 +1,5 @@
-//! The agency's copy of its people: in memory, or in the PostgreSQL database that `DANCU_DATABASE` names. It stores each
-//! message together with the cursor, in one transaction.
+//! The agency's copy of its people, kept in memory or in the PostgreSQL database given by `DANCU_DATABASE`. Each message is
+//! stored in the same transaction as its cursor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -14,7 +14,7 @@ use prost::Message as _;
 /// The columns of a person.
 pub type Fields = [String; 5];
 
-/// The fields of the feed as texts.
+/// The feed's fields as strings.
 pub fn fields(person: &Person) -> Fields {
     let name = person.birth_name.as_ref().map(|name| [&name.family[..], &name.middle, &name.given].join(" "));
     let born = person.birth_date.as_ref().map(|date| format!("{}-{}-{}", date.year, date.month, date.day));
@@ -23,7 +23,7 @@ pub fn fields(person: &Person) -> Fields {
     [Some(person.personal_id.clone()), name, born, home, status].map(Option::unwrap_or_default)
 }
 
-/// What is stored beside the people.
+/// The consumer's position, which is stored along with the people.
 #[derive(Clone, Default)]
 struct Place {
     cursor: Option<FeedCursor>,
@@ -64,7 +64,7 @@ impl Kept {
         self.place.complete_revision
     }
 
-    /// The number of snapshots that began.
+    /// The number of snapshots that have started.
     pub fn snapshots(&self) -> u32 {
         self.place.snapshots
     }
@@ -91,18 +91,18 @@ impl Kept {
         self.place = place;
     }
 
-    /// The consumer is killed while it stores a message, after this part of the transaction.
+    /// Simulates killing the consumer while it stores a message, after this fraction of the transaction.
     pub fn die(&mut self, message: FollowResponse, part: f64) {
         let (place, changes, ends_snapshot) = self.after(message);
-        // In memory nothing is stored before the end.
+        // The in-memory copy stores nothing before the commit.
         let Table::Database(database) = &mut self.table else { return };
         let sql = transaction(&place, &changes, ends_snapshot);
         database.die(&sql.as_bytes()[..(sql.len() as f64 * part) as usize]);
         *self = Self::open();
     }
 
-    /// The state after a message, the new fields of each person in it, or `None` for those who left; and whether a
-    /// snapshot is complete with it.
+    /// The effect of a message: the new position, the new fields of each person in it (`None` for those who left), and whether it
+    /// completes a snapshot.
     fn after(&self, message: FollowResponse) -> (Place, BTreeMap<u64, Option<Fields>>, bool) {
         let FollowResponse { snapshot, items, cursor, complete_revision, .. } = message;
         let snapshots = self.place.snapshots + u32::from(snapshot != 0);
@@ -115,7 +115,7 @@ impl Kept {
         (place, changes.collect(), ends_snapshot)
     }
 
-    /// Those of these people who are in the copy.
+    /// The given people, to the extent that they are in the copy.
     pub fn people(&mut self, uids: &BTreeSet<u64>) -> BTreeMap<u64, Fields> {
         match &mut self.table {
             Table::Memory(people) => {
@@ -174,7 +174,7 @@ struct Database {
 }
 
 impl Database {
-    /// Waits until an earlier session has ended, because its last transaction may still be in progress.
+    /// Opens a session once any earlier one has ended, because that session's last transaction may still be in progress.
     fn open(address: &str) -> Self {
         let mut psql = Command::new("psql")
             .args(["--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "--set=ON_ERROR_STOP=1", address])
@@ -223,7 +223,7 @@ impl Database {
         found.iter().map(|line| serde_json::from_str::<(u64, Fields)>(line).unwrap()).collect()
     }
 
-    /// Sends a part of some statements, and kills the session.
+    /// Sends an incomplete prefix of some statements, and kills the session.
     fn die(&mut self, sql: &[u8]) {
         self.input.write_all(sql).unwrap();
         self.input.flush().unwrap();

@@ -1,4 +1,4 @@
-//! Random life events in the register, and what an agency's copy must hold as of each revision.
+//! Writes random life events to the registry, and computes what an agency's copy must contain at each revision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,11 +21,11 @@ use super::copy::{Fields, Kept, fields};
 /// The province of the random events, which the feed covers, and another one.
 pub const PROVINCES: [&str; 2] = ["79", "46"];
 
-/// Writes in a call: many while the register is filled, few beside the feed.
+/// The number of writes per call: many while the registry is being filled, and few while the feed is running.
 const MANY: usize = 500;
 const FEW: usize = 20;
 
-/// The people that a call may have changed, and the last revision that it made.
+/// The last revision that a call created, and the people that it may have changed.
 type Changed = (u64, Vec<u64>);
 
 /// Writes random events.
@@ -45,7 +45,7 @@ impl Writer {
         (Self { client, random, events, changed }, register)
     }
 
-    /// Writes until the register has about this many people.
+    /// Writes until the registry has about this many people.
     pub async fn fill(&mut self, people: u64) {
         while self.events.world().people() < people {
             self.commit(MANY).await;
@@ -77,7 +77,7 @@ impl Writer {
         revision
     }
 
-    /// An event, or a move between the provinces. Some are refused.
+    /// A life event or a move between the provinces. Some are rejected.
     fn event(&mut self) -> Write {
         let people = self.events.world().people();
         if people == 0 || self.random.random_ratio(4, 5) {
@@ -95,7 +95,7 @@ impl Writer {
     }
 }
 
-/// The truth: the register itself, read as of a revision.
+/// The source of truth: the registry itself, read as of a revision.
 pub struct Register {
     client: Client,
     changes: UnboundedReceiver<Changed>,
@@ -106,8 +106,8 @@ pub struct Register {
 }
 
 impl Register {
-    /// Compares a copy that is complete to a revision with the register: everyone who may have changed since it was
-    /// compared last.
+    /// Compares a copy that is complete at some revision with the registry. Only people who may have changed since the last
+    /// comparison are compared.
     pub async fn compare(&mut self, copy: &mut Kept) {
         let revision = copy.complete_revision();
         // The feed may be faster than the acknowledgement of a write.
@@ -132,7 +132,7 @@ impl Register {
         }
     }
 
-    /// Compares everyone, when nothing has changed since the revision of the copy.
+    /// Compares everyone. Nothing may have changed since the copy's revision.
     pub async fn compare_all(&self, copy: &mut Kept) -> usize {
         let (held, revision) = (copy.all(), copy.complete_revision());
         let expected = self.expected(&(1..=self.people).collect(), revision).await;
@@ -142,7 +142,7 @@ impl Register {
         held.len()
     }
 
-    /// Those of these people whom the agency may see as of a revision.
+    /// Those of the given people whom the agency may see as of a revision.
     async fn expected(&self, uids: &BTreeSet<u64>, revision: u64) -> BTreeMap<u64, Fields> {
         let uids: Vec<u64> = uids.iter().copied().collect();
         let mut expected = BTreeMap::new();
@@ -150,7 +150,7 @@ impl Register {
             let keys = part.iter().map(|uid| api::by_uid(*uid)).collect();
             let read = self.client.batch_read(keys, api::at(Consistency::AsOf, revision)).await.unwrap();
             for (uid, result) in part.iter().zip(read.results) {
-                // The key of a merged record leads to another person.
+                // The key of a merged record resolves to a different record.
                 if let Some(Found::Person(person)) = result.result
                     && person.uid == *uid
                     && lives_here(&person)
@@ -162,7 +162,7 @@ impl Register {
         expected
     }
 
-    /// Whether a person has left the province after a revision: then the feed does not send earlier changes either.
+    /// Whether a person left the province after a revision, in which case the feed does not send their earlier changes either.
     async fn left_after(&self, uid: u64, revision: u64) -> bool {
         let history = self.client.history(api::by_uid(uid), ReadOptions::default(), 1000, 0).await.unwrap();
         let versions = history.versions.into_iter().filter_map(|version| version.person);

@@ -1,8 +1,9 @@
-//! The rules about imports that the compiler cannot enforce, because they hold inside a crate.
+//! Checks the import rules within a crate, which the compiler cannot enforce.
 
 use super::source::Source;
 
-/// The modules of `dancu-node` that each of them may use, besides itself and `testing`. A missing module is an error.
+/// For each module of `dancu-node`, the modules that it may use besides itself and `testing`. A module that is not listed is an
+/// error.
 const MAY_USE: [(&str, &[&str]); 10] = [
     ("build", &[]),
     ("lib", &[]),
@@ -17,7 +18,7 @@ const MAY_USE: [(&str, &[&str]); 10] = [
     ("testing", &["service", "raft", "receipt", "storage"]),
 ];
 
-/// Crates that only one module may use, so that they can be replaced there.
+/// Crates that only one module may use, so that replacing them affects only that module.
 const OWNED: [(&str, &str); 5] = [
     ("openraft", "raft"),
     ("rocksdb", "storage"),
@@ -26,10 +27,11 @@ const OWNED: [(&str, &str); 5] = [
     ("x509_parser", "tls"),
 ];
 
-/// The parts of the standard library that the domain must not use: it has no clock, disk or network. Its Cargo.toml keeps out the rest.
+/// The parts of the standard library that the domain must not use, because it has no clock, disk or network. Its Cargo.toml
+/// excludes everything else.
 const IMPURE: [&str; 6] = ["Instant", "SystemTime", "fs", "net", "env", "thread"];
 
-/// Finds uses of other folders that the table does not permit.
+/// Finds uses of other modules that the table does not permit.
 pub fn direction(source: &Source) -> Vec<String> {
     let top = source.module();
     let Some((_, allowed)) = MAY_USE.iter().find(|(folder, _)| *folder == top) else {
@@ -41,7 +43,7 @@ pub fn direction(source: &Source) -> Vec<String> {
     let mut complaints: Vec<String> = uses(&source.code, "crate")
         .into_iter()
         .filter(|used| used != top && !allowed.contains(&used.as_str()) && used != "testing")
-        // Macros and types at the root of the crate are not folders.
+        // Macros and types at the crate root are not modules.
         .filter(|used| MAY_USE.iter().any(|(folder, _)| folder == used))
         .map(|used| format!("{}: {top} must not use {used}", source.path))
         .collect();
@@ -49,7 +51,7 @@ pub fn direction(source: &Source) -> Vec<String> {
     complaints
 }
 
-/// Finds crates that are used outside their folder.
+/// Finds crates that are used outside the module that owns them.
 pub fn owned_crates(source: &Source) -> Vec<String> {
     let foreign =
         OWNED.iter().filter(|(name, owner)| source.module() != *owner && has_word(&source.code, name));

@@ -1,10 +1,10 @@
-//! Alert rules and the dashboard: they use metrics by name, and an unknown name would never cause an error.
+//! Checks the metric names in the alert rules and the dashboard. Nothing else would report a name that does not exist.
 
 use std::collections::BTreeSet;
 
 use dancu::metrics::Metrics;
 
-/// Metrics in a file that no node has.
+/// The metrics that a file refers to but that no node exports.
 pub fn unknown(path: &str, text: &str) -> Vec<String> {
     let words = text.split(|letter: char| !(letter.is_ascii_alphanumeric() || letter == '_'));
     let asked: BTreeSet<&str> = words.filter(|word| word.starts_with("dancu_")).collect();

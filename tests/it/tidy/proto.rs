@@ -1,5 +1,4 @@
-//! Every message, field, enum value, service and rpc needs a comment, because the .proto files are the manual of the
-//! API.
+//! Checks that every message, field, enum value, service and rpc has a comment, because the .proto files are the API reference.
 
 use super::source::Source;
 

@@ -1,4 +1,4 @@
-//! The sample configurations must agree with the code.
+//! Checks that the sample configurations match the code.
 
 use std::{env, fs};
 

@@ -1,12 +1,12 @@
-//! Lengths of files and functions.
+//! Limits the length of files and functions.
 
 use super::source::Source;
 
-/// The most lines of code in a file, without comments, empty lines and unit tests. A file with one idea may be that long; most are
-/// much shorter.
+/// The maximum lines of code in a file, excluding comments, empty lines and unit tests. A file that covers one idea may be this
+/// long; most are much shorter.
 const FILE_LINES: usize = 500;
 
-/// The most lines of code in a function, from `fn` to its closing brace, without comments and empty lines.
+/// The maximum lines of code in a function, from `fn` to its closing brace, excluding comments and empty lines.
 const FUNCTION_LINES: usize = 70;
 
 /// Reports a file that is too long.
@@ -80,7 +80,7 @@ fn long_function_is_found() {
     let bad = |text: &str| functions(&Source::new("src/a.rs", text));
     assert_eq!(bad(&function(FUNCTION_LINES - 1)), ["src/a.rs:2: a has 71 lines of code, more than 70"]);
     assert!(bad(&function(FUNCTION_LINES - 2)).is_empty());
-    // Comments, empty lines and braces in texts do not count, and the following function is not included.
+    // Comments, empty lines and braces in strings do not count, and the following function is not included.
     let quiet = format!("fn a() {{\n{}let b = \"{{\";\n}}\nfn c() {{}}\n", "// why\n\n".repeat(80));
     assert!(bad(&format!("{quiet}{}", "const X: u8 = 1;\n".repeat(80))).is_empty());
 }

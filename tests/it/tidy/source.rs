@@ -1,4 +1,4 @@
-//! Reads the tree, and blanks comments and texts in Rust files.
+//! Reads the source tree, and blanks out comments and string literals in Rust files.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -9,7 +9,7 @@ pub struct Source {
     pub path: String,
     /// As on disk.
     pub text: String,
-    /// The same lines with comments and the content of texts replaced by spaces. Only meaningful for Rust files.
+    /// The same lines with comments and the content of strings replaced by spaces. Only meaningful for Rust files.
     pub code: String,
 }
 
@@ -64,7 +64,7 @@ impl Source {
 
 /// The root of the tree to check.
 pub fn root() -> PathBuf {
-    // Read at run time, so that the tests also work from a target folder that several clones share.
+    // Read at run time, so that the tests also work from a target directory that several clones share.
     env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from)
 }
 
@@ -110,7 +110,7 @@ fn load(path: &Path) -> Option<Source> {
     Some(Source::new(relative.to_str()?, &text))
 }
 
-/// Replaces comments, texts and characters by spaces, so that the rest can be searched for code.
+/// Replaces comments, strings and character literals with spaces, so that the rest can be searched for code.
 fn blank(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut code = bytes.to_vec();
@@ -125,7 +125,7 @@ fn blank(text: &str) -> String {
     String::from_utf8(code).expect("whole tokens were replaced by spaces")
 }
 
-/// The end of the comment, text or character that begins at `at`, if there is one.
+/// The end of the comment, string or character literal that begins at `at`, if there is one.
 fn token_end(bytes: &[u8], at: usize) -> Option<usize> {
     let rest = &bytes[at..];
     let found = |needle: &[u8], from: usize| {

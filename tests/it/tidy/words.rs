@@ -1,14 +1,14 @@
-//! Required and forbidden words in files.
+//! Checks files for required and forbidden strings.
 
 use super::source::Source;
 
 /// Unfinished code, including disabled tests.
 const UNFINISHED: [&str; 4] = ["todo!(", "unimplemented!(", "dbg!(", "#[ignore"];
 
-/// Unfinished work in comments. Written in two parts, because this file is checked too.
+/// Markers of unfinished work in comments. Each is split in two, because this file is checked too.
 const NOTES: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 
-/// Folders of users and machines.
+/// Directories that are specific to a user or machine.
 const MACHINE: [&str; 3] = [concat!("/ho", "me/"), concat!("/ro", "ot/"), concat!("/wo", "rk/")];
 
 /// Reports a file without module docs.
@@ -30,14 +30,13 @@ pub fn unfinished(source: &Source) -> Vec<String> {
     complaints
 }
 
-/// Finds panics without an explanation why they cannot happen.
+/// Finds panics that lack an explanation of why they cannot happen.
 pub fn unwraps(source: &Source) -> Vec<String> {
     let what = "say with expect(\"...\") why it holds, or return the error";
     occurrences(source, source.code_outside_tests(), &[".unwrap()", ".unwrap_err()"], what)
 }
 
-/// Finds output outside the command line: the library logs with tracing, and standard output belongs to the program
-/// that uses it.
+/// Finds printing outside the CLI. The library logs with tracing, and standard output belongs to the program that uses it.
 pub fn prints(source: &Source) -> Vec<String> {
     if matches!(source.top(), "cli" | "console" | "lists" | "ui" | "main") || source.module() == "build" {
         return Vec::new();
