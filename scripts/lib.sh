@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Functions shared by the scripts in this folder. Sourced, not run. Changes to the root of the project.
+# Functions shared by the scripts in this directory. Source this file; do not run it. It changes to the project root.
 
 set -euo pipefail
 # Otherwise a failure within $(...) goes unnoticed.
@@ -7,7 +7,7 @@ shopt -s inherit_errexit
 script=$(realpath "$0")
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# The build folder, for scripts that start the binary. By default a clone builds into its own ./target.
+# The build directory, for scripts that start the binary. By default a clone builds into its own ./target.
 target_dir=${CARGO_TARGET_DIR:-$PWD/target}
 # Shared by clones: the Python environment, and under .ci/run the compiled crates.
 # shellcheck disable=SC2034
@@ -37,8 +37,8 @@ die() {
 # overrides the rpath in .cargo/prebuilt-rocksdb.toml.
 use_bundled_rocksdb() { export ROCKSDB_COMPILE=1 RUSTFLAGS=${RUSTFLAGS:-}; }
 
-# Unpacks a git revision into the empty directory $2, which must be outside this tree: cargo would merge the two configurations.
-# The files get the present time, so that cargo does not take them for those of an earlier build.
+# Unpacks a git revision into the empty directory $2. It must be outside this tree, or cargo would merge the two configurations.
+# The files get the current time as their mtime, so that cargo does not mistake them for those of an earlier build.
 unpack_revision() { git archive "$1" | tar --extract --touch --directory "$2"; }
 
 # Runs cargo in the unpacked revision $1 with this tree's RocksDB: the prebuilt library, or the cached objects.

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Looks at pages of the console in Chromium: at 1280 and 390 pixels, light and dark, in English and Vietnamese.
+"""Checks console pages in Chromium at 1280 and 390 pixels, light and dark, in English and Vietnamese.
 
 Usage: look.py ADDRESS COOKIE STATE PATH...
 
-Saves a screenshot of each in $DANCU_SCREENSHOTS, in a folder named after the state of the cluster. Fails if a page is wider than the
-window, breaks its content policy or a script, or has a serious finding of axe ($DANCU_AXE names its script).
+Saves a screenshot of each page in $DANCU_SCREENSHOTS, in a directory named after the state of the cluster. Fails if a page is wider
+than the window, violates its content security policy, has a script error, or has a serious accessibility violation according to
+axe ($DANCU_AXE is the path of its script).
 """
 
 import os
@@ -24,7 +25,7 @@ def wide(page):
 
 
 def serious(page):
-    """The serious findings of axe."""
+    """The serious violations that axe finds."""
     for finding in page.evaluate("axe.run()")["violations"]:
         if finding["impact"] in ("serious", "critical"):
             yield f"{finding['id']}: {finding['help']}: {finding['nodes'][0]['html'][:200]}"
@@ -42,13 +43,13 @@ def look(browser, address, cookie, folder, paths):
         context.add_cookies([{"name": name, "value": value, "url": address} for name, value in cookies.items()])
         return context.new_page()
 
-    # As a reader has them: a page that breaks its own policy says so.
+    # Load pages as a user would, so that a page that violates its content security policy reports it.
     page = opened("en")
     page.on("console", lambda told: told.type == "error" and problems.append(f"{page.url}: {told.text}"))
     page.on("pageerror", lambda error: problems.append(f"{page.url}: {error}"))
     for path in paths:
         page.goto(address + path)
-    # The policy would also stop axe.
+    # The content security policy would also block axe.
     for language in LANGUAGES:
         page = opened(language, bypass_csp=True)
         for path in paths:

@@ -1,6 +1,6 @@
-"""Creates, reads and verifies a person at a running dancu, with nothing but the address of a node and a certificate.
+"""Creates, reads and verifies a person on a running cluster, given only the address of a node and a certificate.
 
-The messages and services are built from gRPC reflection: no generated file, no .proto and no code of the project is
+The messages and services are built from gRPC reflection, so no generated code, .proto file or dancu library is
 needed. Run it against `dancu dev` as tests/python/run does:
 
     python tests/python/client.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev
@@ -58,7 +58,7 @@ class Registry:
 
 
 def reason(error: grpc.RpcError) -> str:
-    """The machine-readable reason of a refused call."""
+    """The machine-readable reason for a rejected call."""
     status = rpc_status.from_call(error)
     for detail in status.details if status else ():
         info = error_details_pb2.ErrorInfo()
@@ -68,7 +68,7 @@ def reason(error: grpc.RpcError) -> str:
 
 
 def show_receipt(registry: Registry, context: dict, subject: dict, other: str, certificate: pathlib.Path) -> None:
-    """Has an answer signed, and checks the receipt with another library and the keys that another node shows."""
+    """Requests a receipt, and checks it with an independent library and the keys that another node publishes."""
     request = registry.message("VerifyRequest", context=context, subject=subject, receipt=True)
     signed = registry.call("Verification", "Verify", request).receipt
     tls = ssl.create_default_context(cafile=certificate / "authority.pem")
@@ -93,7 +93,7 @@ def main(
     other: str = "127.0.0.1:7002",
 ) -> None:
     certificate = pathlib.Path(folder)
-    # Whoever asks in another agency's name than its certificate's is refused.
+    # A call is denied if its agency differs from the one in the certificate.
     agency = certificate.name.removeprefix("agency-")
     registry = Registry(address, certificate)
     services = registry.services()
@@ -101,7 +101,7 @@ def main(
     assert f"{V1}.PopulationRegistry" in services, services
     assert f"{V1}.Verification" in services, services
 
-    # The request id is the key under which the write is applied at most once: keep it for retries.
+    # The request id is the idempotency key of the write: reuse it for retries.
     number = f"{uuid.uuid4().int % 1_000_000:06d}"
     personal_id = "001190" + number  # Ha Noi, female born in the 1900s, 1990
     why = {"purpose": "residence", "legal_basis": "LEGAL_BASIS_STATE_FUNCTION"}

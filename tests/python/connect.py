@@ -1,4 +1,4 @@
-"""Verifies a person, and follows a change feed, with nothing but Python's standard library.
+"""Verifies a person and follows a change feed, using only Python's standard library.
 
     python tests/python/connect.py 127.0.0.1:7001 dancu-dev/certs/clients/agency-dancu-dev 001190987654 tax
 """
@@ -12,7 +12,7 @@ import sys
 
 
 class Registry:
-    """The methods of a node, by the Connect protocol."""
+    """Calls a node's methods over the Connect protocol."""
 
     def __init__(self, address: str, certificate: pathlib.Path) -> None:
         self.address = address
@@ -32,7 +32,7 @@ class Registry:
         return answer
 
     def stream(self, method: str, request: dict):
-        """The answers. Each message has a byte of flags and its length before it; the flag 2 marks the last one, the outcome."""
+        """The responses. Each is preceded by a flags byte and its length; flag 2 marks the last one, the outcome."""
         message = json.dumps(request).encode()
         response = self.post(method, "application/connect+json", struct.pack(">BI", 0, len(message)) + message)
         while True:

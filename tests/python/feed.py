@@ -1,4 +1,4 @@
-"""Keeps a table of the people of a feed: the cursor is stored with the data, so each change counts exactly once.
+"""Mirrors a change feed into a table. The cursor is stored with the data, so each change is applied exactly once.
 
     python tests/python/feed.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev tax people.db
 """

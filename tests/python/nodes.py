@@ -1,9 +1,9 @@
-"""Verifies a person over one channel to several nodes, once for each line of the input. The channel goes on when a node ends.
+"""Verifies a person over one channel to several nodes, once per input line. The channel survives the loss of a node.
 
     python tests/python/nodes.py 10.0.0.1:7001,10.0.0.2:7001 dancu-certs/clients/agency-BANK01 001190987654
 
-The certificates of all nodes have the name nodes.dancu. Calls go to the nodes in turn, and a call that fails with UNAVAILABLE is
-repeated at the next one.
+The certificates of all nodes have the name nodes.dancu. Calls are sent round-robin, and a call that fails with UNAVAILABLE is
+retried at the next node.
 """
 
 import json

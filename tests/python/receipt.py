@@ -1,10 +1,10 @@
-"""Checks a receipt of dancu with a JOSE library that knows nothing of dancu: joserfc.
+"""Checks a dancu receipt with joserfc, a general-purpose JOSE library.
 
-    python tests/python/receipt.py RECEIPT JWKS     (files: "JWS~DISCLOSURE~..~", and what a node shows at
+    python tests/python/receipt.py RECEIPT JWKS     (files: "JWS~DISCLOSURE~..~", and the key set that a node serves at
                                                      /.well-known/jwks.json)
 
-What the library does is all of the cryptography; what is left to whoever relies on a receipt is here: that the key is of the
-node and the time that the receipt states, and that each disclosure has its hash in it (RFC 9901).
+The library does all the cryptography. This file adds the checks that are left to the relying party: the key must match the node
+and the time that the receipt states, and the receipt must contain the hash of each disclosure (RFC 9901).
 """
 
 import base64
@@ -25,18 +25,18 @@ warnings.filterwarnings("ignore", message="EdDSA is deprecated")
 
 
 def hashes(content: dict) -> list[str]:
-    """The hashes of all disclosures that were made with a receipt."""
+    """The hashes of all disclosures that were issued with a receipt."""
     return content["_sd"] + [digest for verdict in content["verdicts"] for digest in verdict["_sd"]]
 
 
 def check(receipt: str, keys: dict) -> tuple[dict, list]:
-    """What a receipt says, and the disclosures beside it as [salt, name, value]; fails when it is not genuine."""
+    """A receipt's payload, and its disclosures as [salt, name, value]. Fails if the receipt is not genuine."""
     token, *disclosures = receipt.strip().rstrip("~").split("~")
     signed = jws.deserialize_compact(token, KeySet.import_key_set(keys), algorithms=["EdDSA"])
     header, content = signed.headers(), json.loads(signed.payload)
     assert header["typ"] == TYPE, header
     if content["version"] > 1:
-        # A minute for clocks that differ.
+        # Allow a minute of clock skew.
         registered = jwt.JWTClaimsRegistry(
             leeway=60, iss={"essential": True, "value": keys["cluster_id"]}, iat={"essential": True}
         )
@@ -54,7 +54,7 @@ def check(receipt: str, keys: dict) -> tuple[dict, list]:
 
 
 def refused(receipt: str, keys: dict) -> bool:
-    """Whether the library finds that something is wrong."""
+    """Whether the library rejects the receipt."""
     try:
         check(receipt, keys)
     except (JoseError, ValueError):
@@ -63,7 +63,7 @@ def refused(receipt: str, keys: dict) -> bool:
 
 
 def edited(receipt: str) -> str:
-    """The same receipt with one letter of what it says changed."""
+    """The same receipt with one letter of its payload changed."""
     place = receipt.index(".") + 20
     return receipt[:place] + ("B" if receipt[place] == "A" else "A") + receipt[place + 1 :]
 
