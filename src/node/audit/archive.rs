@@ -1,8 +1,8 @@
-//! The other nodes' audit logs on a central node, and the index over all logs.
+//! A central node's copies of the other nodes' audit logs, and the index over all logs.
 //!
-//! A copy is a log like the original: the same records at the same positions, so the same tree. Each request starts at the end
-//! of the copy, so every record arrives exactly once, whichever node fails in between. The copy must match the checkpoints that
-//! the original node signed.
+//! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. Each fetch starts at the
+//! end of the copy, so every record is stored exactly once even if either node fails in between. The copy must match the
+//! checkpoints that the originating node signed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -27,12 +27,12 @@ pub use crate::storage::audit_index::RecordPosition;
 use crate::storage::audit_index::{AuditIndex, Rows};
 use crate::storage::error::StorageError;
 
-/// The folder of the index.
+/// The directory of the index.
 const INDEX: &str = "seen";
-/// Folders of the index in earlier versions, which used other formats.
+/// Index directories of older releases, which used other formats.
 const EARLIER: [&str; 2] = ["index", "places"];
 
-/// Bytes of records indexed at once.
+/// The number of bytes of records to index in one step.
 const STEP_BYTES: usize = 1 << 20;
 
 /// A copy, or the reason why it is unusable.
@@ -45,20 +45,20 @@ pub struct Archive {
     segment_bytes: u64,
     /// The copies by node.
     copies: Mutex<BTreeMap<u64, Opened>>,
-    /// Opened on first use: a provincial node has none.
+    /// Opened on first use, because provincial nodes have no index.
     index: Mutex<Option<Arc<AuditIndex>>>,
-    /// True once nothing may be opened any more.
+    /// Set when the archive is closed. Nothing may be opened after that.
     ended: AtomicBool,
 }
 
-/// How much of a node's log is here.
+/// How much of another node's log this node has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Coverage {
-    /// Number of records here.
+    /// The number of records in the local copy.
     pub held: u64,
-    /// Number of records on its own node at the last request.
+    /// The number of records in the original log at the last fetch.
     pub known: u64,
-    /// The time of that request by this node's clock; 0 when there was none.
+    /// The time of the last fetch by this node's clock, or 0 if there was none.
     pub asked_at_ms: u64,
 }
 
@@ -85,7 +85,7 @@ impl Archive {
         }
     }
 
-    /// The copy of a node's log, created if necessary.
+    /// Returns the copy of a node's log, creating it if necessary.
     fn copy(&self, node_id: u64) -> Result<Arc<Mutex<Carried>>, AuditError> {
         let mut copies = self.copies.lock();
         if self.ended.load(Ordering::Acquire) {
@@ -115,7 +115,7 @@ impl Archive {
         if self.ended.load(Ordering::Acquire) {
             return;
         }
-        // A removed copy is opened at its next use.
+        // A copy that is removed from the map is opened again on its next use.
         copies.retain(|_, opened| !opened.as_ref().is_err_and(|unopened| unopened.is_full));
         for (node_id, copy) in
             copies.iter().filter_map(|(node_id, opened)| Some((node_id, opened.as_ref().ok()?)))
@@ -144,7 +144,7 @@ impl Archive {
         Ok(Carried { disk, kept, known: 0, asked_at_ms: 0, bad: None })
     }
 
-    /// The nodes with a copy here, without this node itself.
+    /// Returns the ids of the other nodes whose logs have a copy here.
     ///
     /// # Errors
     /// Disk failures.
@@ -160,7 +160,7 @@ impl Archive {
         Ok(nodes)
     }
 
-    /// The local records of a node's log; `None` when there is no copy.
+    /// Returns the local copy of a node's log for reading, or `None` if there is no copy.
     ///
     /// # Errors
     /// When the copy cannot be opened.
@@ -173,7 +173,7 @@ impl Archive {
         Ok(Some(segments))
     }
 
-    /// How much of a node's log is here.
+    /// Returns how much of a node's log has been copied.
     ///
     /// # Errors
     /// When the copy cannot be opened.
@@ -184,12 +184,13 @@ impl Archive {
         Ok(Coverage { held, known: copy.known, asked_at_ms: copy.asked_at_ms })
     }
 
-    /// Appends frames of records from a node's log, starting at `from`. The node's log has `known` records, and `last` is its
-    /// newest checkpoint. Indexes the records unless the index is further behind. Returns the number of records here. Blocks.
+    /// Appends framed records from a node's log, starting at position `from`. `known` is the size of the original log and `last` is
+    /// its newest checkpoint. Also indexes the records, unless the index is lagging behind `from`. Returns the size of the copy.
+    /// Blocks.
     ///
     /// # Errors
-    /// When the records do not continue the copy or do not match the checkpoint. Nothing more is accepted from that node until
-    /// the next start. Disk failures.
+    /// When the records do not continue the copy or do not match the checkpoint, in which case the copy accepts nothing more until
+    /// this node restarts. Also disk failures.
     pub fn take(
         &self,
         node_id: u64,
@@ -218,11 +219,11 @@ impl Archive {
         Ok(held)
     }
 
-    /// Starts the empty copy of a node's log after records that the node itself has deleted. The next checkpoint shows whether
-    /// the given hashes are correct. Blocks.
+    /// Starts an empty copy at position `first`, because the originating node has deleted the earlier records. `hashes` is the
+    /// Merkle frontier at that position, which the next checkpoint validates. Blocks.
     ///
     /// # Errors
-    /// A description, when the number of hashes does not fit the position; disk failures.
+    /// When the number of hashes does not match the position, and disk failures.
     pub fn begin_after(&self, node_id: u64, first: u64, hashes: &[Bytes]) -> Result<(), AuditError> {
         let before = Frontier::read(first, hashes)
             .ok_or_else(|| AuditError::Closed("the number of its hashes is wrong".to_owned()))?;
@@ -230,7 +231,7 @@ impl Archive {
         copy.lock().disk.begin_after(&before)
     }
 
-    /// Deletes old files of the copies: see [`super::Audit::retain`].
+    /// Deletes the segments of a copy that contain only records before `position`. See [`super::Audit::retain`].
     pub fn forget(&self, node_id: u64, position: u64) -> Result<u64, AuditError> {
         let copy = self.copy(node_id)?;
         let gone = copy.lock().disk.forget(position)?;
@@ -249,7 +250,7 @@ impl Archive {
         self.index()?.forget(now_ms().saturating_sub(retention_ms))
     }
 
-    /// The index, opened on first use.
+    /// Returns the index, opening it on first use.
     ///
     /// # Errors
     /// Disk failures.
@@ -263,7 +264,7 @@ impl Archive {
         }
         let audit = self.data.join("audit");
         for earlier in EARLIER {
-            // Everything in it can be indexed again from the logs.
+            // The old index can be rebuilt from the logs.
             let _ = std::fs::remove_dir_all(audit.join(earlier));
         }
         let opened = Arc::new(AuditIndex::open(&audit.join(INDEX))?);
@@ -293,7 +294,7 @@ impl Archive {
         }
     }
 
-    /// Closes the archive; all accepted records are durable.
+    /// Closes the archive. All accepted records are already durable.
     pub fn close(&self) {
         self.ended.store(true, Ordering::Release);
         self.copies.lock().clear();
@@ -307,7 +308,7 @@ fn add(rows: &mut Rows, outline: &Outline, node_id: u64, position: u64) {
 }
 
 impl Carried {
-    /// Returns the number of records here, and the index rows of the new ones.
+    /// Validates and appends records. Returns the size of the copy and the index rows for the new records.
     fn take(
         &mut self,
         node_id: u64,
@@ -319,7 +320,7 @@ impl Carried {
         let mut rows = Rows::default();
         if !frames.is_empty() {
             if from != held {
-                // The response to a repeated request.
+                // This is the response to a duplicate request.
                 return Ok((held, rows));
             }
             for (position, frame) in (from..).zip(frame::split(frames)) {
@@ -402,7 +403,7 @@ mod tests {
             assert_eq!((of(1), of(2), of(3), of(99), of(4)), (17, 17, 16, 50, 0));
         }
 
-        // Another central node that starts when no node has the first records any more.
+        // Another central node starts after all nodes have deleted the first records.
         let late = tempfile::tempdir().unwrap();
         let archive_of_late = Archive::new(late.path().to_owned(), owner.clone(), 1_000);
         assert!(archive_of_late.begin_after(2, 23, &[]).is_err());
@@ -417,7 +418,7 @@ mod tests {
         archive_of_late.index_new_records(2, &held).unwrap();
         assert_eq!(archive_of_late.index().unwrap().of_persons(&[99], None, 100).unwrap().len(), 27);
 
-        // Repeated records are stored once. Records that leave a gap or do not match a signed checkpoint are refused.
+        // Duplicate records are stored once. Records that leave a gap or do not match a signed checkpoint are rejected.
         assert_eq!(archive.take(2, 20, &frame::join(&records[20..]), 50, None).unwrap(), 50);
         let mut damaged = frame::join(&[numbered(50, 1)]);
         *damaged.last_mut().unwrap() ^= 1;

@@ -1,4 +1,4 @@
-//! Checkpoints: signed hashes of a node's audit log.
+//! Checkpoints, in which a node signs the size and Merkle root of its audit log.
 //!
 //! ```text
 //! dancu.audit.checkpoint/1
@@ -9,10 +9,10 @@
 //! TIME (ms)
 //! ```
 //!
-//! The node's Ed25519 key signs this text, each line with its line feed; for public witnesses it signs a second text
-//! ([`note`]). The key is generated at the first start and never leaves the node's folder (`key`). The cluster stores its
-//! public half with the node's last checkpoint and accepts no other. A copy of each checkpoint is stored next to the log
-//! (`checkpoints`), so that the folder can be verified without the cluster.
+//! The node signs this text, including the line feed after each line, with its Ed25519 key. For public witnesses it also signs a
+//! second format (see [`note`]). The private key is generated at the first start, is stored in the file `key` next to the log, and
+//! never leaves the node. The cluster stores the public key with the node's last checkpoint and accepts no other key. Checkpoints
+//! are also appended to the file `checkpoints` next to the log, so that the directory can be verified without the cluster.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -40,11 +40,11 @@ const FILE: &str = "checkpoints";
 pub struct Key(Ed25519KeyPair);
 
 impl Key {
-    /// Reads the key in a folder. Generates it only if `may_make`: a log with records has probably been signed with the missing
-    /// key.
+    /// Reads the key from a log's directory. Generates a missing key only if `may_make` is set, because a log that has records has
+    /// probably been signed with the missing key.
     ///
     /// # Errors
-    /// When it is missing or damaged, and disk failures.
+    /// When the key is missing or corrupt, and disk failures.
     pub fn open(folder: &Path, may_make: bool) -> Result<Self, AuditError> {
         let path = folder.join(KEY);
         let what = path.display().to_string();
@@ -62,7 +62,7 @@ impl Key {
         Ok(Self(pair.map_err(|_| StorageError::corrupt(what, "it is not an Ed25519 key"))?))
     }
 
-    /// Signs the current content of `owner`'s log.
+    /// Signs a checkpoint of `owner`'s log, whose current state is `tree`.
     pub fn sign(&self, owner: &Owner, tree: &Frontier, time_ms: u64) -> Checkpoint {
         let mut checkpoint = Checkpoint {
             cluster_id: owner.cluster_id.clone(),
@@ -87,7 +87,7 @@ fn text(checkpoint: &Checkpoint) -> String {
     format!("dancu.audit.checkpoint/1\n{cluster_id}\n{node_id}\n{size}\n{}\n{time_ms}\n", hex(root))
 }
 
-/// True if the key in a checkpoint signed it, and also the text for witnesses if there is a signature of it.
+/// True if the checkpoint's signature is valid for the key that it contains. The signature for witnesses, if any, must be valid too.
 pub fn is_signed(checkpoint: &Checkpoint) -> bool {
     let Checkpoint { public_key, signature, note_signature, .. } = checkpoint;
     let key = UnparsedPublicKey::new(&ED25519, public_key);
@@ -100,20 +100,20 @@ pub fn root(checkpoint: &Checkpoint) -> Option<Hash> {
     Hash::try_from(&checkpoint.root[..]).ok()
 }
 
-/// Size of the file from which every second checkpoint is deleted. Their records are covered by the next remaining one.
+/// The file size above which every second checkpoint is deleted. The next remaining checkpoint still covers its records.
 const ENOUGH: u64 = 16 << 20;
 
-/// The checkpoints stored next to a log, for its writer.
+/// The writer of the checkpoint file next to a log.
 pub struct Kept {
     path: PathBuf,
     covered: u64,
 }
 
 impl Kept {
-    /// Opens the checkpoints of a log. Removes a checkpoint torn by a crash, because it would hide all later ones.
+    /// Opens a log's checkpoint file. Truncates a checkpoint that was torn by a crash, because it would hide all later ones.
     ///
     /// # Errors
-    /// Disk failures; a format unknown to this version.
+    /// Disk failures, or a format that this release does not know.
     pub fn open(folder: &Path) -> Result<Self, StorageError> {
         let path = folder.join(FILE);
         let (all, length) = read(&path)?;
@@ -124,12 +124,12 @@ impl Kept {
         Ok(Self { path, covered: all.last().map_or(0, |last| last.size) })
     }
 
-    /// Number of records covered by the last one.
+    /// The number of records that the last checkpoint covers.
     pub fn covered(&self) -> u64 {
         self.covered
     }
 
-    /// Appends a checkpoint. Not synced, because the cluster has it too.
+    /// Appends a checkpoint. It is not synced, because the cluster stores it too.
     ///
     /// # Errors
     /// Disk failures.
@@ -159,7 +159,7 @@ fn put(bytes: &mut Vec<u8>, checkpoint: &Checkpoint) {
     frame::put(bytes, |bytes| codec::encode_onto(bytes, checkpoint));
 }
 
-/// The checkpoints stored next to the log in a folder, in order.
+/// Reads the checkpoints stored in a log's directory, in order.
 ///
 /// # Errors
 /// As [`Kept::open`].
@@ -222,7 +222,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(kept(folder.path()).unwrap(), []);
         let file = folder.path().join(FILE);
-        // Possible remains of the second one after a power cut: its first bytes, or zeros.
+        // What a power failure can leave of the second checkpoint: its first bytes, or zeros.
         for torn in [&[0, 0, 0, 99, 1, 2][..], &[0; 80]] {
             let _ = std::fs::remove_file(&file);
             let mut open = Kept::open(folder.path()).unwrap();

@@ -1,5 +1,5 @@
-//! Errors of audit logs. A node with such an error answers no lookups until an operator has acted, because a read without an
-//! audit record would remain unknown to the people concerned. It keeps voting and accepting writes.
+//! Audit log errors. While its audit log is unusable, a node serves no lookups, because the people concerned could never learn of
+//! an unrecorded read. The node keeps voting and accepting writes. Only a full disk resolves without an operator.
 
 use std::path::PathBuf;
 
@@ -25,7 +25,7 @@ pub enum AuditError {
         file: PathBuf,
         /// Its offset in the file.
         offset: u64,
-        /// The sign of the damage.
+        /// A description of the damage.
         detail: String,
     },
 
@@ -63,8 +63,8 @@ pub enum AuditError {
 }
 
 impl AuditError {
-    /// True if the disk was full. This is the only error that can end without an operator: the acknowledged records are intact,
-    /// and the rest is removed before the log is reopened. After any other failure the disk is not trusted.
+    /// True if the disk was full. This is the only failure that a node recovers from automatically: the acknowledged records are
+    /// intact, and the rest is truncated before the log is reopened. After any other failure the disk is not trusted.
     pub fn is_full(&self) -> bool {
         matches!(self, Self::Storage(StorageError::Full { .. }))
     }

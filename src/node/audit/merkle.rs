@@ -1,4 +1,4 @@
-//! The Merkle tree of RFC 9162, section 2: a single hash for a whole log, and short proofs. Pure functions.
+//! The Merkle tree of RFC 9162, section 2, which gives one hash for a whole log and short proofs. All functions are pure.
 //!
 //! ```text
 //! leaf   = SHA-256(0x00 | record)                      root of no leaves = SHA-256()
@@ -11,7 +11,7 @@
 //!      0-1  2-3  4-5     6
 //! ```
 //!
-//! | proof | says |
+//! | proof | proves that |
 //! |---|---|
 //! | inclusion | the leaf at this position is in the tree with this root |
 //! | consistency | the tree with the later root begins with all leaves of the earlier one, in the same order |
@@ -19,7 +19,7 @@
 use bytes::Bytes;
 use dancu_sha256::Sha256;
 
-/// A SHA-256.
+/// A SHA-256 digest.
 pub type Hash = [u8; 32];
 
 pub fn leaf(record: &[u8]) -> Hash {
@@ -30,7 +30,7 @@ fn node(left: &Hash, right: &Hash) -> Hash {
     Sha256::new().chain_update([1]).chain_update(left).chain_update(right).finalize()
 }
 
-/// The complete subtrees of a tree that are not part of a larger one, the largest first. They are sufficient to add leaves.
+/// The maximal complete subtrees of a tree, largest first. They are all that is needed to append leaves and compute the root.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Frontier {
     size: u64,
@@ -38,13 +38,13 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// The frontier of a tree of `size` leaves, from a message; `None` when these are not its subtrees.
+    /// Decodes the frontier of a tree of `size` leaves from a message. Returns `None` if the number or size of the hashes is wrong.
     pub fn read(size: u64, peaks: &[Bytes]) -> Option<Self> {
         let peaks: Vec<Hash> = peaks.iter().map(|hash| hash[..].try_into().ok()).collect::<Option<_>>()?;
         (peaks.len() == size.count_ones() as usize).then_some(Self { size, peaks })
     }
 
-    /// The subtrees in the form of messages.
+    /// Encodes the subtree hashes for a protobuf message.
     pub fn to_bytes(&self) -> Vec<Bytes> {
         to_bytes(&self.peaks)
     }
@@ -59,7 +59,7 @@ impl Frontier {
         &self.peaks
     }
 
-    /// Adds a leaf. Calls `whole` with the hash of each completed subtree, from the leaf upwards: the order of [`stored_at`].
+    /// Appends a leaf. Calls `whole` with the hash of each subtree that it completes, bottom up, in the order of [`stored_at`].
     pub fn push(&mut self, leaf: Hash, mut whole: impl FnMut(&Hash)) {
         let mut hash = leaf;
         whole(&hash);
@@ -82,7 +82,7 @@ impl Frontier {
     }
 }
 
-/// Hashes in the form of messages.
+/// Encodes hashes for a protobuf message.
 pub fn to_bytes(hashes: &[Hash]) -> Vec<Bytes> {
     hashes.iter().map(|hash| hash.to_vec().into()).collect()
 }
@@ -92,7 +92,7 @@ pub fn stored(size: u64) -> u64 {
     2 * size - u64::from(size.count_ones())
 }
 
-/// The number of a subtree in the order of completion, from 0.
+/// The zero-based index of a subtree in the order of completion.
 pub fn stored_at(level: u32, index: u64) -> u64 {
     let last = ((index + 1) << level) - 1;
     stored(last) + u64::from(level)
@@ -113,7 +113,7 @@ pub fn frontier<E>(size: u64, subtree: impl Fn(u32, u64) -> Result<Hash, E>) -> 
     Ok(Frontier { size, peaks })
 }
 
-/// The hash of the leaves from `begin` to before `end`: a part of the tree as used in proofs.
+/// The Merkle tree hash of the leaves `begin..end`, which must be a range that occurs in proofs.
 fn part<E>(begin: u64, end: u64, subtree: &impl Fn(u32, u64) -> Result<Hash, E>) -> Result<Hash, E> {
     let count = end - begin;
     if count.is_power_of_two() {
@@ -168,7 +168,7 @@ pub fn consistency<E>(
     if earlier == 0 || earlier == later {
         return Ok(path);
     }
-    // Until the rest is a part of the earlier tree.
+    // Descend until the remaining range lies entirely within the earlier tree.
     while end != earlier {
         let middle = begin + split(end - begin);
         if earlier <= middle {
@@ -179,7 +179,7 @@ pub fn consistency<E>(
             begin = middle;
         }
     }
-    // The verifier knows the earlier root, so it is omitted when it is this part.
+    // If this range is the whole earlier tree, omit its hash, because the verifier already knows the earlier root.
     if begin > 0 {
         path.push(part(begin, end, &subtree)?);
     }
@@ -349,7 +349,7 @@ mod tests {
             kept.push(leaf(record));
             assert_eq!(hex(&kept.frontier.root()), *root, "{} leaves", kept.frontier.size());
         }
-        // From the same vectors: leaf 1 (counted from 1) in 8, and 6 to 8.
+        // From the same vectors: inclusion of the first of 8 leaves, and consistency between sizes 6 and 8.
         let path: Vec<_> = kept.inclusion(0, 8).iter().map(|hash| hex(hash)).collect();
         assert_eq!(path[0], "96a296d224f285c67bee93c30f8a309157f0daa35dc5b87e410b78630a09cfc7");
         assert_eq!(path[1], "5f083f0a1a33ca076a95279832580db3e0ef4584bdff1f54c8a360f50de3031e");

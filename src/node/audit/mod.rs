@@ -1,35 +1,37 @@
-//! The audit trail: a record of every access, durable before the answer leaves the node.
+//! The audit trail. Every access is recorded durably before its response leaves the node.
 //!
 //! ```text
-//! service: read, compare ─> record ─> this node's log: one fsync for many records ─> the connection releases the answers
+//! service: read, compare ─> record ─> this node's log: one fsync for many records ─> the connection releases the responses
 //!                                        |
-//!                                        └─ a Merkle tree over its records: a single hash for the whole log
+//!                                        └─ a Merkle tree over the records: one hash for the whole log
 //! ```
 //!
-//! Each node has a log of its own answers. No record waits for another machine, so a province that is cut off can continue to
-//! answer and record. A record is identified by the node and its position in that node's log, from 0. The record contains its
-//! own position, which reveals dropped, swapped and moved records.
+//! Each node keeps its own log of the requests that it served. Recording never waits for another machine, so a partitioned
+//! provincial node can continue to serve and record. A record is identified by its node and its zero-based position in that node's
+//! log. Each record contains its own position, so dropped, swapped and moved records are detected.
 //!
-//! | file | contents |
+//! | module | responsibility |
 //! |---|---|
-//! | `record` | encoding of a record |
+//! | `record` | the encoding of a record |
 //! | `log` | a log on disk |
-//! | `merkle` | the tree over its records, and proofs (RFC 9162) |
-//! | `checkpoint` | signed hashes of a log; the node's key |
-//! | `note` | the same in the format of public witnesses |
-//! | `archive` | copies of the other nodes' logs, and the index over all logs, on central nodes |
-//! | `verify` | verifying a log without its cluster |
-//! | `error` | errors of a log |
+//! | `merkle` | the Merkle tree over a log's records, and its proofs (RFC 9162) |
+//! | `checkpoint` | signed root hashes of a log, and the node's signing key |
+//! | `note` | checkpoints in the format that public witnesses use |
+//! | `archive` | on central nodes, copies of the other nodes' logs and the index over all logs |
+//! | `verify` | offline verification of a log |
+//! | `error` | the errors of a log |
 //!
-//! **Fail closed.** A log that cannot be opened or written is closed. The node then answers no lookups, is not ready, and
-//! reports the reason (`AUDIT_UNAVAILABLE`, `dancu_audit_closed`). It keeps voting and accepting writes. If the disk was full,
-//! the log is reopened once there is space; any other error needs an operator and a restart.
+//! **Fail closed.** A log that cannot be opened or written is closed. The node then serves no lookups, is not ready, and reports
+//! the reason (`AUDIT_UNAVAILABLE`, `dancu_audit_closed`). It keeps voting and accepting writes. If the disk was full, the node
+//! reopens the log once there is space. Any other error requires an operator and a restart.
 //!
-//! **On disk** the logs are in `DATA/audit/ID/`, accessible only to the owner: see [`log`].
+//! **On disk**, the logs are in `DATA/audit/ID/`, which only the owning user can access. See [`log`].
 //!
-//! Deliberately absent: records of applied writes, which are in the history of the changed records; records of requests refused
-//! before they were read (overload, malformed protobuf), which revealed no data; the numbers by which people were requested,
-//! which are personal data.
+//! Deliberately absent:
+//!
+//! * Records of applied writes, which are in the history of the changed person records.
+//! * Records of requests rejected before they were read (overload, malformed protobuf), which revealed no data.
+//! * The identity numbers by which people were looked up, which are personal data.
 
 pub mod archive;
 pub mod checkpoint;
@@ -59,7 +61,7 @@ use dancu_runtime::config::AuditConfig;
 use dancu_runtime::machine::{disk_space, now_ms};
 use dancu_runtime::metrics::Metrics;
 
-/// Free disk space required to reopen a log that was closed because the disk was full: enough for some 10,000 records.
+/// The free disk space required to reopen a log that was closed because the disk was full. It holds about 10,000 records.
 const ROOM: u64 = 4 << 20;
 
 /// This node's part of the audit trail.
@@ -72,7 +74,7 @@ pub struct Audit {
     archive: Archive,
     /// How much of this node's log each central node has, as reported by that node.
     fetched: Mutex<BTreeMap<u64, u64>>,
-    /// Held while the log is reopened; true once the node stops.
+    /// Locked while the log is being reopened. Set to true when the node stops.
     ended: Mutex<bool>,
 }
 
@@ -97,7 +99,7 @@ impl From<AuditError> for Unopened {
 struct Own {
     log: Arc<Log>,
     key: Arc<Key>,
-    /// Locked from reading the log until the checkpoint is stored, so that checkpoints are ordered by size.
+    /// Locked from reading the log's size until the checkpoint is stored, so that checkpoints are ordered by size.
     kept: Arc<Mutex<Kept>>,
 }
 
@@ -105,18 +107,18 @@ struct Own {
 pub struct Recorded {
     /// Its position in this node's log.
     pub position: u64,
-    /// The log that accepted the record. Only this one knows when the record is durable: if it fails, another record gets the
-    /// position.
+    /// The log that accepted the record. Only this instance can report that the record is durable: if it fails, its replacement
+    /// gives the same position to another record.
     pub log: Arc<Log>,
 }
 
-/// The folder of the log of a node.
+/// The directory of a node's audit log within the data directory.
 pub fn folder(data: &Path, node_id: u64) -> PathBuf {
     data.join("audit").join(node_id.to_string())
 }
 
 impl Audit {
-    /// Opens this node's log. With an unusable log the node starts but answers no lookups. Blocks.
+    /// Opens this node's log. If the log is unusable, the node still starts but serves no lookups. Blocks.
     pub fn open(data: &Path, owner: Owner, config: &AuditConfig, metrics: &Arc<Metrics>) -> Self {
         let segment_bytes = config.segment_mb << 20;
         let audit = Self {
@@ -178,7 +180,7 @@ impl Audit {
         let before = own.ok();
         let given_up = before.as_ref().map_or(Ok(()), |own| own.log.give_up());
         match given_up.and_then(|()| self.open_own(before.as_deref())) {
-            // Retried soon.
+            // The disk is still full. The next call retries.
             Err(error) if error.is_full() => {}
             opened => {
                 if opened.is_ok() {
@@ -194,7 +196,7 @@ impl Audit {
         &self.owner
     }
 
-    /// The reason why nothing can be recorded, if that is so.
+    /// Returns the reason why accesses cannot be recorded, or `None` if the log is open.
     pub fn closed(&self) -> Option<String> {
         match self.opened() {
             Ok(own) => own.log.closed(),
@@ -219,7 +221,7 @@ impl Audit {
         &self.archive
     }
 
-    /// The log of a node, as far as it is available here.
+    /// Returns this node's own log or its copy of another node's log, for reading.
     ///
     /// # Errors
     /// When it cannot be opened.
@@ -230,7 +232,7 @@ impl Audit {
         self.archive.segments(node_id)
     }
 
-    /// The folder of a node's log on this node.
+    /// The local directory of a node's log.
     pub fn folder_of(&self, node_id: u64) -> PathBuf {
         folder(&self.data, node_id)
     }
@@ -252,13 +254,13 @@ impl Audit {
         outcome
     }
 
-    /// Notes that a central node has this node's records before `position`, durably.
+    /// Records that a central node has durably stored this node's records before `position`.
     pub fn has_fetched(&self, central: u64, position: u64) {
         self.fetched.lock().insert(central, position);
     }
 
-    /// Deletes files last written longer than `retention` ago. From this node's own log only records that all `centrals` have
-    /// fetched since this node started. Blocks.
+    /// Deletes segments that were last written more than `retention` ago. From this node's own log, it deletes only records that
+    /// all `centrals` have reported as fetched since this node started. Blocks.
     ///
     /// # Errors
     /// Disk failures.
@@ -316,11 +318,11 @@ impl Audit {
         Ok(Some(signed))
     }
 
-    /// Records an access, and returns the position of the record. The answer must not leave before the record is durable: see
-    /// [`Log::durable`]. Call it within a runtime.
+    /// Records an access and returns the record's position. The response must not be sent until the record is durable (see
+    /// [`Log::durable`]). Requires a Tokio runtime.
     ///
     /// # Errors
-    /// `Closed`: the answer must not leave at all.
+    /// `Closed`, in which case the response must not be sent at all.
     pub fn record(&self, mut record: AccessRecord) -> Result<Recorded, AuditError> {
         record.node_id = self.owner.node_id;
         record.time_ms = now_ms();

@@ -1,5 +1,5 @@
-//! Checkpoints for public witnesses: the text of C2SP tlog-checkpoint in a C2SP signed note (<https://c2sp.org/tlog-checkpoint>,
-//! <https://c2sp.org/signed-note>).
+//! Checkpoints in the format that public witnesses cosign: a C2SP tlog-checkpoint (<https://c2sp.org/tlog-checkpoint>) inside a
+//! C2SP signed note (<https://c2sp.org/signed-note>).
 //!
 //! ```text
 //! dancu/CLUSTER-ID/audit/NODE-ID       the origin, and the name of the node's key
@@ -9,8 +9,8 @@
 //! — NAME SIGNATURE (base64)            Ed25519 over the three lines, after the four bytes of the key's id
 //! ```
 //!
-//! The node's key signs this text and that of [`super::checkpoint`]; the first lines distinguish the two. A witness appends its
-//! own lines. The verifier must have the key from another source, as one line of text, NAME+ID+KEY.
+//! The node uses the same key for this text and for that of [`super::checkpoint`]. The first line tells the two apart. A witness
+//! appends its own signature lines. A verifier must obtain the key from another source, as one line of the form `NAME+ID+KEY`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -39,7 +39,7 @@ fn origin(checkpoint: &Checkpoint) -> String {
     format!("dancu/{}/audit/{}", checkpoint.cluster_id, checkpoint.node_id)
 }
 
-/// A checkpoint as a signed note; `None` when its node did not support notes.
+/// Formats a checkpoint as a signed note. Returns `None` if the node that signed it did not support notes.
 pub fn of(checkpoint: &Checkpoint) -> Option<String> {
     let key = VerifierKey::of(checkpoint)?;
     let signature = BASE64.encode([&key.id()[..], &checkpoint.note_signature].concat());
@@ -50,7 +50,7 @@ pub fn of(checkpoint: &Checkpoint) -> Option<String> {
 /// A key for verifying notes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifierKey {
-    /// Its name: not empty, without white space and plus signs.
+    /// The key's name, which must be non-empty and contain no whitespace or plus signs.
     pub name: String,
     /// The Ed25519 key.
     pub public_key: [u8; 32],
@@ -130,7 +130,7 @@ impl FromStr for Head {
     }
 }
 
-/// The text of a note, if this key signed it. Ignores signatures of others.
+/// Verifies that `key` signed a note, and returns the note's text. Signatures by other keys are ignored.
 ///
 /// # Errors
 /// The reason why the note is not valid.
@@ -172,7 +172,7 @@ mod tests {
     use crate::audit::log::Owner;
     use crate::audit::merkle::{self, Frontier};
 
-    /// The example of the specification of signed notes.
+    /// The example from the signed note specification.
     const KEY: &str = "example.com/foo+530d903a+AekyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k";
     const NOTE: &str = "This is an example message.\n\n\u{2014} example.com/foo \
         Uw2QOkn8srV1yJGh2VYRlL1Tnagv1YEq6TfXppzi2ONncAlTgK7Ztg1ERYNZXsYjOBH3mFXmRKuwHjG1Yu72IneyaQM=\n";
@@ -211,7 +211,7 @@ mod tests {
         }
     }
 
-    /// The example of the specification of checkpoints.
+    /// Uses the example from the checkpoint specification.
     #[test]
     fn example_of_the_checkpoint_specification_is_parsed() {
         let text = "example.com/behind-the-sofa\n20852163\nCsUYapGGPo4dkMgIAUqom/Xajj7h2fB2MPA3j2jxq2I=\n";

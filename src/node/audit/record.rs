@@ -1,5 +1,5 @@
-//! A record as bytes: written, hashed and transferred. The bytes are never encoded again from the message, so that a later
-//! version with more fields preserves the hashes of earlier records.
+//! Decodes audit records. A record is encoded once, and those exact bytes are written, hashed and transferred. They are never
+//! re-encoded from the message, so a later release with more fields preserves the hashes of older records.
 
 use dancu_proto::registry::AccessRecord;
 use prost::Message;
@@ -9,15 +9,15 @@ use crate::storage::codec;
 /// Decodes a record at a position of a node's log.
 ///
 /// # Errors
-/// A description, when the bytes are no record, or a record of another position.
+/// A description of the problem, if the bytes are not a record or belong to another node or position.
 pub fn decode(bytes: &[u8], node_id: u64, position: u64) -> Result<AccessRecord, String> {
     let record: AccessRecord = read(bytes)?;
     check(record.node_id, record.position, (node_id, position))?;
     Ok(record)
 }
 
-/// The fields of an [`AccessRecord`] needed for the index. Skipping the others takes a fraction of the time, and central nodes
-/// do this for every record of the country.
+/// The fields of an [`AccessRecord`] that the index needs. Decoding only these is much faster, which matters because central nodes
+/// index every record in the country.
 #[derive(Clone, PartialEq, Message)]
 pub struct Outline {
     #[prost(uint64, tag = "1")]

@@ -1,4 +1,4 @@
-//! Tampered logs: verification names the first bad record.
+//! Tests that verification reports the first bad record of a tampered log, and tests reopening and retention.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,7 +52,7 @@ fn check(folder: &Path) -> Result<Report, (u64, String)> {
     verify::folder(folder, None).unwrap().map_err(|bad| (bad.position, bad.detail))
 }
 
-/// The file with a record, and all its frames, the head first.
+/// Returns the segment that contains a record, and all its frames, starting with the header.
 fn frames_of(folder: &Path, position: u64) -> (PathBuf, u64, Vec<Vec<u8>>) {
     let firsts = segments::list(folder).unwrap();
     let first = *firsts.iter().rfind(|first| **first <= position).unwrap();
@@ -66,7 +66,7 @@ fn frames_of(folder: &Path, position: u64) -> (PathBuf, u64, Vec<Vec<u8>>) {
     (path, first, all)
 }
 
-/// Rewrites the file of a record with valid frames, after `edit` of its records.
+/// Applies `edit` to the records of the segment that contains `position`, and rewrites the segment with valid checksums.
 fn rewrite(folder: &Path, position: u64, edit: impl FnOnce(&mut Vec<Vec<u8>>, usize)) {
     let (path, first, mut frames) = frames_of(folder, position);
     edit(&mut frames, usize::try_from(position - first).unwrap() + 1);
@@ -179,7 +179,7 @@ fn next_signed_checkpoint_exposes_recomputed_hashes() {
     let (position, detail) = check(forged.path()).unwrap_err();
     assert_eq!(position, 40, "the first record that no good checkpoint covers");
     assert!(detail.contains("records 40 to 59"), "{detail}");
-    // A forger who truncates the log and everything except the checkpoints.
+    // An attacker truncates the log and every other file except the checkpoints.
     let short = tempfile::tempdir().unwrap();
     let mut disk = Disk::open(short.path(), &owner(), 1_000).unwrap();
     for position in 0..70 {
@@ -202,7 +202,7 @@ async fn recorded(audit: &Audit) -> Result<u64, AuditError> {
 #[tokio::test(flavor = "multi_thread")]
 async fn log_closed_by_a_full_disk_is_reopened() {
     let data = tempfile::tempdir().unwrap();
-    // Every batch starts a file.
+    // Every batch starts a new segment.
     let config = AuditConfig { segment_mb: 0, ..AuditConfig::default() };
     let metrics = Arc::new(Metrics::new());
     let audit = Audit::open(data.path(), owner(), &config, &metrics);
@@ -238,7 +238,7 @@ async fn log_closed_by_a_full_disk_is_reopened() {
 #[tokio::test(flavor = "multi_thread")]
 async fn old_records_are_deleted_once_all_central_nodes_have_them() {
     let data = tempfile::tempdir().unwrap();
-    // Every batch starts a file.
+    // Every batch starts a new segment.
     let config = AuditConfig { segment_mb: 0, ..AuditConfig::default() };
     let audit = Audit::open(data.path(), owner(), &config, &Arc::new(Metrics::new()));
     let record = async || {

@@ -1,14 +1,14 @@
-//! Verifies a log without its cluster: compares every record with the tree and the signed checkpoints, and finds the first bad
-//! one.
+//! Verifies an audit log offline. Checks every record against the Merkle tree and the signed checkpoints, and reports the first bad
+//! record.
 //!
-//! ```text
-//! record n:   intact; of this node; position n; its hash equals the stored one  else: record n is bad
-//! checkpoint: valid signature; its root equals that of the records before it   else: a record since the last good one is bad
-//! end:        as many records as were acknowledged, and as were signed         else: the first missing one
-//! ```
+//! | checked | requirement | reported otherwise |
+//! |---|---|---|
+//! | record n | intact, from this node, at position n, and with the stored hash | record n |
+//! | checkpoint | a valid signature, and the root of the records before it | the first record after the last good checkpoint |
+//! | end of the log | at least as many records as were acknowledged and signed | the first missing record |
 //!
-//! If a forger edits a record and recomputes all later hashes, the next signed checkpoint does not match. If the forger also
-//! has the key, the last checkpoint, which the cluster stores, still does not match.
+//! If an attacker edits a record and recomputes all later hashes, the next signed checkpoint does not match. If the attacker also
+//! has the signing key, the log still does not match the last checkpoint, which the cluster stores.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -36,9 +36,9 @@ pub struct Report {
     pub root: Hash,
     /// Number of valid checkpoints.
     pub checkpoints: usize,
-    /// Number of records covered by the last one.
+    /// The number of records that the last checkpoint covers.
     pub covered: u64,
-    /// The key that signed them; empty without checkpoints.
+    /// The key that signed the checkpoints. Empty if there are none.
     pub public_key: Vec<u8>,
 }
 
@@ -48,7 +48,7 @@ pub struct Report {
 pub struct Bad {
     /// The position of the first bad record.
     pub position: u64,
-    /// The sign of the problem.
+    /// A description of the problem.
     pub detail: String,
 }
 
@@ -70,7 +70,7 @@ pub struct Check {
 }
 
 impl Check {
-    /// Starts verifying the log of `owner` after the records in `before`. If `key` is given, only this key may have signed.
+    /// Starts verifying `owner`'s log after the records summarized in `before`. If `key` is given, it is the only accepted signer.
     pub fn new(owner: Owner, before: Frontier, key: Option<Vec<u8>>) -> Self {
         Self { owner, first: before.size(), covered: before.size(), tree: before, key, good: 0 }
     }
@@ -106,7 +106,7 @@ impl Check {
     /// Verifies a checkpoint that covers all records verified so far.
     ///
     /// # Errors
-    /// When it does not match: names the first record that no good checkpoint covers.
+    /// When the checkpoint does not match. The error has the position of the first record that no good checkpoint covers.
     pub fn checkpoint(&mut self, given: &Checkpoint) -> Result<(), Bad> {
         let size = given.size;
         let bad = |detail: String| Err(Bad::at(self.covered, detail));
@@ -146,10 +146,10 @@ impl Check {
     }
 }
 
-/// Verifies the log in a folder. No node may be writing to it. If `key` is given, only this key may have signed.
+/// Verifies the log in a directory, which no node may be writing to. If `key` is given, it is the only accepted signer.
 ///
 /// # Errors
-/// `Ok(Err(..))` names the first bad record; the outer error says why the folder cannot be verified at all.
+/// The inner error identifies the first bad record. The outer error means that the directory cannot be verified at all.
 pub fn folder(folder: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, AuditError> {
     let firsts = segments::list(folder)?;
     let Some(mark) = Mark::open(folder)? else {
@@ -196,7 +196,7 @@ fn bad<T>(error: AuditError) -> Result<Result<T, Bad>, AuditError> {
     }
 }
 
-/// Reads the files of a folder one after the other.
+/// Verifies the segments of a directory in order.
 struct Walk<'a> {
     folder: &'a Path,
     tree: Tree,
@@ -234,7 +234,7 @@ impl Walk<'_> {
             return Ok(outcome);
         }
         match visited {
-            // Records after the mark were never acknowledged. The next start removes them if they are torn.
+            // Records beyond the durability watermark were never acknowledged. The next start truncates them if they are torn.
             Err(AuditError::Damaged { position, .. }) if next.is_none() && position >= self.acknowledged => {
                 Ok(Ok(()))
             }

@@ -1,4 +1,4 @@
-//! Verification of receipts. It needs only the receipt and the key set, and any text gets a verdict.
+//! Verifies receipts. This needs only the receipt and the cluster's key set, and returns a verdict for any input.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub enum Refused {
     /// The text is not a receipt.
     #[error("this is not a receipt: {0}")]
     Malformed(String),
-    /// "none", a shared-secret algorithm, or another kind of key.
+    /// The algorithm is "none", a shared-secret algorithm, or one for another key type.
     #[error("it is not signed with EdDSA, the only algorithm of receipts")]
     WrongAlgorithm,
     /// The key set does not have the key.
@@ -34,7 +34,7 @@ pub enum Refused {
     /// A disclosure does not belong to this receipt, or occurs twice.
     #[error("a disclosure does not belong to it, or occurs twice")]
     WrongDisclosure,
-    /// Made by a later version.
+    /// The receipt was issued by a newer release.
     #[error("its version is unknown to this program")]
     UnknownVersion,
 }
@@ -61,13 +61,13 @@ pub struct Checked {
     /// The key that signed it.
     pub kid: String,
     pub content: Content,
-    /// The opened disclosures, in the given order.
+    /// The disclosures that were presented, decoded and in their original order.
     pub opened: Vec<Opened>,
 }
 
 impl Checked {
-    /// The parts of the question that the receipt does not tell, because their disclosures were cut off: `subject` and
-    /// `claims[0]`.
+    /// Returns the parts of the request that the receipt does not reveal because their disclosures were removed, such as `subject`
+    /// and `claims[0]`.
     pub fn missing(&self) -> Vec<String> {
         let is_open = |name: &str, verdict: Option<usize>| {
             self.opened.iter().any(|opened| opened.name == name && opened.verdict == verdict)
@@ -101,7 +101,7 @@ pub fn check(receipt: &str, keys: &KeySet) -> Result<Checked, Refused> {
     let disclosures: Vec<&str> = parts.collect();
     let disclosures = match disclosures.split_last() {
         Some((&"", before)) => before,
-        // Only the signed part, without the first "~".
+        // A bare JWS, without the first "~".
         None => &[],
         Some(_) => {
             let why = "every disclosure must end with \"~\", including the last one (RFC 9901): cut it after a \"~\"";
@@ -131,7 +131,7 @@ fn parse_content(payload: &[u8]) -> Result<Content, Refused> {
     if content.hash == HASH { Ok(content) } else { Err(Refused::UnknownVersion) }
 }
 
-/// Matches each disclosure with a different hash.
+/// Matches each disclosure to a hash in the receipt, using each hash at most once.
 fn opened(content: &Content, disclosures: &[&str]) -> Result<Vec<Opened>, Refused> {
     let whole = content.hashes.iter().map(|hash| (hash.clone(), None));
     let of_verdicts =

@@ -1,4 +1,4 @@
-//! Claims as JSON, for disclosures; enum values as words, for the receipt itself.
+//! Encodes claims as JSON for disclosures, and enum values as strings for the receipt's payload.
 
 use dancu_proto::json::{self, Words, named};
 use dancu_proto::registry::claim::Value as Claimed;
@@ -8,7 +8,7 @@ use dancu_proto::registry::{
 };
 use serde_json::{Map, Value, json};
 
-/// An enum value by its number: its word, empty if unspecified; the number if it is unknown.
+/// Returns the string for an enum value: empty if the value is unspecified, or its number if it is unknown.
 fn word<E: Words>(number: i32) -> String {
     E::try_from(number).map_or_else(|_| number.to_string(), |value| json::word(value).to_owned())
 }
@@ -17,7 +17,7 @@ pub fn consistency(number: i32) -> String {
     word::<Consistency>(number)
 }
 
-/// Attribute, verdict, strength and precision.
+/// Encodes a verdict's attribute, verdict, strength and precision as strings.
 pub fn words(verdict: &AttributeVerdict) -> [String; 4] {
     [
         word::<Attribute>(verdict.attribute),
@@ -27,7 +27,7 @@ pub fn words(verdict: &AttributeVerdict) -> [String; 4] {
     ]
 }
 
-/// The verdict for the output of [`words`].
+/// The inverse of [`words`].
 pub fn verdict(words: [&str; 4]) -> AttributeVerdict {
     let [attribute, verdict, strength, precision] = words;
     AttributeVerdict {
@@ -39,7 +39,7 @@ pub fn verdict(words: [&str; 4]) -> AttributeVerdict {
     }
 }
 
-/// The consistency for the output of [`consistency`].
+/// The inverse of [`consistency`].
 pub fn consistency_of(word: &str) -> Consistency {
     named(word).unwrap_or_default()
 }

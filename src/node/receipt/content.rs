@@ -5,23 +5,23 @@ use serde::{Deserialize, Serialize};
 
 use super::claim;
 
-/// See the table in the folder's `mod.rs`. Unknown members are refused, because they would be signed but not understood.
+/// The signed payload, described in `receipt/mod.rs`. Unknown members are rejected, because they would be signed but not understood.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Content {
     /// The format version.
     pub version: u32,
-    /// The cluster again, as the issuer defined in RFC 7519; since version 2.
+    /// The cluster id, repeated as the RFC 7519 issuer. Present since version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub iss: Option<String>,
-    /// `time_ms` in whole seconds, as the time of issue defined in RFC 7519; since version 2.
+    /// `time_ms` in whole seconds, as the RFC 7519 issue time. Present since version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub iat: Option<u64>,
-    /// The cluster that answered.
+    /// The cluster that served the request.
     pub cluster_id: String,
-    /// The node that answered.
+    /// The node that served the request.
     pub node_id: u64,
-    /// The time of the answer by that node's clock.
+    /// The time of the response by that node's clock.
     pub time_ms: u64,
     /// The calling agency; empty without TLS.
     pub agency: String,
@@ -30,17 +30,17 @@ pub struct Content {
     pub procedure: String,
     /// The revision of the read.
     pub revision: u64,
-    /// The read mode, as a word.
+    /// The name of the read mode.
     pub consistency: String,
-    /// Upper bound of the answer's age in milliseconds.
+    /// An upper bound on the staleness of the read, in milliseconds.
     pub staleness_bound_ms: u32,
     /// Whether every verdict is a match.
     pub all_match: bool,
     /// One for each claim.
     pub verdicts: Vec<Disclosed>,
-    /// The position of this answer's audit record.
+    /// The position of the response's audit record.
     pub audit: AuditPosition,
-    /// Hashes of the disclosures that concern the whole answer, in ascending order.
+    /// The hashes of the disclosures that apply to the whole response, in ascending order.
     #[serde(rename = "_sd")]
     pub hashes: Vec<String>,
     /// The algorithm of the hashes.
@@ -49,20 +49,20 @@ pub struct Content {
 }
 
 impl Content {
-    /// The members that repeat others for JOSE libraries, as far as the version has them.
+    /// Returns `iss` and `iat`, which repeat other members for JOSE libraries. Version 1 has neither.
     pub(super) fn registered(version: u32, cluster_id: &str, time_ms: u64) -> (Option<String>, Option<u64>) {
         if version == 1 { (None, None) } else { (Some(cluster_id.to_owned()), Some(time_ms / 1000)) }
     }
 }
 
-/// The verdict on one claim, in words.
+/// The verdict on one claim, with enum values as strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Disclosed {
     /// The attribute claimed.
     pub attribute: String,
     pub verdict: String,
-    /// How closely texts agree.
+    /// How closely the strings matched.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub strength: String,
     /// The precision at which dates were compared.
@@ -82,7 +82,7 @@ pub struct AuditPosition {
     pub position: u64,
 }
 
-/// The content of a receipt in the form of the API.
+/// Converts the content of a receipt to its API message.
 pub fn attested(content: &Content) -> AttestedAnswer {
     let verdict =
         |told: &Disclosed| claim::verdict([&told.attribute, &told.verdict, &told.strength, &told.precision]);

@@ -1,4 +1,5 @@
-//! Disclosures (RFC 9901): values with salted hashes in the receipt, so that each can be shown separately.
+//! Selective disclosure (RFC 9901). A receipt contains only salted hashes of personal values, so that its holder can reveal each
+//! value separately.
 
 use base64::Engine as _;
 use dancu_sha256::Sha256;
@@ -7,7 +8,7 @@ use serde_json::Value;
 use super::{BASE64URL, Refused};
 use crate::storage::sealing::random;
 
-/// Number of random bytes before each value.
+/// The length of a salt, in bytes.
 const SALT: usize = 16;
 
 /// The name of the disclosure of the person's key.
@@ -27,7 +28,7 @@ pub struct Disclosure {
     pub hash: String,
 }
 
-/// Salts a value. `None` when the system provides no random numbers; nothing may be signed then.
+/// Creates a disclosure with a random salt. Returns `None` if the system has no randomness, in which case nothing may be signed.
 pub fn salted(name: &str, value: Value) -> Option<Disclosure> {
     let salt = random::<SALT>().ok()?;
     let parts = Value::from(vec![Value::from(BASE64URL.encode(salt)), Value::from(name), value]);
@@ -40,13 +41,13 @@ pub fn hash(text: &str) -> String {
     BASE64URL.encode(Sha256::digest(text))
 }
 
-/// A value shown by the receipt's holder.
+/// A value that the receipt's holder has disclosed.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Opened {
     /// Its name: `subject`, `request_sha256`, `record_revision` or `claim`.
     pub name: String,
     pub value: Value,
-    /// The position of the verdict to which it belongs, from 0; `None` when it concerns the whole answer.
+    /// The zero-based index of the verdict that it belongs to, or `None` if it applies to the whole response.
     pub verdict: Option<usize>,
 }
 
@@ -60,10 +61,10 @@ impl std::fmt::Debug for Opened {
     }
 }
 
-/// Name and value of a disclosure.
+/// Decodes the name and value of a disclosure.
 ///
 /// # Errors
-/// `WrongDisclosure` when it has another form. Its hash may still match, if the signer made it that way.
+/// `WrongDisclosure` when it is malformed. This can happen even though its hash matches, if the signer created it that way.
 pub fn opened(text: &str, verdict: Option<usize>) -> Result<Opened, Refused> {
     let bytes = BASE64URL.decode(text).ok();
     let parts = bytes.and_then(|bytes| serde_json::from_slice::<(String, String, Value)>(&bytes).ok());

@@ -1,4 +1,4 @@
-//! Makes a receipt from a request and its answer.
+//! Builds and signs a receipt from a verification request and its response.
 
 use dancu_proto::registry::{Claim, Receipt, ResponseMeta, VerifyRequest, VerifyResponse};
 use dancu_sha256::{Sha256, hex};
@@ -9,31 +9,31 @@ use super::content::{AuditPosition, Content, Disclosed};
 use super::disclosure::{self, CLAIM, Disclosure, HASH, SUBJECT};
 use super::{Signer, VERSION, claim};
 
-/// A receipt prepared before its answer exists.
+/// A receipt that has been prepared before its response exists.
 pub struct Draft {
     signer: Signer,
     asked: VerifyRequest,
     agency: String,
 }
 
-/// The parts of an answer that a receipt needs.
+/// The parts of a response that a receipt needs.
 pub struct Answered<'a> {
-    /// The answer.
+    /// The response.
     pub response: &'a VerifyResponse,
     /// The position of the audit record in the node's log.
     pub position: u64,
-    /// The cluster's [level](dancu_domain::level) at the read: since level 1 all members support version 2.
+    /// The [cluster version](dancu_domain::level) at the read. From cluster version 1, all members support receipt version 2.
     pub level: u32,
 }
 
 impl Draft {
-    /// For a request of `agency`. The receipt gets the present time.
+    /// Prepares a receipt for a request by `agency`. The receipt's time is that of `signer`.
     pub fn of(signer: Signer, asked: &VerifyRequest, agency: &str) -> Self {
-        // The request's wish for a receipt is not part of its meaning.
+        // Clear the `receipt` flag, because it is not part of what the request asks.
         Self { signer, asked: VerifyRequest { receipt: false, ..asked.clone() }, agency: agency.to_owned() }
     }
 
-    /// The receipt of the answer; `None` when the system provides no random numbers.
+    /// Signs the receipt for a response. Returns `None` if the system has no randomness.
     pub fn sign(self, answered: &Answered<'_>) -> Option<Receipt> {
         let Self { signer, asked, agency } = self;
         let absent = ResponseMeta::default();
@@ -79,7 +79,7 @@ impl Draft {
     }
 }
 
-/// See the folder's `mod.rs`.
+/// Hashes the request as specified in `receipt/mod.rs`.
 fn request_sha256(asked: &VerifyRequest) -> Value {
     Value::from(hex(&Sha256::digest(asked.encode_to_vec())))
 }

@@ -1,4 +1,4 @@
-//! Arbitrary receipts and key sets, for `crate::testing::fuzz`.
+//! Fuzz targets for receipts and key sets. See `crate::testing::fuzz`.
 
 use super::keys::{Key, KeySet, thumbprint};
 use super::{Refused, check};
@@ -10,7 +10,7 @@ pub(crate) fn keys() -> KeySet {
     KeySet { cluster_id: "a-cluster".to_owned(), keys: vec![key] }
 }
 
-/// An unsigned receipt, with the name of a known key or otherwise arbitrary.
+/// Checks that arbitrary input is never accepted as a receipt, even if it has the id of a known key.
 pub(crate) fn receipt(text: &str) {
     match check(text, &keys()) {
         Err(
@@ -20,7 +20,7 @@ pub(crate) fn receipt(text: &str) {
     }
 }
 
-/// A key set survives the round trip.
+/// Checks that any key set that parses survives a round trip.
 pub(crate) fn key_set(text: &[u8]) {
     if let Ok(set) = KeySet::parse(text) {
         let again = KeySet::parse(set.to_json().to_string().as_bytes());
@@ -28,7 +28,7 @@ pub(crate) fn key_set(text: &[u8]) {
     }
 }
 
-/// Valid examples of each.
+/// Well-formed seed inputs for both targets.
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<(u8, Vec<u8>)> {
     let keys = keys();

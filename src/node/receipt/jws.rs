@@ -1,5 +1,5 @@
-//! JWS in compact serialization with Ed25519 and nothing else of JOSE: a single algorithm, no keys in the header, no critical
-//! extensions.
+//! Signs and parses a JWS in compact serialization. This is a minimal subset of JOSE: Ed25519 is the only algorithm, and the header
+//! may contain neither keys nor critical extensions.
 
 use base64::Engine as _;
 use ring::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};
@@ -9,7 +9,7 @@ use super::{BASE64URL, Refused, TYPE};
 
 const ALGORITHM: &str = "EdDSA";
 
-/// The protected header. Unknown members are refused, because they may change the meaning of the rest.
+/// The protected header. Unknown members are rejected, because they could change the meaning of the rest.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Header {
@@ -36,7 +36,7 @@ pub fn sign(pair: &Ed25519KeyPair, kid: &str, payload: &[u8]) -> String {
 
 /// The parts of a JWS, not verified yet.
 pub struct Parts<'a> {
-    /// The name of the key.
+    /// The key id.
     pub kid: String,
     signed: &'a str,
     payload: Vec<u8>,
@@ -47,7 +47,7 @@ impl<'a> Parts<'a> {
     /// Splits a JWS into its parts.
     ///
     /// # Errors
-    /// The problem with its form or its algorithm.
+    /// When the JWS is malformed or uses another algorithm.
     pub fn of(jws: &'a str) -> Result<Self, Refused> {
         let malformed = |what: &str| Refused::Malformed(what.to_owned());
         let mut parts = jws.split('.');
@@ -75,7 +75,7 @@ impl<'a> Parts<'a> {
         Ok(Self { kid: found.kid, signed, payload, signature: decoded(signature, "its signature")? })
     }
 
-    /// The payload, after verifying the signature with this key.
+    /// Verifies the signature with this key and returns the payload.
     ///
     /// # Errors
     /// `WrongSignature`.

@@ -1,12 +1,13 @@
-//! The public keys of all nodes with their periods of use, published as a JSON Web Key Set (RFC 7517, RFC 8037).
+//! The receipt keys of all nodes with their validity periods, published as a JSON Web Key Set (RFC 7517, RFC 8037).
 //!
 //! ```text
 //! {"cluster_id": "..", "keys": [{"kty": "OKP", "crv": "Ed25519", "x": "..", "kid": "..", "use": "sig", "alg": "EdDSA",
 //!                                "node_id": 4, "since_ms": 1764310000123, "until_ms": 1764400000456}, ..]}
 //! ```
 //!
-//! `cluster_id`, `node_id`, `since_ms` and `until_ms` (absent while the key is in use) are extensions: RFC 7517 requires
-//! readers to ignore unknown members. A verifier with another library must compare the receipt's time with the key's period.
+//! `cluster_id`, `node_id`, `since_ms` and `until_ms` (absent while the key is in use) are extensions, which is safe because
+//! RFC 7517 requires readers to ignore unknown members. A verifier that uses another library must check by itself that the
+//! receipt's time is within the key's validity period.
 
 use base64::Engine as _;
 use dancu_proto::store::ReceiptKeysRow;
@@ -23,14 +24,14 @@ pub struct Key {
     /// Ed25519, 32 bytes.
     pub public_key: Vec<u8>,
     pub node_id: u64,
-    /// The earliest time of receipts signed with it.
+    /// The start of its validity period, inclusive.
     pub since_ms: u64,
-    /// The end of its use, exclusive; `None` while it is in use.
+    /// The end of its validity period, exclusive. `None` while the key is in use.
     pub until_ms: Option<u64>,
 }
 
 impl Key {
-    /// True if a receipt with this time may be signed with it.
+    /// True if this time is within the key's validity period.
     pub fn is_for(&self, time_ms: u64) -> bool {
         self.since_ms <= time_ms && self.until_ms.is_none_or(|until| time_ms < until)
     }
@@ -73,7 +74,7 @@ pub fn thumbprint(public_key: &[u8]) -> String {
 }
 
 impl KeySet {
-    /// The keys in the cluster's rows.
+    /// Builds the key set from the replicated rows.
     pub fn of(cluster_id: String, rows: Vec<(u64, ReceiptKeysRow)>) -> Self {
         let of_node = |(node_id, row): (u64, ReceiptKeysRow)| {
             row.keys.into_iter().map(move |key| Key {
@@ -111,7 +112,7 @@ impl KeySet {
     /// Parses the output of [`KeySet::to_json`].
     ///
     /// # Errors
-    /// A description of the problem. Keys of another kind, or with an id other than their thumbprint, are refused.
+    /// A description of the problem. Keys of another type, or whose id is not their thumbprint, are rejected.
     pub fn parse(text: &[u8]) -> Result<Self, String> {
         let set: Jwks = serde_json::from_slice(text).map_err(|error| error.to_string())?;
         let key = |jwk: Jwk| {

@@ -1,14 +1,13 @@
-//! This node's key for signing receipts: generated at the first start, replaced at an operator's request, and used for nothing
+//! This node's key for signing receipts. It is generated at the first start, rotated at an operator's request, and used for nothing
 //! else.
 //!
 //! ```text
-//! generated, or replaced ──> on disk ──> accepted by the cluster ──> signs
-//!                         |                                        |
-//!                         └──────────── no receipts ───────────────┘ replaced
+//! generated or rotated ──> stored on disk ──> accepted by the cluster ──> signs receipts until the next rotation
+//! └───────────────────── no receipts are issued ────────────────────┘
 //! ```
 //!
-//! The key's period and the receipts use the same clock. A new key starts after the last receipt of the previous one, even if
-//! the clock was set back, so that every receipt is within its key's period.
+//! The key's validity period and the receipts use the same clock. A new key's period starts after the last receipt signed with the
+//! previous key, even if the clock was set back, so every receipt falls within its key's period.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -69,7 +68,7 @@ impl Keyring {
         Ok(Self { node_id, cluster_id: cluster_id.to_owned(), path, state })
     }
 
-    /// The key that the cluster has yet to accept; `None` if it has accepted it.
+    /// Returns the key to propose to the cluster, or `None` if the cluster has already accepted it.
     pub fn proposal(&self) -> Option<NewReceiptKey> {
         let state = self.state.lock();
         (!state.agreed).then(|| NewReceiptKey {
@@ -79,23 +78,23 @@ impl Keyring {
         })
     }
 
-    /// Notes that the cluster has accepted this key.
+    /// Records that the cluster has accepted this key.
     pub fn agreed(&self, key: &NewReceiptKey) {
         let mut state = self.state.lock();
         state.agreed |= state.pair.public_key() == key.public_key;
     }
 
-    /// The key's id and the start of its use.
+    /// The key's id and the start of its validity period.
     pub fn current(&self) -> (String, u64) {
         let state = self.state.lock();
         (state.pair.kid.clone(), state.pair.since_ms)
     }
 
-    /// Generates a new key that starts after every receipt so far and after `after_ms`. Nothing is signed until the cluster
-    /// accepts it. Must not run twice at once. Blocks.
+    /// Rotates the key. The new period starts after every receipt so far and after `after_ms`. Nothing is signed until the cluster
+    /// accepts the new key. Must not be called concurrently. Blocks.
     ///
     /// # Errors
-    /// Disk failures: the previous key is proposed again.
+    /// Disk failures, after which the previous key is proposed again.
     pub fn renew(&self, after_ms: u64) -> Result<(), StorageError> {
         let since_ms = {
             let mut state = self.state.lock();
@@ -109,14 +108,14 @@ impl Keyring {
         Ok(())
     }
 
-    /// The signer for one receipt with the present time; `None` while the key is not accepted.
+    /// Returns a signer for one receipt at the current time, or `None` until the cluster has accepted the key.
     pub fn signer(&self) -> Option<Signer> {
         let now = now_ms();
         let mut state = self.state.lock();
         if !state.agreed {
             return None;
         }
-        // A clock that was set back must not lead out of the key's period.
+        // Stay within the key's period even if the clock was set back.
         let time_ms = now.max(state.pair.since_ms);
         state.last_ms = state.last_ms.max(time_ms);
         Some(Signer {

@@ -1,4 +1,4 @@
-//! Making and verifying receipts: valid ones and every kind of invalid one.
+//! Tests issuing and verifying receipts, both valid ones and every kind of invalid one.
 
 use base64::Engine as _;
 use dancu_domain::level::HIGHEST;
@@ -126,7 +126,7 @@ fn thumbprint_matches_rfc_8037_appendix_a() {
     assert_eq!(thumbprint(&public_key), "kPrK_qmxVWaYVA9wwBF6Iuo3vVzz7TxHCTwXBygrS4k");
 }
 
-/// RFC 8037 appendix A.4: the key, and a text signed with it.
+/// Uses the key and the signed example from RFC 8037 appendix A.4.
 #[test]
 fn signature_matches_rfc_8037_appendix_a() {
     let seed = BASE64URL.decode("nWGxne_9WmC6hEr0kuwsxERJxWl7MmkZcDusAxyuf2A").unwrap();
@@ -153,7 +153,7 @@ fn receipt_has_codes_and_opens_the_given_disclosures() {
 
     let keys = signer.keys();
     assert_eq!(check(&receipt.jws, &keys).unwrap().opened, []);
-    // The number and one claim, and nothing else.
+    // Disclose only the personal id and one claim.
     let checked = check(&whole(&receipt, &[0, 4]), &keys).unwrap();
     assert_eq!(checked.missing(), ["claims[0]"]);
     let [subject, claim] = &checked.opened[..] else { panic!("{checked:?}") };
@@ -165,7 +165,7 @@ fn receipt_has_codes_and_opens_the_given_disclosures() {
     assert_eq!((all.opened.len(), &all.opened[2].value), (5, &json!(7)));
     assert_eq!(all.missing(), [""; 0]);
 
-    // Two receipts of the same answer have nothing in common that would link them to one person.
+    // Two receipts for the same response share no hashes that would link them to one person.
     let other = signer.receipt();
     let hashes = |receipt: &Receipt| decoded(receipt.jws.split('.').nth(1).unwrap())["_sd"].clone();
     assert_ne!(hashes(&receipt), hashes(&other));
@@ -191,7 +191,7 @@ fn receipt_has_registered_claims_once_all_members_support_them() {
     }
 }
 
-/// A receipt signed with this key pair, with another header or payload.
+/// Signs an arbitrary header and payload with this key pair.
 fn forged(pair: &Ed25519KeyPair, header: &Value, payload: &Value) -> String {
     let signed = format!("{}.{}", encoded(header), encoded(payload));
     let signature = BASE64URL.encode(pair.sign(signed.as_bytes()));
@@ -263,7 +263,7 @@ fn malformed_receipt_is_refused() {
         head[name] = value;
         format!("{}.{payload}.{signature}", encoded(&head))
     };
-    // Only four bits of the last letter are used, and the others must be 0.
+    // The last base64 character has four unused bits, which must be 0.
     let (rest, letter) = signature.split_at(signature.len() - 1);
     let last = format!("{rest}{}", char::from(letter.as_bytes()[0] + 1));
     let malformed = [
@@ -296,7 +296,7 @@ fn malformed_receipt_is_refused() {
     }
 }
 
-/// Receipts that a node could sign itself, but not validly: for another node, outside of its key's period, in another version.
+/// Covers receipts that a node signs with its own key, but for another node, outside the key's period, or with a wrong version.
 #[test]
 fn key_is_valid_only_for_its_node_and_period() {
     let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
@@ -355,7 +355,7 @@ fn new_key_keeps_old_receipts_valid_and_survives_a_restart() {
     let new = signer.receipt();
     let keys = signer.keys();
     assert_ne!(check(&old.jws, &keys).unwrap().kid, check(&new.jws, &keys).unwrap().kid);
-    // A receipt in progress has a time in its key's period.
+    // A receipt that was being prepared during the rotation has a time within the old key's period.
     let (request, response) = asked();
     let late = Draft::of(under_way, &request, "")
         .sign(&Answered { response: &response, position: 1, level: 0 })
@@ -367,7 +367,7 @@ fn new_key_keeps_old_receipts_valid_and_survives_a_restart() {
     assert_eq!(std::fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     let again = Keyring::open(folder.path(), CLUSTER, 3).unwrap();
     assert_eq!(again.current(), signer.keyring.current());
-    // A clock that was set back, or a key that the cluster already knows, does not prevent the next key.
+    // Rotation still works if the clock was set back, or if the cluster already has a key with a later start.
     let far = again.current().1 + 1_000_000_000;
     again.renew(far).unwrap();
     assert_eq!(again.current().1, far + 1);

@@ -1,4 +1,4 @@
-//! The audit record of a read in progress.
+//! Builds the audit record of a read while the request is being served.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,12 +9,12 @@ use parking_lot::{Mutex, MutexGuard};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The audit record of an access, completed step by step.
+/// The audit record of one access. Each step of the request adds to it, and clones share the same record.
 #[derive(Clone, Default)]
 pub(super) struct AccessRecordBuilder(Arc<Mutex<AccessRecord>>);
 
 impl AccessRecordBuilder {
-    /// The record so far.
+    /// Locks the record and returns it as built so far.
     pub fn record(&self) -> MutexGuard<'_, AccessRecord> {
         self.0.lock()
     }
@@ -27,14 +27,14 @@ impl AccessRecordBuilder {
         record.staleness_bound_ms = staleness_bound_ms;
     }
 
-    /// Withholds the access from the person for this number of days.
+    /// Hides the access from the data subject for this number of days.
     pub fn withhold(&self, days: u32) {
         if days > 0 {
             self.record().withheld_until_ms = now_ms() + u64::from(days) * DAY_MS;
         }
     }
 
-    /// Adds a person. `merged_from` is the record that the key named before a merge, or 0.
+    /// Adds a person. `merged_from` is the uid of the merged record that the request's key referred to, or 0.
     pub fn add_person(&self, uid: u64, merged_from: u64) {
         let mut record = self.record();
         let again = |last: &AccessedPerson| last.uid == uid && last.attributes.is_empty() && merged_from == 0;
@@ -43,7 +43,7 @@ impl AccessRecordBuilder {
         }
     }
 
-    /// Adds people whom a refused write concerns.
+    /// Adds the people that a rejected write refers to.
     pub fn add_people(&self, uids: &BTreeSet<u64>) {
         let mut record = self.record();
         for uid in uids {
@@ -53,7 +53,7 @@ impl AccessRecordBuilder {
         }
     }
 
-    /// Adds the verdicts on claims about the last person added.
+    /// Records the verdicts in the most recently added entry for the person `uid`.
     pub fn set_verdicts(&self, uid: u64, verdicts: &[AttributeVerdict]) {
         let mut record = self.record();
         if let Some(person) = record.persons.iter_mut().rfind(|person| person.uid == uid) {
@@ -63,24 +63,24 @@ impl AccessRecordBuilder {
         }
     }
 
-    /// Removes the verdicts on people whom the answer leaves out after all.
+    /// Removes the verdicts on people who end up being omitted from the response.
     pub fn withdraw_verdicts(&self, is_left_out: impl Fn(u64) -> bool) {
         let mut record = self.record();
         record.persons.iter_mut().filter(|person| is_left_out(person.uid)).for_each(clear_verdicts);
     }
 
-    /// Records the fields to which the answer is limited.
+    /// Records the fields to which the response is limited.
     pub fn set_fields(&self, fields: &[PersonField]) {
         self.record().fields = fields.iter().map(|field| (*field).into()).collect();
     }
 
-    /// Records the enum value in the answer.
+    /// Records the result that the response reports, as the name of its enum value.
     pub fn set_result(&self, result: &str) {
         result.clone_into(&mut self.record().result);
     }
 }
 
-/// Removes the verdicts on a person, and keeps what was claimed.
+/// Removes the verdicts on a person, but keeps the list of attributes that were claimed.
 pub(super) fn clear_verdicts(person: &mut AccessedPerson) {
     person.verdicts.clear();
     person.strengths.clear();

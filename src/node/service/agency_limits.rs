@@ -1,4 +1,4 @@
-//! The limit of requests in flight per agency, so that no agency can use up the node.
+//! Limits the number of in-flight requests per agency, so that one agency cannot exhaust the node's capacity.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,19 +9,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::caller::Caller;
 
-/// The permits of each agency that has called since the start. Bounded by the number of certificates.
+/// One semaphore for each agency that has called since the node started. The number of certificates bounds the map's size.
 pub(super) struct AgencyLimits {
     places: usize,
     agencies: Mutex<HashMap<Arc<str>, Arc<Semaphore>>>,
 }
 
 impl AgencyLimits {
-    /// With this many permits per agency.
+    /// Creates limits with this many permits per agency.
     pub fn new(places: usize) -> Self {
         Self { places, agencies: Mutex::default() }
     }
 
-    /// Returns a permit, or `None` when the agency has reached its limit. `Some(None)` for callers that are no agency.
+    /// Tries to take a permit. Returns `None` if the agency has reached its limit, and `Some(None)` if the caller is not an agency.
     pub fn place(&self, caller: &Caller) -> Option<Option<OwnedSemaphorePermit>> {
         match self.of(caller) {
             Some(agency) => agency.try_acquire_owned().ok().map(Some),

@@ -1,12 +1,15 @@
-//! The budgets of an agency: its calls per day, and its wrong claims about each person.
+//! Enforces an agency's daily call quota and its guess budgets.
 //!
-//! Both are replicated, so they hold across all nodes. Wrong claims are counted before the verdicts leave, in one command per
-//! answer; correct claims cost nothing. Calls are reserved in blocks, so most calls need no command. A node that stops loses
-//! the rest of its block for the day, at most a hundredth of the quota.
+//! A guess budget limits the failed verification attempts (claims that do not match the record) that an agency may make about
+//! one person, so that the agency cannot discover values by trying them.
 //!
-//! A node that is cut off still answers stale verifications whose claims are all correct. It cannot count wrong claims, so
-//! those return an error. That error reveals as much as a verdict. The node therefore counts these claims itself until the
-//! cluster has done so (`uncounted`).
+//! Quotas and budgets are replicated, so they apply across all nodes. The node commits the failed attempts of a response, in one
+//! command, before it sends the verdicts. Correct claims cost nothing. The node reserves calls from the quota in blocks, so most
+//! calls need no command. A node that stops forfeits the rest of its block for that day, at most 1% of the quota.
+//!
+//! A partitioned node still serves stale verifications whose claims are all correct. It cannot commit a failed attempt, so it
+//! returns an error instead of the verdicts. Because that error reveals as much as a verdict, the node counts such attempts
+//! locally until the cluster has counted them (see `uncounted.rs`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -31,14 +34,14 @@ use super::call::Call;
 use super::read::LicensedView;
 use super::status;
 
-/// A reservation takes this fraction of the quota, up to a maximum.
+/// A reservation takes the quota divided by this number, up to the maximum below.
 const PART: u64 = 100;
 const MOST: u64 = 1000;
 
 /// The calls that this node has reserved from the daily quota of each agency.
 pub(super) type Quotas = Mutex<HashMap<String, Arc<tokio::sync::Mutex<Block>>>>;
 
-/// The remaining reserved calls, valid until the end of the day.
+/// Reserved calls that have not been used yet. They expire at the end of the day.
 #[derive(Default)]
 pub(super) struct Block {
     left: u64,
@@ -49,10 +52,10 @@ impl Call {
     /// Charges calls to the agency's quota for today.
     ///
     /// # Errors
-    /// `QUOTA`; as [`Call::write`] when more must be reserved.
+    /// `QUOTA`, or the errors of [`Call::write`] when the node must reserve more calls.
     pub(super) async fn spend(&self, agency: Option<&Arc<Agency>>, calls: u64) -> Result<(), Status> {
         match agency.filter(|agency| agency.calls_per_day > 0) {
-            // Boxed, like the future in `charge`: every lookup reserves room for it and hardly any needs it.
+            // Boxed, like the future in `charge`: it would otherwise enlarge the future of every lookup, and few lookups need it.
             Some(agency) => Box::pin(self.spend_of(agency, calls)).await,
             None => Ok(()),
         }
@@ -63,7 +66,7 @@ impl Call {
             let mut blocks = self.shared.quotas.lock();
             blocks.entry(agency.agency_id.clone()).or_default().clone()
         };
-        // One reservation at a time; waiting calls then use its block.
+        // Only one reservation runs at a time. Calls that wait for the lock then use the block that it reserved.
         let mut block = self.in_time(block.lock_owned()).await?;
         if now_ms() >= block.until_ms {
             block.left = 0;
@@ -71,7 +74,7 @@ impl Call {
         if block.left < calls {
             let wanted = (calls - block.left).max((agency.calls_per_day / PART).clamp(1, MOST));
             let reserving = self.write_regardless(own(agency, Op::ReserveCalls(wanted)));
-            // In its own task: the block must receive the reservation even if this caller no longer waits.
+            // Spawned, so that the reservation is added to the block even if this caller has stopped waiting.
             let reserving = tokio::spawn(async move {
                 match reserving.await? {
                     Some(Reply::Reserved(ReservedCalls { calls, until_ms })) => {
@@ -95,7 +98,7 @@ impl Call {
         }
     }
 
-    /// Counts the wrong claims of an answer, by person, before the answer leaves.
+    /// Charges the failed attempts in a response to each person's guess budget. Must complete before the response is sent.
     ///
     /// # Errors
     /// As [`Call::write`].
@@ -112,8 +115,8 @@ impl Call {
             wrong.new.into_iter().map(|(person_uid, claims)| Guesses { person_uid, claims }).collect();
         let charged: Vec<u64> = people.iter().map(|person| person.person_uid).collect();
         self.shared.uncounted.note(&agency.agency_id, &people);
-        // In its own task, which holds this call's permits. A failure reveals as much as the answer, so the claims are counted
-        // even if the caller disconnects or sets a deadline that has passed.
+        // Spawned with this call's permits. An error reveals as much as the response, so the attempts must be counted even if the
+        // caller disconnects or sets a deadline that has already passed.
         let (tell, told) = oneshot::channel();
         let call = self.clone();
         tokio::spawn(async move {
@@ -122,14 +125,14 @@ impl Call {
             let is_counted = first.is_ok();
             // The caller may have disconnected.
             drop(tell.send(first));
-            // Kept here until this node's own state includes the claims; before that, a stale read would miss them.
+            // Keep the local count until this node has applied the charge. Until then, a stale read would miss the attempts.
             if (is_counted || call.write_regardless(command).await.is_ok()) && call.has_caught_up().await {
                 call.shared.uncounted.counted(&agency.agency_id, &people);
             }
         });
         match told.await.map_err(|_| status::stopping())?? {
             Some(Reply::Charged(Charged { refused, budgets })) => {
-                // A leader of the first release does not return the remaining budgets.
+                // A leader that runs the first release does not return the remaining budgets.
                 let budgets = budgets.into_iter().map(Some).chain(std::iter::repeat(None));
                 for ((uid, refused), budget) in charged.into_iter().zip(refused).zip(budgets) {
                     counted.left.remove(&uid);
@@ -147,32 +150,32 @@ impl Call {
     }
 }
 
-/// A command of the cluster itself about an agency's budget, without a request id.
+/// Builds an internal command that updates an agency's quota or budgets. It has no request id.
 fn own(agency: &Agency, op: Op) -> Command {
     let context = RequestContext { agency_id: agency.agency_id.clone(), ..RequestContext::default() };
     Command { context: Some(context), op: Some(op), ..Command::default() }
 }
 
-/// The wrong claims of an answer, by person.
+/// The failed verification attempts in one response, by person.
 #[derive(Default)]
 pub(super) struct Wrong {
-    /// Claims that the agency has not made before.
+    /// Digests of the failed claims that the agency has not made before.
     new: BTreeMap<u64, Vec<u64>>,
-    /// The remaining budgets before these claims.
+    /// The remaining budgets before these attempts are charged.
     left: BTreeMap<u64, GuessBudget>,
 }
 
-/// The result of counting wrong claims.
+/// The result of charging failed attempts.
 #[derive(Default)]
 pub(super) struct Counted {
-    /// People with withheld verdicts, and the end of that time.
+    /// People whose verdicts must be withheld because the budget is exhausted, and the time until which it stays exhausted.
     pub refused: BTreeMap<u64, u64>,
-    /// The remaining budgets for the others.
+    /// The remaining budgets for the other people.
     pub left: BTreeMap<u64, GuessBudget>,
 }
 
 impl Wrong {
-    /// Adds the claims with a mismatch as verdict.
+    /// Adds every claim whose verdict is `NO_MATCH`.
     pub fn note(&mut self, uid: u64, claims: &[Claim], verdicts: &[AttributeVerdict], known: &Known) {
         let wrong = claims.iter().zip(verdicts).filter(|(_, verdict)| verdict.verdict() == Verdict::NoMatch);
         for (claim, _) in wrong {
@@ -180,7 +183,7 @@ impl Wrong {
         }
     }
 
-    /// Adds a wrong claim that concerns no attribute.
+    /// Adds one failed attempt by its digest. Used directly for claims that are not about an attribute.
     pub fn add(&mut self, uid: u64, digest: u64, known: &Known) {
         let Some(left) = known.left else { return };
         self.left.insert(uid, left);
@@ -199,19 +202,19 @@ impl Wrong {
     }
 }
 
-/// An agency's previous wrong claims about a person.
+/// An agency's earlier failed attempts about one person.
 #[derive(Default)]
 pub(super) struct Known {
     /// The remaining budget; `None` when guesses are not limited.
     left: Option<GuessBudget>,
     /// The claims counted by the cluster.
     row: GuessRow,
-    /// Further claims noted by this node; charged with the next wrong claim.
+    /// Claims that only this node has counted so far. They are charged together with the next failed attempt.
     uncounted: Vec<u64>,
 }
 
 impl LicensedView {
-    /// Checks that the agency may still verify a person. Hardly ever needs to read the state.
+    /// Checks that the agency has guess budget left for a person. This rarely needs to read from storage.
     ///
     /// # Errors
     /// As [`LicensedView::known_of`].
@@ -224,13 +227,13 @@ impl LicensedView {
         Ok(self.known_of(uid)?.map(drop))
     }
 
-    /// The wrong claims of the caller's agency about a person.
+    /// Returns the earlier failed attempts of the caller's agency about a person.
     ///
     /// # Errors
-    /// `GUESS_BUDGET` when the budget is used up; see [`LicensedView::failed`].
+    /// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
     pub fn known_of(&self, uid: u64) -> Result<Result<Known, Rejection>, Status> {
         let Some(agency) = self.licence().agency() else { return Ok(Ok(Known::default())) };
-        // Read before the row: claims counted in between are then in both, rather than in neither.
+        // Read the local count first. A claim that is committed between the two reads then appears in both instead of in neither.
         let uncounted = self.uncounted.of(&agency.agency_id, uid);
         let row = budget::live(self.guesses(&agency.agency_id, uid)?, now_ms());
         let until_ms = row.as_ref().map_or(0, budget::until_ms);
@@ -248,7 +251,7 @@ impl LicensedView {
     }
 }
 
-/// The error when an agency's budget of wrong claims is used up until this instant; 0 when the instant is unknown.
+/// The rejection for a guess budget that is exhausted until `until_ms`, which is 0 if the time is unknown.
 pub(super) fn over_budget(until_ms: u64) -> Rejection {
     let until = match until_ms {
         0 => "for 30 days after the first one".to_owned(),

@@ -1,4 +1,6 @@
-//! One admitted request: its permits, its deadline, and its access to the node. `writes.rs` has its writes.
+//! Admission control, and [`Call`]: an admitted request with its permits, its deadline and its access to the node.
+//!
+//! The methods of a call that write are in `call/writes.rs`.
 
 mod writes;
 
@@ -26,42 +28,42 @@ use crate::audit::Audit;
 use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
 use crate::receipt::Signer;
 
-/// The retry delay for a refused caller: some of the requests in flight have ended by then.
+/// The retry delay for a request rejected as overload. By then some of the requests in flight will have finished.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// With so few requests in flight, lag has another cause than load, and refusing requests would not help.
+/// With at most this many requests in flight, load is not the cause of scheduling lag, so shedding requests would not help.
 pub(super) const FEW: usize = 64;
 
-/// Time for another node with the same deadline to report that it passed.
+/// Extra time after the deadline, so that another node that works with the same deadline can report the timeout first.
 const GRACE: Duration = Duration::from_millis(10);
 
-/// Time for the other nodes to send their latest audit records.
+/// How long to wait for the other nodes to send their latest audit records.
 const FETCH: Duration = Duration::from_secs(1);
 
 /// A request in flight. Dropping it releases its permits.
 pub(super) struct Call {
-    /// The node and what its calls share.
+    /// The node, and the state shared by all calls.
     pub shared: Arc<Shared>,
     deadline: Instant,
-    /// The connection on which it arrived.
+    /// The connection on which the request arrived.
     pub connection: Arc<ConnectionContext>,
     /// The name of the method.
     pub method: &'static str,
     /// True when the caller sent a correlation id.
     correlated: bool,
-    /// The permit of a request in flight. None for operators, whom overload must not lock out.
+    /// The permit from the node's in-flight limit. `None` for operators, who must not be locked out during overload.
     _permit: Option<OwnedSemaphorePermit>,
     /// The permit from the agency's limit.
     _share: Option<OwnedSemaphorePermit>,
-    /// None for who waits for background work.
+    /// Makes background work yield to this call. `None` if the call itself waits for background work.
     _caller: Option<background::Caller>,
 }
 
 impl Shared {
-    /// Admits a request or refuses it.
+    /// Admits or rejects a request.
     ///
     /// # Errors
-    /// `OVERLOADED` with the time to retry, `FIELD_INVALID` for a malformed deadline.
+    /// `OVERLOADED` with a retry delay, or `FIELD_INVALID` for a malformed deadline.
     pub(super) fn admit<T>(self: &Arc<Self>, request: &Request<T>) -> Result<Call, Status> {
         let deadline = deadline::of(request.metadata(), &self.limits)?;
         let RequestInfo { connection, method, correlated } = dispatch::info(request.extensions())?;
@@ -82,10 +84,10 @@ impl Shared {
         })
     }
 
-    /// Serves a request of a method that reads no records.
+    /// Serves a request for a method that reads no person records.
     ///
     /// # Errors
-    /// See [`Shared::admit`]; the errors of `serve`.
+    /// The errors of [`Shared::admit`] and of `serve`.
     pub(super) async fn answer<Q, A>(
         self: &Arc<Self>,
         request: Request<Q>,
@@ -95,11 +97,11 @@ impl Shared {
         serve(&call, request.into_inner()).await.map(Response::new)
     }
 
-    /// Checks by the method's name alone whether the node has capacity for a call. Calls of operators always pass. So do
-    /// streams, whose parts are admitted one by one.
+    /// Checks whether the node has capacity for a call, without reading the request. Operators' calls always pass. Streams also
+    /// pass, because their messages are admitted individually.
     ///
     /// # Errors
-    /// `OVERLOADED` with the time to retry.
+    /// `OVERLOADED` with a retry delay.
     pub(super) fn check_load(&self, method: &str, caller: &Caller) -> Result<(), Status> {
         let always = matches!(method, OTHER | IMPORT | VERIFY_STREAM | FOLLOW)
             || caller.is_operator()
@@ -115,7 +117,7 @@ impl Shared {
         status::overloaded(RETRY_AFTER)
     }
 
-    /// True when there are more requests than the node can answer in time.
+    /// True when the node has more requests than it can serve in time.
     fn is_too_late(&self) -> bool {
         let in_flight = self.limits.max_requests_in_flight.saturating_sub(self.gate.available_permits());
         in_flight > FEW && self.lag.now() > self.max_lag()
@@ -125,17 +127,17 @@ impl Shared {
         Duration::from_millis(self.limits.max_lag_ms)
     }
 
-    /// The next part of a client's stream; `None` at its end.
+    /// Receives the next message of a client stream. Returns `None` at the end of the stream.
     ///
     /// # Errors
-    /// `NOT_READY` when the node is stopping; the error that broke the stream.
+    /// `NOT_READY` when the node is stopping, or the error that broke the stream.
     pub(super) async fn next_part<T>(&self, stream: &mut Streaming<T>) -> Result<Option<T>, Status> {
         let received = self.stopping.run_until_cancelled(stream.message()).await;
         let received = received.ok_or_else(status::stopping)?;
         received.map_err(|broken| status::of_stream(broken, self.limits.max_message_bytes))
     }
 
-    /// Admits a part of a running stream. It waits for capacity, which slows the sender down instead of failing the stream.
+    /// Admits one message of an open stream. Waits for capacity, which applies backpressure instead of failing the stream.
     ///
     /// # Errors
     /// `OVERLOADED` when there is no capacity within the default deadline.
@@ -169,14 +171,14 @@ impl Shared {
     }
 }
 
-/// What makes background work rest during a call, unless the call is for such work.
+/// Returns a guard that makes background work yield during a call, or `None` if the method is served by background work.
 fn waiting(method: &str) -> Option<background::Caller> {
     let is_background = method == FOLLOW || method.starts_with("Statistics/");
     (!is_background).then(background::Caller::waits)
 }
 
 impl Call {
-    /// Checks that a validated context fits the caller, and adds its ids to the request's span.
+    /// Checks that a validated request context matches the caller, and adds its ids to the request's span.
     ///
     /// Returns the agency of the caller.
     ///
@@ -192,18 +194,18 @@ impl Call {
         &self.connection.caller
     }
 
-    /// True once this node has applied all earlier writes; false if that takes longer than the default deadline.
+    /// Waits until this node has applied all earlier writes. Returns false if that takes longer than the default deadline.
     pub(super) async fn has_caught_up(&self) -> bool {
         let deadline = Instant::now() + Duration::from_millis(self.shared.limits.default_deadline_ms);
         self.shared.node.read(ReadMode::Linearizable, deadline).await.is_ok()
     }
 
-    /// True for an authenticated agency, whose requests need a licence.
+    /// True if the caller is an authenticated agency, whose requests must be authorized by its policies.
     pub(super) fn needs_licence(&self) -> bool {
         matches!(self.caller(), Caller::Known(Principal::Agency(_)))
     }
 
-    /// The current agencies, procedures, policies and consents; linearizable.
+    /// Reads the current agencies, procedures, policies and consents linearizably.
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
@@ -217,12 +219,12 @@ impl Call {
         Ok(PolicyView { state, meta, fault: reading.fault })
     }
 
-    /// Waits until local state may be read in this mode. Only for [`super::lookup`], which records reads.
+    /// Waits until local state may be read in this mode. Read people only through [`super::lookup`], which audits the access.
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
     pub(super) async fn reading(&self, mode: ReadMode) -> Result<Reading, Status> {
-        // `read` applies the deadline itself; a second timer would be waste.
+        // `read` enforces the deadline itself, so a second timer is unnecessary.
         Ok(self.shared.node.read(mode, self.deadline).await?)
     }
 
@@ -243,7 +245,7 @@ impl Call {
         self.shared.node.receipts().and_then(|keyring| keyring.signer()).ok_or_else(status::unsigned)
     }
 
-    /// Fetches new audit records from the nodes that answer soon, and returns how much of each log is here.
+    /// Fetches new audit records from the nodes that respond promptly, and returns how much of each log this node has.
     ///
     /// # Errors
     /// `CLUSTER_STATE` on a node that does not collect the logs of all nodes.
@@ -263,7 +265,7 @@ impl Call {
         })
     }
 
-    /// Runs work that does not check the deadline itself.
+    /// Applies the call's deadline to work that does not enforce it itself.
     ///
     /// # Errors
     /// `DEADLINE`.
@@ -274,7 +276,7 @@ impl Call {
         until(self.deadline, work)
     }
 
-    /// Runs work of the node that checks the deadline itself.
+    /// Runs a node operation that enforces the deadline itself, and converts its error to a status.
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
@@ -285,10 +287,11 @@ impl Call {
         until(self.deadline, work).map(|done| Ok(done??))
     }
 
-    /// Runs lookups on a thread that may block on the disk. Few run at a time, because more would not finish sooner.
+    /// Runs a batch of lookups on a thread that may block on disk I/O. Only a few batches run at a time, because more concurrency
+    /// would not make them finish sooner.
     ///
     /// # Errors
-    /// `OVERLOADED` when the queue is too long; the errors of `work`.
+    /// `OVERLOADED` when the queue is too long, or the errors of `work`.
     pub(super) async fn run_batch<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,
@@ -312,10 +315,10 @@ impl Call {
         done.unwrap_or_else(|_| Err(status::broken("the thread of a batch panicked")))
     }
 
-    /// Reads one message of a feed in its turn, so that feeds do not slow other calls down.
+    /// Reads one feed message in the background. Feeds take turns, so that they do not slow down other calls.
     ///
     /// # Errors
-    /// `DEADLINE` when it must wait too long; the errors of `work`.
+    /// `DEADLINE` when the wait for a turn is too long, or the errors of `work`.
     pub(super) async fn run_for_feed<T: Send + 'static>(
         &self,
         catches_up: bool,
@@ -324,10 +327,10 @@ impl Call {
         self.shared.feed_turns.read(catches_up, self.deadline, work).await
     }
 
-    /// Returns an error for a response that is too large to send.
+    /// Checks that a response is small enough to send.
     ///
     /// # Errors
-    /// `TOO_LARGE`, with advice.
+    /// `TOO_LARGE`, with advice to request less at once.
     pub(super) fn sendable<T: Message>(&self, answer: T, field: &str) -> Result<T, Status> {
         let limit = self.shared.limits.max_message_bytes;
         if answer.encoded_len() <= limit {
@@ -337,7 +340,7 @@ impl Call {
         Err(rejection(ErrorReason::TooLarge, field, detail).into())
     }
 
-    /// The largest message sent or read, in bytes.
+    /// The maximum size of a request or response message, in bytes.
     pub(super) fn max_message_bytes(&self) -> usize {
         self.shared.limits.max_message_bytes
     }
@@ -347,7 +350,7 @@ impl Call {
 pub(super) struct PolicyView {
     state: StateView,
     fault: Fault,
-    /// Metadata of a response based on it.
+    /// The metadata for a response that is based on this view.
     pub meta: ResponseMeta,
 }
 
@@ -366,7 +369,7 @@ impl PolicyView {
     }
 }
 
-/// Waits for the node until `deadline`, or slightly longer. Not an async function, which would reserve room for `work` twice.
+/// Awaits `work` until shortly after `deadline`. This is not an `async fn`, whose future would store `work` twice.
 fn until<T>(deadline: Instant, work: impl Future<Output = T>) -> impl Future<Output = Result<T, Status>> {
     timeout_at(deadline + GRACE, work).map(|done| done.map_err(|_| status::out_of_time()))
 }

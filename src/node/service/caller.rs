@@ -1,15 +1,15 @@
-//! Authorization: the methods that each kind of caller may call. The only place that decides this, before the body of a call is
+//! Role-based authorization: which methods each kind of caller may call. This is decided only here, before the request body is
 //! read.
 //!
 //! | caller | may call |
 //! |---|---|
-//! | an agency | methods about people, on its own behalf, as far as its licence permits: `domain::policy` |
-//! | an operator | `ClusterAdmin` and `Policy`; an observer only their read methods; an auditor `Audit` instead |
-//! | either | health, reflection, published statistics, and methods without restrictions |
+//! | agency | methods about people, on its own behalf and within its permissions (see `domain::policy`) |
+//! | operator | `ClusterAdmin` and `Policy`. An observer may call only their read methods. An auditor may call `Audit` instead. |
+//! | both | health, reflection, published statistics, and unrestricted methods |
 //!
-//! A method that is missing in the table is refused to every caller, so forgetting one cannot open it. Operators read no
-//! records and agencies do not manage the cluster; no licence changes that. Without TLS (`plaintext = true`) callers are not
-//! authenticated, and every method in the table is open.
+//! A method that is missing from the table in this file is denied to every caller, so an omission cannot expose it. Operators
+//! cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
+//! (`plaintext = true`), callers are not authenticated and every method in the table is open.
 
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use dancu_runtime::tls::{Principal, Right};
@@ -143,7 +143,7 @@ pub(super) fn required_role(method: &str) -> Option<RequiredRole> {
 pub(super) enum Caller {
     /// Not authenticated: the listener has no TLS.
     Unknown,
-    /// The holder of the connection's certificate.
+    /// Authenticated as the subject of the connection's certificate.
     Known(Principal),
 }
 
@@ -197,10 +197,10 @@ impl Caller {
         }
     }
 
-    /// The agency of a call: the one in the certificate. The context must not contradict it.
+    /// Returns the agency on whose behalf a call is made, which is the one in the certificate. The context must not contradict it.
     ///
     /// # Errors
-    /// `AGENCY_MISMATCH` when the context names another agency, or when a caller that is no agency names one.
+    /// `AGENCY_MISMATCH` when the context specifies another agency, or specifies one although the caller is not an agency.
     pub fn agency<'a>(&'a self, context: &'a RequestContext) -> Result<&'a str, Status> {
         let named = context.agency_id.as_str();
         match self {

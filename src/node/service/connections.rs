@@ -1,10 +1,10 @@
-//! Client connections: their maximum number, and closing those whose answers remain unread.
+//! Limits the number of client connections, and closes connections whose client does not read its responses.
 //!
-//! An unread answer occupies memory. HTTP/2 has flow control per answer: the transport polls for the next piece only when the
-//! client has room for it. Answers that wait to be polled are counted by age, and the connection is closed when one is older
-//! than `limits.max_unread_ms`. The whole connection, because the transport offers no way to end a single answer that it does
-//! not poll. Other calls on it end as UNAVAILABLE, which the client library retries. HTTP/1.1 has only the flow control of the
-//! connection: bytes that the client does not accept count as another answer.
+//! An unread response occupies memory. HTTP/2 has flow control per stream: the transport polls a response for its next chunk only
+//! when the client's window has space. This module counts the responses that are waiting to be polled by age, and closes the
+//! connection when one is older than `limits.max_unread_ms`. It closes the whole connection because the transport offers no way to
+//! abort a single response that it is not polling. Other calls on the connection fail with UNAVAILABLE, which the client library
+//! retries. HTTP/1.1 has only TCP flow control, so a blocked socket write counts as one more unread response.
 
 use std::io;
 use std::pin::Pin;
@@ -26,14 +26,14 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::transport::server::Connected;
 
-/// Number of periods in which answers are counted. An answer that is still there after this many periods has waited for
-/// `limits.max_unread_ms`, and at most a quarter longer.
+/// The number of age buckets for waiting responses. A response that is still waiting after this many periods has waited for
+/// `limits.max_unread_ms`, and at most 25% longer.
 const PERIODS: usize = 5;
 
 /// The pause after a failed accept.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 
-/// The limit of open connections.
+/// Enforces the limit on open connections.
 pub(super) struct Connections {
     room: Arc<Semaphore>,
     max_unread: Duration,
@@ -49,8 +49,8 @@ impl Connections {
         }
     }
 
-    /// Accepts connections. When accepting fails, most often because no file descriptors are left, it pauses; the client's
-    /// connection stays in the backlog.
+    /// Accepts connections. After a failed accept, usually because the process is out of file descriptors, it pauses while the
+    /// client's connection stays in the listen backlog.
     pub fn of<I: Connection>(
         self,
         incoming: impl Stream<Item = io::Result<I>> + Send,
@@ -72,8 +72,8 @@ impl Connections {
         })
     }
 
-    /// Admits a connection; `None` at the limit. The connection is then closed at once, so that the client tries another node
-    /// instead of waiting.
+    /// Admits a connection, or returns `None` at the limit. An excess connection is closed immediately, so that the client tries
+    /// another node instead of waiting.
     fn admit<I: Connection>(&self, io: I) -> Option<Client<I>> {
         let Ok(permit) = self.room.clone().try_acquire_owned() else {
             self.metrics.connections_refused_total.inc();
@@ -98,7 +98,7 @@ impl Connections {
 pub(super) struct Client<I> {
     io: I,
     unread: Arc<Unread>,
-    /// The period in which the client stopped accepting bytes, if it did.
+    /// The period in which the socket stopped accepting writes, if it is blocked.
     blocked: Option<usize>,
     max_unread: Duration,
     check: Interval,
@@ -107,7 +107,7 @@ pub(super) struct Client<I> {
 }
 
 impl<I> Client<I> {
-    /// Fails when the client has left an answer unread for too long.
+    /// Fails when the client has left a response unread for too long.
     fn is_read(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         while self.check.poll_tick(context).is_ready() {
             if !self.unread.next_period() {
@@ -122,7 +122,7 @@ impl<I> Client<I> {
         Ok(())
     }
 
-    /// Counts bytes that the client does not accept as an unread answer.
+    /// Counts a blocked socket write as an unread response.
     fn written(
         &mut self,
         context: &mut Context<'_>,
@@ -130,7 +130,7 @@ impl<I> Client<I> {
     ) -> Poll<io::Result<usize>> {
         if written.is_pending() {
             self.blocked.get_or_insert_with(|| self.unread.begin());
-            // HTTP/1.1 may poll for no further bytes meanwhile.
+            // Check here too, because HTTP/1.1 may not poll for reads while a write is blocked.
             self.is_read(context)?;
         } else if let Some(place) = self.blocked.take() {
             self.unread.end(place);
@@ -197,17 +197,17 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for Client<I> {
     }
 }
 
-/// Answers of one connection that wait for the transport, counted by the period in which they began to wait.
+/// Counts the responses of one connection that are waiting for the transport, by the period in which they began to wait.
 #[derive(Debug, Default)]
 pub(super) struct Unread {
     /// The number of the current period.
     period: AtomicUsize,
-    /// The counters by period; the oldest is reused for the next.
+    /// A ring of counters, one per period. The next period reuses the oldest counter.
     waiting: [AtomicUsize; PERIODS],
 }
 
 impl Unread {
-    /// Counts another waiting answer and returns its period.
+    /// Counts a response that begins to wait, and returns the index of its counter.
     fn begin(&self) -> usize {
         let place = self.period.load(Ordering::Relaxed) % PERIODS;
         self.waiting[place].fetch_add(1, Ordering::Relaxed);
@@ -218,7 +218,7 @@ impl Unread {
         self.waiting[place].fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Ends a period. False when an answer has waited for the maximum number of periods.
+    /// Starts the next period. Returns false if a response has waited for the maximum number of periods.
     fn next_period(&self) -> bool {
         let next = self.period.load(Ordering::Relaxed) + 1;
         let none_is_left = self.waiting[next % PERIODS].load(Ordering::Relaxed) == 0;
@@ -227,22 +227,22 @@ impl Unread {
     }
 }
 
-/// Maximum size of a piece. The transport takes a whole piece as soon as the client has room for its first byte, so a large one
-/// would leave the wait count although most of it is unread.
+/// The maximum size of a chunk. The transport takes a whole chunk as soon as the client's window has space for its first byte,
+/// so a large chunk would stop being counted as waiting while most of it is still unread.
 const PIECE: usize = 16 << 10;
 
-/// A response with a tracked waiting time.
+/// A response body that tracks how long it waits for the transport.
 pub(super) struct TrackedBody {
     body: Body,
     unread: Arc<Unread>,
-    /// The period in which it began to wait, if it waits.
+    /// The period in which the body began to wait, if it is waiting.
     waits: Option<usize>,
-    /// The rest of a larger piece.
+    /// The remainder of a frame that exceeded the chunk size.
     rest: Option<Bytes>,
 }
 
 impl TrackedBody {
-    /// Starts to wait immediately.
+    /// Wraps a body, which counts as waiting from now on.
     pub fn new(body: Body, unread: Arc<Unread>) -> Self {
         let waits = Some(unread.begin());
         Self { body, unread, waits, rest: None }
@@ -263,7 +263,7 @@ impl http_body::Body for TrackedBody {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        // The transport polls again, so the previous piece has been sent.
+        // The transport is polling again, so the previous chunk has been sent.
         self.taken();
         let mut polled = match self.rest.take() {
             Some(rest) => Poll::Ready(Some(Ok(Frame::data(rest)))),

@@ -1,7 +1,7 @@
-//! The deadline of a request.
+//! Computes the deadline of a request.
 //!
-//! gRPC sends the caller's timeout as `grpc-timeout`, counted from the start of the call. The answer needs time to travel, so
-//! the server uses a slightly earlier deadline. The caller then gets the reason of a failure instead of its own timeout.
+//! gRPC sends the caller's timeout in `grpc-timeout`, measured from the start of the call. The response needs time to travel back,
+//! so the server uses a slightly earlier deadline. The caller then receives the cause of a failure instead of timing out itself.
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use tonic::metadata::MetadataMap;
 
 use super::status;
 
-/// The fraction of the caller's timeout reserved for the answer's way back ...
+/// The caller's timeout is divided by this number to get the margin that is reserved for sending the response.
 const MARGIN_DIVISOR: u32 = 10;
-/// ... and its maximum.
+/// The upper limit of that margin.
 const LONGEST_MARGIN: Duration = Duration::from_millis(100);
 
 /// The deadline of a request that arrives now.
@@ -32,7 +32,7 @@ pub fn of(metadata: &MetadataMap, limits: &LimitsConfig) -> Result<Instant, Stat
     Ok(Instant::now() + work_time(named, Duration::from_millis(limits.max_deadline_ms)))
 }
 
-/// The server's time for a caller with the timeout `named`.
+/// Returns how long the server may work on a request whose caller set the timeout `named`.
 fn work_time(named: Duration, longest: Duration) -> Duration {
     let margin = (named / MARGIN_DIVISOR).min(LONGEST_MARGIN);
     (named - margin).min(longest)

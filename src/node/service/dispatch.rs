@@ -1,9 +1,9 @@
-//! What all calls have in common: authorization (caller.rs), a span with a correlation id, metrics, translation of tonic's own
-//! errors into those of this API, and detection of unread answers (connections.rs).
+//! Routes each call to its service, and does what all calls have in common: authorization (`caller.rs`), a tracing span with a
+//! correlation id, metrics, translation of tonic's errors into this API's, and detection of unread responses (`connections.rs`).
 //!
-//! The correlation id is the caller's `dancu-correlation-id`, else the request id, else a new one. Ids are checked to be short
-//! and printable before they reach a span, so that callers cannot inject lines into the log. A method in a span or a metric is
-//! always a name of the API, never the client's text.
+//! The correlation id is the caller's `dancu-correlation-id` if there is one, otherwise the request id, otherwise a random id. Ids
+//! must be short and printable before they reach a span, so that callers cannot inject lines into the log. The method name in a
+//! span or metric always comes from the API definition, never from the client.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
@@ -38,15 +38,15 @@ use crate::receipt::{KEYS_PATH, KeySet};
 const CORRELATION: &str = "dancu-correlation-id";
 /// The maximum length of a correlation id.
 const MAX_CORRELATION: usize = 64;
-/// Method name for calls outside of the API.
+/// The method name used for calls to methods that are not part of the API.
 pub(super) const OTHER: &str = "other";
-/// A stream's duration says nothing, so metrics count the parts of streams: here the chunks.
+/// The duration of a stream is meaningless, so metrics count the parts of streaming methods. For imports these are the chunks.
 pub(super) const IMPORT: &str = "PopulationRegistry/Import";
-/// Here the requests.
+/// Metrics count each request in this stream.
 pub(super) const VERIFY_STREAM: &str = "Verification/VerifyStream";
-/// This one by its messages.
+/// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
-/// Those whose lookups run on a thread of their own (`Call::run_batch`), of which there are few.
+/// Methods whose lookups run on one of the few blocking threads for batches (`Call::run_batch`).
 pub(super) const BATCHES: [&str; 7] = [
     "DataAccess/ReadHousehold",
     "PopulationRegistry/BatchReadPersons",
@@ -63,9 +63,9 @@ struct Method {
     name: String,
     /// The role required to call it.
     role: Option<RequiredRole>,
-    /// What it does, for the totals of the node.
+    /// The category under which the node's totals count its calls.
     kind: CallKind,
-    /// Whether its requests or answers are a stream.
+    /// Whether it streams requests or responses.
     streams: bool,
 }
 
@@ -82,7 +82,7 @@ impl Method {
     }
 }
 
-/// Methods of standard gRPC services that this server offers, and whether they are streams.
+/// The methods of standard gRPC services that this server offers, and whether each one streams.
 const COMMON: [(&str, &str, bool); 5] = [
     ("grpc.health.v1", "Health/Check", false),
     ("grpc.health.v1", "Health/Watch", true),
@@ -91,7 +91,7 @@ const COMMON: [(&str, &str, bool); 5] = [
     ("grpc.reflection.v1alpha", "ServerReflection/ServerReflectionInfo", true),
 ];
 
-/// Every served method by the path of its calls.
+/// All served methods, by request path.
 static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
     let set = FileDescriptorSet::decode(DESCRIPTORS).expect("the build generates these descriptors");
     let mut methods = HashMap::new();
@@ -104,7 +104,7 @@ static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
             }
         }
     }
-    // Methods for peers have a listener of their own.
+    // Peer methods are served by a separate listener.
     methods.retain(|_, method| !method.name.starts_with("Peer/"));
     methods.extend(
         COMMON.map(|(package, name, streams)| (format!("/{package}.{name}"), Method::new(name, streams))),
@@ -112,23 +112,24 @@ static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
     methods
 });
 
-/// The full names of the API's services that begin like this.
+/// Returns the fully qualified names of the API's services that begin with `start`.
 pub(super) fn services(start: &str) -> impl Iterator<Item = &'static str> {
     let names = METHODS.keys().filter_map(|path| path.split('/').nth(1));
     names.filter(|name| name.starts_with(start)).collect::<BTreeSet<_>>().into_iter()
 }
 
-/// Whether the requests or answers of the method at a path are a stream; `None` if there is no such method.
+/// Returns whether the method at `path` streams requests or responses, or `None` if there is no such method.
 pub(super) fn streams(path: &str) -> Option<bool> {
     METHODS.get(path).map(|method| method.streams)
 }
 
-/// The node's decisions and records that [`Dispatcher`] needs.
+/// What [`Dispatcher`] needs from the node: admission decisions, response headers, receipt keys and auditing.
 pub(super) trait Gatekeeper: Send + Sync + 'static {
     /// Returns an error if the node is too busy to begin a call of this method.
     fn check_capacity(&self, method: &str, caller: &Caller) -> Result<(), Status>;
 
-    /// Returns an error if this cluster does not serve callers with this role, or with what these headers say of the caller.
+    /// Returns an error if this cluster does not currently serve this role, or if the headers show that the caller was last served
+    /// by an unrelated cluster.
     fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status>;
 
     /// Adds the headers that every response to callers with this role carries.
@@ -137,27 +138,27 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
     /// The public keys for all receipts of the cluster, as far as this node knows them.
     fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>>;
 
-    /// Records that a call was refused because the caller may not use the method, or not for this agency.
+    /// Audits a call that was denied because the caller may not use the method, or may not act for the specified agency.
     fn refused(&self, method: &'static str, connection: &ConnectionContext, why: &Status);
 }
 
-/// Streams of requests on one connection. Each holds the received parts of a message.
+/// The maximum number of open streaming calls on one connection. Each one can buffer a partially received message.
 const STREAMS: usize = 256;
 
-/// A connection: the caller, and the state of its requests and answers.
+/// Per-connection state: the caller, and the bookkeeping for its requests and responses.
 pub(super) struct ConnectionContext {
     pub caller: Caller,
     /// The caller's name in audit records.
     pub name: String,
-    /// True when the handshake agreed on HTTP/2. Otherwise the first bytes tell the version.
+    /// True if the TLS handshake negotiated HTTP/2. Otherwise the version is detected from the first bytes.
     pub is_http_2: bool,
-    /// Answers that the client has not read yet.
+    /// Responses that the client has not read yet.
     pub unread: Arc<Unread>,
-    /// Answers that wait for their audit records to be durable.
+    /// Holds responses back until their audit records are durable.
     pub output_commit: Arc<OutputCommit>,
-    /// Bytes of incomplete requests.
+    /// The total size of partially received requests, in bytes.
     pub begun: Arc<AtomicUsize>,
-    /// One permit per stream of requests.
+    /// One permit per streaming call.
     pub streams: Arc<Semaphore>,
 }
 
@@ -182,7 +183,7 @@ type Answering = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
 /// A service generated by tonic.
 pub(super) trait Served: Send + Sync {
-    /// Answers a call of one of its methods.
+    /// Handles a call to one of the service's methods.
     fn call(&self, request: Request<Body>) -> Answering;
 }
 
@@ -203,7 +204,7 @@ pub(super) struct Dispatcher {
     /// The services by their full names.
     services: HashMap<&'static str, Box<dyn Served>>,
     metrics: Arc<Metrics>,
-    /// The largest request.
+    /// The maximum size of a request message, in bytes.
     pub max_message_bytes: usize,
     gatekeeper: Arc<dyn Gatekeeper>,
 }
@@ -211,18 +212,18 @@ pub(super) struct Dispatcher {
 /// Properties of a request that are known before its message is read.
 #[derive(Clone)]
 pub(super) struct RequestInfo {
-    /// The connection on which it arrived.
+    /// The connection on which the request arrived.
     pub connection: Arc<ConnectionContext>,
-    /// The name of its method, as in metrics and audit records.
+    /// The method name, as used in metrics and audit records.
     pub method: &'static str,
-    /// True when the caller sent a correlation id, which the span then has.
+    /// True if the caller sent a correlation id, which is then already in the span.
     pub correlated: bool,
 }
 
-/// The span of a call. For calls about people it exists only at level debug, as do the log lines written within it, except
-/// those about defects: creating the span and formatting its fields cost 5 % of a verification.
+/// Creates the span of a call. For calls about people the span has level debug, like all lines logged within it except reports
+/// of bugs, because creating the span and formatting its fields costs 5% of a verification.
 fn span_of(method: Option<&'static Method>) -> Span {
-    /// The same span at a level.
+    /// Creates the span at the given level.
     macro_rules! span {
         ($level:ident) => {
             tracing::$level!(
@@ -251,7 +252,7 @@ pub(super) fn identify(context: &RequestContext, agency_id: &str, correlated: bo
     let request_id = Some(context.request_id.as_str()).filter(|id| !id.is_empty());
     let new = if correlated || request_id.is_some() { None } else { Some(new_correlation()) };
     let correlation_id = new.as_deref().or(request_id).filter(|_| !correlated);
-    // All at once: a span formats its fields each time that one is recorded.
+    // Record all fields at once, because a span reformats its fields every time one is recorded.
     tracing::record_all!(span, request_id, agency_id, correlation_id);
 }
 
@@ -267,7 +268,7 @@ fn new_correlation() -> String {
 }
 
 impl Dispatcher {
-    /// Without services. `max_message_bytes` is their decoding limit; `gatekeeper` admits calls.
+    /// Creates a dispatcher with no services. `max_message_bytes` is the services' decoding limit, and `gatekeeper` admits calls.
     pub fn new(metrics: &Arc<Metrics>, max_message_bytes: usize, gatekeeper: Arc<dyn Gatekeeper>) -> Self {
         Self { services: HashMap::new(), metrics: metrics.clone(), max_message_bytes, gatekeeper }
     }
@@ -279,7 +280,7 @@ impl Dispatcher {
         self
     }
 
-    /// Answers a request by gRPC or by the Connect protocol.
+    /// Handles a gRPC or Connect request.
     pub async fn answer(
         &self,
         connection: &Arc<ConnectionContext>,
@@ -294,7 +295,7 @@ impl Dispatcher {
         response.map(|body| TrackedBody::new(body, connection.unread.clone()))
     }
 
-    /// The public keys for receipts, for any holder of a client certificate.
+    /// Returns the public keys that verify receipts. Any caller with a client certificate may read them.
     ///
     /// # Errors
     /// `METHOD_NOT_PERMITTED`, `OVERLOADED`, `NOT_READY` without a cluster.
@@ -304,7 +305,7 @@ impl Dispatcher {
         self.gatekeeper.receipt_keys().await
     }
 
-    /// Answers a gRPC call.
+    /// Handles a gRPC call.
     pub async fn call(
         &self,
         connection: &Arc<ConnectionContext>,
@@ -320,7 +321,7 @@ impl Dispatcher {
         let correlated = correlation.is_some();
         let mut record = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW))
             .then(|| Record::start(&self.metrics, method, known.map_or(CallKind::Other, |known| known.kind)));
-        // Before its message is read and decoded: to refuse has to be cheap when there is too much to do.
+        // Admission comes before the message is read and decoded, because rejecting a call must be cheap under overload.
         let response = match self.admit(known, connection, request.headers()) {
             Ok(()) => {
                 request.extensions_mut().insert(RequestInfo {
@@ -370,8 +371,8 @@ impl Dispatcher {
         self.gatekeeper.check_capacity(&method.name, &connection.caller)
     }
 
-    /// Records a write in another agency's name. Later refusals are recorded with the outcome of the call: see `lookup.rs` and
-    /// `write_audit.rs`.
+    /// Audits a write that was attempted in another agency's name. Later rejections are audited with the outcome of the call: see
+    /// `lookup.rs` and `write_audit.rs`.
     fn note_refusal(
         &self,
         method: Option<&'static Method>,
@@ -397,10 +398,10 @@ pub(super) fn info(extensions: &tonic::Extensions) -> Result<RequestInfo, Status
     extensions.get().cloned().ok_or_else(|| status::broken("a request did not come through the dispatcher"))
 }
 
-/// The connection of a streaming request, with a permit for as long as the stream lasts.
+/// Returns the connection of a streaming request, and a permit to hold until the stream ends.
 ///
 /// # Errors
-/// As [`info`]; `OVERLOADED` when the connection has its maximum of streams.
+/// The errors of [`info`], or `OVERLOADED` when the connection already has the maximum number of streams.
 pub(super) fn begin_stream(
     extensions: &tonic::Extensions,
 ) -> Result<(Arc<ConnectionContext>, OwnedSemaphorePermit), Status> {
@@ -410,7 +411,7 @@ pub(super) fn begin_stream(
     Ok((connection, place))
 }
 
-/// True for a gRPC request: the specification defines the beginning of its content type.
+/// True for a gRPC request, recognized by the content type prefix that the specification defines.
 fn is_grpc(headers: &HeaderMap) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"application/grpc"))
 }
@@ -422,7 +423,7 @@ fn correlation(headers: &HeaderMap) -> Option<&str> {
     (printable && (1..=MAX_CORRELATION).contains(&text.len())).then_some(text)
 }
 
-/// Counts a call when it ends: with its status, or as cancelled when the caller disconnected first.
+/// Records a call in the metrics when dropped. The call counts as canceled if the caller disconnected before it had a status.
 pub(super) struct Record {
     metrics: Arc<Metrics>,
     method: &'static str,
@@ -465,7 +466,7 @@ impl Drop for Record {
     }
 }
 
-/// The status code of a response: errors are in the headers, OK follows the message.
+/// Returns the status code of a response. An error is in the headers, whereas OK is sent in the trailers after the message.
 fn code_of(headers: &HeaderMap) -> Code {
     headers.get("grpc-status").map_or(Code::Ok, |value| Code::from_bytes(value.as_bytes()))
 }

@@ -1,9 +1,9 @@
-//! Scheduling delay of this node's tasks: the overload signal.
+//! Measures the scheduling delay (lag) of this node's tasks, which is the signal for overload.
 //!
-//! When requests arrive faster than they can be answered, they wait for a processor before any line of their handler runs. The
-//! number of requests does not show how long: that depends on the machine and the requests. So a task sleeps until a given
-//! instant and measures how late it wakes up, which is the delay that a request has too. The lag is the minimum of the last
-//! measurements: a lasting queue means overload, a short one only a busy machine.
+//! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number of
+//! requests does not show how long they wait, because that depends on the machine and on the requests. Instead, a task sleeps until
+//! a given time and measures how late it wakes up. Requests suffer the same delay. The lag is the minimum of the last few
+//! measurements, because only a standing queue means overload; a brief one just means that the machine is busy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,18 +12,18 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-/// The interval of measurements.
+/// The interval between measurements.
 const EVERY: Duration = Duration::from_millis(20);
 
 /// The delay is the minimum of this many measurements.
 const LOOKS: usize = 4;
 
-/// The present scheduling delay. Cheap to clone.
+/// The current scheduling delay. Cheap to clone.
 #[derive(Clone, Default)]
 pub(super) struct Lag(Arc<AtomicU64>);
 
 impl Lag {
-    /// Measures until `stopping`.
+    /// Spawns a task that measures the lag until `stopping` is canceled.
     pub fn watch(stopping: CancellationToken) -> Self {
         let lag = Self::default();
         let noted = lag.clone();
@@ -39,12 +39,12 @@ impl Lag {
         lag
     }
 
-    /// Sets the present lag.
+    /// Sets the current lag.
     pub fn note(&self, late: Duration) {
         self.0.store(u64::try_from(late.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// The present lag.
+    /// Returns the current lag.
     pub fn now(&self) -> Duration {
         Duration::from_micros(self.0.load(Ordering::Relaxed))
     }

@@ -1,12 +1,14 @@
-//! Refuses callers that were last served by a cluster that this one does not continue. In that case, this node may belong to an
-//! old majority that a recovery has replaced: its responses would be outdated, and its writes lost.
+//! Rejects callers that were last served by a cluster that is neither this cluster nor one of its ancestors.
+//!
+//! A recovery replaces a cluster with a successor that has a new id. If a caller has seen an id that this node does not know, this
+//! node may belong to an old majority that has been replaced. Its responses would then be out of date and its writes would be lost.
 //!
 //! ```text
-//! call      dancu-cluster-id: the cluster that served the caller last
-//! response  dancu-cluster-id: the cluster of this node
+//! request   dancu-cluster-id: the cluster that last served the caller
+//! response  dancu-cluster-id: this node's cluster
 //! ```
 //!
-//! Calls without the header are served, because earlier clients send none and other callers need not.
+//! Requests without the header are served, because older clients do not send it and other callers are not required to.
 
 use dancu_proto::CLUSTER_ID;
 use dancu_proto::registry::ErrorReason;
@@ -18,7 +20,7 @@ use super::caller::RequiredRole;
 use super::{Shared, status};
 
 impl Shared {
-    /// Checks the caller's last cluster, and for agencies also that an operator has confirmed a recovery.
+    /// Checks the cluster that last served the caller. For agencies, also checks that an operator has confirmed any recovery.
     ///
     /// # Errors
     /// `OTHER_CLUSTER`, `RECOVERY_UNCONFIRMED`.

@@ -1,18 +1,18 @@
-//! Lookups: the only way for a method to read the registry. A lookup records the people found and the outcome before the answer
-//! leaves.
+//! Lookups, the only way for a method to read the registry. A lookup writes the people it found and the outcome of the call to the
+//! audit log before the response is sent.
 //!
 //! ```text
-//! Shared::lookup -> admitted -> the method, with a Lookup -> AccessRecordBuilder: people found, fields, verdicts
-//!                                                                    |
-//!    the answer, held until the record is durable <- Audit::record <-+- and the outcome: OK, or the reason of the refusal
+//! Shared::lookup -> admission -> the method, given a Lookup -> AccessRecordBuilder: people found, fields, verdicts
+//!                                                                      |
+//!    the response, held until the record is durable <- Audit::record <-+- and the outcome: OK, or the reason for the rejection
 //! ```
 //!
-//! Only a [`Lookup`] can read, after it has checked the caller's licence for what the method needs. Only a [`LicensedView`] leads to
-//! people, and it adds each to the record. So a method cannot read without a licence and a record by mistake. The people asked
-//! about are recorded even if the method refuses.
+//! Only a [`Lookup`] can read, and it first checks that the caller has the permissions that the method needs. People can be read
+//! only through a [`LicensedView`], which adds each of them to the audit record. A method therefore cannot skip authorization or
+//! auditing by mistake. The requested people are recorded even if the method rejects the request.
 //!
-//! If the caller disconnects or times out, the record may describe an answer that the caller never got. Calls of a forbidden
-//! method are recorded; other calls refused before their request was read are not.
+//! If the caller disconnects or times out, the audit record may describe a response that the caller never received. Calls to a
+//! method that the caller may not use are audited. Other calls that are rejected before their request is read are not.
 
 use std::future::Future;
 use std::ops::Deref;
@@ -45,10 +45,10 @@ pub(super) struct Lookup {
 }
 
 impl Shared {
-    /// Serves a request of a read method: admits it, runs `serve`, records the access, and then releases the answer.
+    /// Serves a request for a read method: admits it, runs `serve`, audits the access, and then releases the response.
     ///
     /// # Errors
-    /// See [`Shared::admit`]; the errors of `serve`; `AUDIT_UNAVAILABLE` when the access cannot be recorded.
+    /// The errors of [`Shared::admit`] and of `serve`, or `AUDIT_UNAVAILABLE` when the access cannot be recorded.
     pub(super) async fn lookup<Q, A>(
         self: &Arc<Self>,
         request: Request<Q>,
@@ -57,8 +57,8 @@ impl Shared {
         self.lookup_placed(request, serve).await.map(|(answer, _)| Response::new(answer))
     }
 
-    /// As [`Shared::lookup`], and passes the position of the record in this node's log, for answers that refer to their own
-    /// record; `None` when the node has no audit log.
+    /// Like [`Shared::lookup`], but also returns the position of the audit record in this node's log, for responses that refer to
+    /// their own record. The position is `None` if the node has no audit log.
     ///
     /// # Errors
     /// See [`Shared::lookup`].
@@ -94,27 +94,27 @@ impl Shared {
     ) -> Result<(A, Option<u64>), Status> {
         let call = Arc::new(call?);
         let method = call.method;
-        // Before reading, to avoid work for an answer that could not leave.
+        // Check the audit log before reading, to avoid computing a response that could not be sent.
         let announced = self.node.audit().map(|audit| audit.log()?.announce()).transpose();
         let announced = announced.map_err(|_| status::unrecorded())?;
-        // A batch takes too long for others to wait for it.
+        // A batch takes too long for the next sync of the audit log to wait for its record.
         let announced = announced.filter(|_| !BATCHES.contains(&method));
         let lookup = Lookup { call, access_record: AccessRecordBuilder::default(), asker: OnceLock::new() };
         let answer = serve(&lookup, request).await;
-        // Fetched after the answer, because a node that joined a cluster meanwhile may have read something. A node without a
-        // cluster reads nothing and has no log.
+        // Get the audit log again after serving, because a node that joined a cluster in the meantime may have read data. A node
+        // without a cluster reads nothing and has no log.
         let Some(audit) = self.node.audit() else { return answer.map(|answer| (answer, None)) };
         let mut record = std::mem::take(&mut *lookup.access_record.record());
         method.clone_into(&mut record.method);
         record.caller.clone_from(&lookup.connection.name);
         if let Err(refused) = &answer {
             super::write_audit::refuse(&mut record, refused);
-            // The caller learned no result.
+            // The caller received no result.
             record.result.clear();
             record.persons.iter_mut().for_each(access_record::clear_verdicts);
         }
         if method == FOLLOW && answer.is_ok() && record.persons.is_empty() {
-            // An empty message of a feed has no data about anyone.
+            // An empty feed message contains no personal data, so it is not audited.
             return answer.map(|answer| (answer, None));
         }
         let recorded = audit.record(record);
@@ -164,11 +164,11 @@ impl Lookup {
         refused
     }
 
-    /// A view of local state in the requested read mode, if the caller's licence permits `need`. Policies are read from the
-    /// same state; consents always from the current state.
+    /// Returns a view of local state in the requested read mode, if the caller's permissions satisfy `need`. Policies are read from
+    /// the same state, but consents are always read from the current state.
     ///
     /// # Errors
-    /// `FIELD_INVALID` for contradictory options; the reason why the licence does not permit the read; `QUOTA`; see
+    /// `FIELD_INVALID` for contradictory options, the reason why the caller is not authorized, or `QUOTA`. See also
     /// [`crate::raft::Error`].
     pub async fn read(
         &self,
@@ -197,11 +197,11 @@ impl Lookup {
 }
 
 impl Lookup {
-    /// A feed, and a view of the present state with the agency's current licence. Feeds do not count towards quotas, because an
-    /// operator created them.
+    /// Returns a feed and a view of the current state with the agency's current permissions. Feeds do not count toward quotas,
+    /// because an operator created them.
     ///
     /// # Errors
-    /// `FEED_UNKNOWN`, also for a feed of another agency; as [`Lookup::read`].
+    /// `FEED_UNKNOWN`, also for another agency's feed, or the errors of [`Lookup::read`].
     pub async fn read_feed(
         &self,
         name: &str,

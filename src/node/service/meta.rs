@@ -1,4 +1,4 @@
-//! Metadata of responses.
+//! Builds the `ResponseMeta` of a response: the cluster, node, revision and consistency that served it.
 
 use dancu_domain::matching::PROFILE;
 use dancu_proto::registry::{Consistency, ResponseMeta};
@@ -7,7 +7,7 @@ use super::call::Call;
 use super::read::LicensedView;
 
 impl Call {
-    /// For a write that made, or found, `revision`. `record_revision` is 0 when the write does not concern a single person.
+    /// The metadata for a write that left the registry at `revision`. `record_revision` is 0 unless the write is about one person.
     pub(super) fn meta_of_write(&self, revision: u64, record_revision: u64) -> ResponseMeta {
         let about = self.shared.node.about();
         ResponseMeta {
@@ -22,7 +22,7 @@ impl Call {
         }
     }
 
-    /// For a read of `view`. `record_revision` is 0 when the read does not concern a single person.
+    /// The metadata for a read from `view`. `record_revision` is 0 unless the read is about one person.
     pub(super) fn meta_of_read(&self, view: &LicensedView, record_revision: u64) -> ResponseMeta {
         ResponseMeta {
             consistency_served: view.served.into(),

@@ -1,48 +1,50 @@
-//! The server for agencies and operators: gRPC, and the same methods by JSON over HTTP. A request passes these steps:
+//! The API server for agencies and operators. It serves gRPC, and the same methods as JSON over HTTP.
+//!
+//! A request passes through these steps:
 //!
 //! ```text
-//! connections          a bounded number; each client must read its answers    connections.rs
-//! handshake            mutual TLS identifies the caller                       dancu_runtime::tls
-//! HTTP limits          streams, header size, message size, keepalive           transport.rs
-//! Connect              a request without gRPC becomes a gRPC request           connect/
-//! dispatch             span with a correlation id, metrics, size errors        dispatch.rs
-//! authorization        agencies and operators have different methods          caller.rs
-//! admission            excess load is refused instead of queued               call.rs, lag.rs
-//! deadline             the caller's, bounded; the answer leaves before it      deadline.rs
-//! validation           domain::validate: errors before any effect             endpoints/, a file or folder for each
-//! raft::Node           writes go to the leader; reads wait until allowed      write.rs, lookup.rs
-//! storage, domain      rows of one consistent view; verdicts                   read.rs, endpoints/verification/
-//! response             with ResponseMeta, or a status with its reason          meta.rs, status.rs
-//! audit                a read is recorded durably before its answer leaves     lookup.rs
+//! connections       limited in number; clients must read their responses       connections.rs
+//! handshake         mutual TLS authenticates the caller                        dancu_runtime::tls
+//! HTTP limits       streams, header size, message size, keepalive              transport.rs
+//! Connect           a non-gRPC request is translated into a gRPC request       connect/
+//! dispatch          span with a correlation id, metrics, size errors           dispatch.rs
+//! authorization     agencies and operators may call different methods          caller.rs
+//! admission         excess load is shed instead of queued                      call.rs, lag.rs
+//! deadline          the caller's timeout, capped and reduced by a margin       deadline.rs
+//! validation        domain::validate rejects bad input before any effect       endpoints/, one module per service
+//! raft::Node        writes go to the leader; reads wait until they are safe    write.rs, lookup.rs
+//! storage, domain   read rows from one consistent view; compute verdicts       read.rs, endpoints/verification/
+//! response          a message with ResponseMeta, or a status with a reason     meta.rs, status.rs
+//! audit             a read is logged durably before its response is sent       lookup.rs
 //! ```
 //!
-//! Rules for every method:
+//! These rules apply to every method:
 //!
-//! * **Errors are specific.** Each status carries `google.rpc.ErrorInfo` with a reason of the domain "dancu"; status.rs lists
-//!   the exceptions, which come from gRPC itself. A mismatch is a verdict and never an error.
-//! * **Responses arrive within the caller's deadline**, errors included. The server uses a slightly earlier deadline, so that
-//!   the caller gets the cause, such as "no majority", instead of its own timeout.
-//! * **Overload is refused before queues grow.** Requests over the limit get RESOURCE_EXHAUSTED and a time to retry
-//!   (`RetryInfo`). Operators' calls and health checks are exempt, because they matter most during overload.
-//! * **A disconnected client causes no harm.** A write already sent to the leader completes; the request table keeps its reply
-//!   for a retry.
-//! * **Personal data leaves only in answers.** Spans, metrics and statuses hold ids of requests and agencies and names of
-//!   fields and methods, never their values.
+//! * **Errors are specific.** Each status carries a `google.rpc.ErrorInfo` with a reason in the domain "dancu". `status.rs` lists
+//!   the exceptions, which come from gRPC itself. A claim that does not match yields a verdict, never an error.
+//! * **Responses arrive within the caller's deadline**, including errors. The server uses a slightly earlier deadline, so that the
+//!   caller receives the cause, such as a lost quorum, instead of timing out itself.
+//! * **Load is shed before queues grow.** Requests over the limit get RESOURCE_EXHAUSTED and a retry delay (`RetryInfo`).
+//!   Operators' calls and health checks are exempt, because they matter most during overload.
+//! * **A client can disconnect safely.** A write that was already sent to the leader completes, and the request table keeps its
+//!   reply for a retry.
+//! * **Personal data appears only in responses.** Spans, metrics and statuses contain request ids, agency ids, and the names of
+//!   fields and methods, but never field values.
 //!
-//! | limit of the transport | value | why |
+//! | transport limit | value | reason |
 //! |---|---|---|
-//! | largest request | `limits.max_message_bytes`, and a maximum number of parts | memory of one request: `proto::parts` |
-//! | connections | `limits.max_connections` | descriptors and memory; excess connections are closed at once |
-//! | handshakes | 1,024 in progress; a new one replaces the oldest | silent connections must not block others |
-//! | requests of one agency | `limits.max_requests_of_an_agency` | no agency can use up the node |
-//! | unread answers | `limits.max_unread_ms` | they occupy memory: the connection is closed |
-//! | streams on one connection | 1,024, and 256 of requests | one client cannot take all of `limits.max_requests_in_flight` |
-//! | incomplete requests | 10 s, and 64 MiB on one connection | the parts received occupy memory |
-//! | header list | 16 KiB | headers are read before anything is checked |
-//! | pending reset streams | 1,024 | rapid-reset floods; equal to the stream limit, so that many cancellations at once do not close the connection |
-//! | keepalive | 30 s, answered within 10 s | half-open connections are closed |
-//! | next request over HTTP/1.1 | 30 s | slow and idle connections are closed; there are no pings |
-//! | connection age | none | clients stay with one node; a rolling restart moves them |
+//! | request size | `limits.max_message_bytes`, and a maximum number of parts | bounds a request's memory (`proto::parts`) |
+//! | connections | `limits.max_connections`; excess connections are closed immediately | bounds file descriptors and memory |
+//! | handshakes | 1,024 in progress; a new one evicts the oldest | silent connections must not block others |
+//! | requests per agency | `limits.max_requests_of_an_agency` | one agency must not exhaust the node |
+//! | unread responses | the connection is closed after `limits.max_unread_ms` | unread responses occupy memory |
+//! | streams per connection | 1,024, of which 256 streaming calls | no client can take all of `limits.max_requests_in_flight` |
+//! | incomplete requests | 10 s, and 64 MiB per connection | the bytes received so far occupy memory |
+//! | header list | 16 KiB | headers are read before any check runs |
+//! | pending reset streams | 1,024 | stops rapid-reset floods; equals the stream limit, so that mass cancellation keeps the connection open |
+//! | keepalive | a ping every 30 s, answered within 10 s | closes half-open connections |
+//! | next HTTP/1.1 request | 30 s | closes slow and idle connections, since HTTP/1.1 has no pings |
+//! | connection age | unlimited | clients stay with one node; a rolling restart moves them |
 
 mod access_record;
 mod agency_limits;
@@ -100,7 +102,7 @@ use tonic::transport::server::{Connected as _, TcpIncoming};
 use crate::raft::Node;
 use crate::receipt::KeySet;
 
-/// Time for open connections to end after shutdown begins.
+/// How long open connections may take to finish after shutdown begins.
 const DRAIN: Duration = Duration::from_secs(5);
 
 /// State shared by all methods.
@@ -116,22 +118,22 @@ pub(crate) struct Shared {
     agency_limits: AgencyLimits,
     /// The part of the agencies' call quotas that this node has reserved.
     quotas: budget::Quotas,
-    /// Wrong claims not yet counted by the cluster.
+    /// Failed verification attempts that the cluster has not counted yet.
     uncounted: Arc<uncounted::Uncounted>,
     /// Scheduling delay of requests.
     lag: lag::Lag,
-    /// The counts of people and events, and their results.
+    /// Runs the counts for statistics and caches their results.
     counting: Arc<endpoints::statistics::Counting>,
     /// One permit per running batch of lookups, and the rate at which batches finish.
     batches: Arc<Semaphore>,
     batch_delay: Arc<QueueDelay>,
     /// One permit per import chunk in progress.
     imports: Arc<Semaphore>,
-    /// The streams that follow change feeds at this node, their limit per agency, and the pace of the reads for them, one at a time.
+    /// Change feed state: the streams open at this node, the per-agency limit on streams, and the scheduling of their reads.
     followers: endpoints::feed::Followers,
     feed_streams: AgencyLimits,
     feed_turns: endpoints::feed::Turns,
-    /// Set when the server shuts down: imports end, health turns bad.
+    /// Canceled when the server shuts down, which ends imports and makes health checks report NOT_SERVING.
     stopping: CancellationToken,
 }
 
@@ -170,7 +172,7 @@ pub(crate) async fn serve_on<I: Connection>(
 ) -> Result<(), ServeError> {
     let stopping = CancellationToken::new();
     let shared = Shared::new(node, limits, metrics, &stopping);
-    // Cancelled on every way out of this function, so that its tasks end too.
+    // Cancels the token however this function returns, so that the tasks it spawned end too.
     let _stop = stopping.clone().drop_guard();
     let calls = Arc::new(endpoints::all(&shared)?);
     let incoming = connections::Connections::new(limits, &shared.metrics).of(incoming);
@@ -227,8 +229,8 @@ impl Shared {
             uncounted: Arc::default(),
             counting: endpoints::statistics::Counting::new(stopping.clone(), metrics),
             lag,
-            // One per processor: more threads would take processor time from the tasks that read requests, whose delay would then
-            // go unnoticed.
+            // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests
+            // would go unnoticed.
             batches: Arc::new(Semaphore::new(available_parallelism().map_or(1, NonZero::get))),
             batch_delay: QueueDelay::new(call::FEW),
             imports: Arc::new(Semaphore::new(endpoints::registry::CHUNKS)),

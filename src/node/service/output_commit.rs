@@ -1,17 +1,19 @@
-//! Output commit: an answer leaves the node only when its audit record is on disk. The connection holds written answers until
-//! the audit log is synced up to the records of all of them.
+//! Output commit: a response leaves the node only after its audit record is on disk. The connection buffers outgoing responses
+//! until the audit log has been synced past all of their records.
 //!
 //! ```text
-//! request 1 ─ read, compare ─ record ─ answer ─┐
-//! request 2 ─ read, compare ─ record ─ answer ─┼─> connection: held ─ the records are durable ─> one write for all
-//! request 3 ─ read, compare ─ record ─ answer ─┘
+//! request 1 ─ read, compare ─ record ─ response ─┐
+//! request 2 ─ read, compare ─ record ─ response ─┼─> buffered in the connection ─ records durable ─> one socket write
+//! request 3 ─ read, compare ─ record ─ response ─┘
 //! ```
 //!
-//! So no call waits for the disk itself, which would cost a timer, two wake-ups and a cold cache each. The technique is known
-//! as output commit or external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006). Other answers on the same
-//! connection wait too, for one or two syncs. If the log fails, the connection closes without sending what it holds; the client
-//! retries and gets an error that names the cause. When the log is reopened, a connection from before closes at its next
-//! answer, because it may hold answers without a record.
+//! This way no call waits for the disk itself, which would cost each call a timer, two wake-ups and a cold cache. The technique is
+//! also known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006). Other responses on the same connection wait
+//! too, for one or two syncs.
+//!
+//! If the audit log fails, the connection closes without sending what it has buffered. The client retries and gets an error that
+//! states the cause. After the log has been reopened, an older connection closes at its next response, because it may have
+//! buffered responses whose records were lost.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -22,18 +24,18 @@ use dancu_runtime::cork::{Gate, Opening};
 use crate::audit::Recorded;
 use crate::audit::log::Log;
 
-/// The audit records that the answers of one connection wait for.
+/// Tracks the audit records that the responses on one connection are waiting for.
 #[derive(Default)]
 pub(super) struct OutputCommit {
     log: OnceLock<Arc<Log>>,
     /// The number of records that must be durable.
     records: AtomicU64,
-    /// Set once an answer has its record in a reopened log.
+    /// Set when the record of a response went to a reopened log instead of to `log`.
     outlived: AtomicBool,
 }
 
 impl OutputCommit {
-    /// Registers an answer, about to be written, with the position of its record.
+    /// Holds back the connection's output until this record is durable. Call it before the response is written.
     pub fn hold(&self, recorded: Recorded) {
         if Arc::ptr_eq(self.log.get_or_init(|| recorded.log.clone()), &recorded.log) {
             self.records.fetch_max(recorded.position + 1, Ordering::Release);

@@ -1,4 +1,5 @@
-//! Reading: the read mode of a request, and the rows of one consistent view.
+//! Parses the read mode of a request, and provides [`LicensedView`]: a consistent view of the registry that enforces the caller's
+//! permissions and adds the people it returns to the audit record.
 
 mod counts;
 mod directory;
@@ -31,12 +32,12 @@ use crate::raft::{
     AsOf, ChangeScan, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView,
 };
 
-/// One consistent view of local state at the requested position. It adds every person found to the audit record of the access;
-/// there is no other way to read a person.
+/// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
+/// the only way for a method to read a person.
 pub(super) struct LicensedView {
     /// The rows.
     state: StateView,
-    /// The current rows, when `state` shows the past.
+    /// The current rows, if `state` is a historical view.
     now: Option<StateView>,
     /// The read mode that was served.
     pub served: Consistency,
@@ -46,9 +47,9 @@ pub(super) struct LicensedView {
     fault: Fault,
     /// Collects the people found.
     access_record: AccessRecordBuilder,
-    /// The caller's licence.
+    /// The caller's permissions.
     licence: Licence,
-    /// Wrong claims that the state does not include yet.
+    /// Failed verification attempts that the replicated state does not include yet.
     pub uncounted: Arc<Uncounted>,
 }
 
@@ -59,15 +60,15 @@ const NOBODY: u64 = 0;
 pub(super) struct Found {
     /// The record.
     pub person: Person,
-    /// How the key led to it.
+    /// How the key was resolved to this record.
     pub resolution: KeyResolution,
 }
 
-/// The read mode in a request's options; linearizable when absent.
+/// Returns the read mode that a request's options specify. The default is linearizable.
 ///
 /// # Errors
-/// `FIELD_INVALID` for an unknown mode, a bound out of range, or a field of another mode. Otherwise a caller who sets a
-/// revision but forgets the mode would silently read the present.
+/// `FIELD_INVALID` for an unknown mode, a bound out of range, or a field that belongs to another mode. Without the last check, a
+/// caller who sets a revision but forgets the mode would silently read the current state.
 pub(super) fn mode(options: Option<&ReadOptions>) -> Result<ReadMode, Rejection> {
     let Some(options) = options else { return Ok(ReadMode::Linearizable) };
     validate::read_options(options)?;
@@ -94,11 +95,11 @@ pub(super) fn mode(options: Option<&ReadOptions>) -> Result<ReadMode, Rejection>
 }
 
 impl LicensedView {
-    /// Creates a view for a permitted read, with the licence of the calling agency; without an agency nothing is hidden.
+    /// Creates a view with the permissions of the calling agency. If the caller is not an agency, nothing is hidden.
     ///
     /// # Errors
-    /// The reason why the agency's licence does not cover this context; `REVISION_FUTURE` when the view has not reached the
-    /// requested position, `REVISION_COMPACTED` when the history there has been deleted.
+    /// The reason why the agency is not authorized for this context, `REVISION_FUTURE` if the node has not reached the requested
+    /// position, or `REVISION_COMPACTED` if the history at that position has been deleted.
     pub fn of(
         reading: Reading,
         access_record: AccessRecordBuilder,
@@ -111,7 +112,7 @@ impl LicensedView {
         })
     }
 
-    /// The same for a feed, which consents limit for each person by themselves.
+    /// Creates a view for a feed. Consents are not checked here, because a feed checks them for each person.
     ///
     /// # Errors
     /// As [`LicensedView::of`].
@@ -153,7 +154,7 @@ impl LicensedView {
         Ok(Self { state, now, served, staleness_bound_ms, fault, access_record, licence, uncounted })
     }
 
-    /// The caller's licence.
+    /// The caller's permissions.
     pub fn licence(&self) -> &Licence {
         &self.licence
     }
@@ -163,7 +164,7 @@ impl LicensedView {
         self.state.revision()
     }
 
-    /// The level that determines the codes in its records: see [`StateView::level`].
+    /// The cluster version that determines the codes in this view's records. See [`StateView::level`].
     pub fn level(&self) -> u32 {
         self.state.level()
     }
@@ -174,7 +175,7 @@ impl LicensedView {
         Self { state: self.state.of_fields(fields), ..self }
     }
 
-    /// The view as of an instant.
+    /// Returns the view as of a point in time.
     ///
     /// # Errors
     /// As [`LicensedView::of`].
@@ -185,18 +186,18 @@ impl LicensedView {
         Ok(Self { state, served: Consistency::AsOf, ..self })
     }
 
-    /// Converts a failed read. `REVISION_COMPACTED` when the history was deleted meanwhile; `NODE_FAULT` when the disk failed,
-    /// which also takes the node out of service and out of elections.
+    /// Converts a read error to a status: `REVISION_COMPACTED` if the history was deleted in the meantime, or `NODE_FAULT` if the
+    /// disk failed. After a disk failure the node also stops serving and no longer takes part in elections.
     pub fn failed(&self, error: &ReadError) -> Status {
         status::unread(error, &self.fault)
     }
 
-    /// The status for a rejection by the state that was read.
+    /// Converts a rejection to a status that includes this view's revision.
     pub fn refusal(&self, why: &Rejection) -> Status {
         status::rejected_at(why, self.revision())
     }
 
-    /// The only person of a request.
+    /// Looks up the person of a single-person request, for which a missing person is an error.
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND` and `AMBIGUOUS_KEY` at the revision read; see [`LicensedView::failed`].
@@ -217,8 +218,8 @@ impl LicensedView {
         Ok(person)
     }
 
-    /// Checks that the caller may see a person. `PERSON_NOT_FOUND` for a person outside the agency's provinces, because even
-    /// their existence is hidden; `CONSENT_MISSING` without the consent that the call relies on.
+    /// Checks that the caller may see a person. Rejects with `PERSON_NOT_FOUND` outside the agency's provinces, where even a
+    /// person's existence is hidden, and with `CONSENT_MISSING` if the consent that the call relies on does not cover the person.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -229,7 +230,7 @@ impl LicensedView {
         Ok(if self.covers(person)? { Ok(()) } else { Err(not_found(field)) })
     }
 
-    /// True when the person now lives in the agency's provinces. A person who has moved away is hidden in reads of the past
+    /// True if the person currently lives in the agency's provinces. A person who has moved away is hidden from historical reads
     /// too.
     ///
     /// # Errors
@@ -242,13 +243,13 @@ impl LicensedView {
         Ok(row.and_then(|row| row.person).is_some_and(|person| self.licence.covers(&person)))
     }
 
-    /// The error when no person was found. A caller relying on one person's consent gets the same error for anyone else, existing
-    /// or not.
+    /// The rejection for a person who was not found. A caller that relies on one person's consent gets the same rejection for
+    /// everyone else, whether they exist or not.
     fn person_not_found(&self, field: &str) -> Rejection {
         self.licence.of_person(NOBODY, field).err().unwrap_or_else(|| not_found(field))
     }
 
-    /// The people with an alias whom the caller may see, by uid.
+    /// Returns the people who have this alias and whom the caller may see, ordered by uid.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -264,7 +265,7 @@ impl LicensedView {
         Ok(persons)
     }
 
-    /// The records that were merged into a person's: see [`StateView::merged_into`].
+    /// Returns the uids of the records that were merged into this person's. See [`StateView::merged_into`].
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -272,7 +273,7 @@ impl LicensedView {
         self.state.merged_into(person).map_err(|error| self.failed(&error))
     }
 
-    /// True when only one person has this alias. Reveals no person.
+    /// True if exactly one person has this alias. It does not reveal who.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -282,7 +283,7 @@ impl LicensedView {
         Ok(holders.len() == 1)
     }
 
-    /// The people with a name: see [`StateView::named`]. The caller reports those in the answer by [`LicensedView::shows`].
+    /// Searches by name (see [`StateView::named`]). Call [`LicensedView::shows`] for each person included in the response.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -322,7 +323,7 @@ impl LicensedView {
         self.state.consents_of(uid).map_err(|error| self.failed(&error.into()))
     }
 
-    /// The wrong claims of an agency about a person.
+    /// Returns an agency's failed verification attempts about a person.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -330,18 +331,17 @@ impl LicensedView {
         self.state.guesses(agency, uid).map_err(|error| self.failed(&error.into()))
     }
 
-    /// False when the agency has certainly not used up its allowance of wrong claims about a person: see
-    /// [`StateView::may_have_spent`].
+    /// False if the agency has certainly not exhausted its guess budget for a person. See [`StateView::may_have_spent`].
     pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
         self.state.may_have_spent(agency, uid)
     }
 
-    /// Records that a person found by [`LicensedView::named`], or by a consent, is part of the answer.
+    /// Adds a person found by [`LicensedView::named`] or through a consent to the audit record, as part of the response.
     pub fn shows(&self, uid: u64) {
         self.access_record.add_person(uid, 0);
     }
 
-    /// A person found by a key, with what the caller may know of how it led there, and the caller's token.
+    /// Builds the result of a lookup. Hides the parts of the resolution that the caller may not see, and adds the caller's token.
     fn found(&self, person: Person, mut resolution: KeyResolution) -> Found {
         if !self.licence.shows_numbers() {
             resolution.superseded_by.clear();
@@ -351,7 +351,7 @@ impl LicensedView {
         Found { person, resolution }
     }
 
-    /// The person with a key, wherever they live, or why the key names none: `PERSON_NOT_FOUND`.
+    /// Resolves a key regardless of where the person lives. An unknown token is rejected with `PERSON_NOT_FOUND`.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -367,7 +367,7 @@ impl LicensedView {
         resolved.map(Ok).map_err(|error| self.failed(&error))
     }
 
-    /// The person for a valid key, or the reason why there is none: `PERSON_NOT_FOUND` or `AMBIGUOUS_KEY` at `field`.
+    /// Looks up the person for a valid key. The inner error is `PERSON_NOT_FOUND` or `AMBIGUOUS_KEY` at `field`.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -387,7 +387,7 @@ impl LicensedView {
                 self.may_see(&person, field)?.map(|()| self.found(person, resolution))
             }
             Resolved::NotFound => Err(self.person_not_found(field)),
-            // Only one of them may live in the agency's provinces.
+            // The key is not ambiguous to this agency if only one of the matches lives in its provinces.
             Resolved::Ambiguous if self.licence.is_of_provinces() => {
                 let Some(Key::OldIdNumber(number)) = &key.key else {
                     return Ok(Err(self.person_not_found(field)));
@@ -463,7 +463,7 @@ fn ambiguous(field: &str) -> Rejection {
     rejection(ErrorReason::AmbiguousKey, field, detail)
 }
 
-/// The licence of the context's agency, from the policies in a view.
+/// Computes the permissions of the context's agency from the policies in a view.
 fn licence(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Licence, Status> {
     let consent = match asker.legal_basis() {
         LegalBasis::Consent => {
@@ -479,7 +479,7 @@ fn not_found(field: &str) -> Rejection {
     rejection(ErrorReason::PersonNotFound, field, "no such person at the revision that was read")
 }
 
-/// The key in a request about one person.
+/// Validates the key of a request about one person.
 ///
 /// # Errors
 /// `FIELD_INVALID` or `ID_STRUCTURE_INVALID` when it is absent or malformed.
@@ -488,7 +488,7 @@ pub(super) fn valid_key(key: Option<PersonKey>, field: &str) -> Result<PersonKey
     status::required(key, field)
 }
 
-/// The person for one key of a batch. A malformed key is a result, so that the rest of the batch is unaffected.
+/// Looks up one key of a batch. A malformed key is returned as the inner error, so that the rest of the batch is unaffected.
 ///
 /// # Errors
 /// See [`LicensedView::failed`].

@@ -1,10 +1,13 @@
-//! What the caller of a write learns from its outcome: `domain::policy::refusal` limits it, wrong guesses are counted before it
-//! leaves, and the people whom it concerns are recorded.
+//! Limits what a caller learns from the outcome of a write.
+//!
+//! A rejection, or a write that changes nothing, can reveal the contents of a record. `domain::policy::refusal` reduces such an
+//! outcome to what the caller may learn. Before the response is sent, failed guesses are charged to the agency's guess budget
+//! (`budget.rs`), and the people that the outcome refers to are added to the audit record.
 //!
 //! ```text
-//! write ─> may the agency still guess at these people? ─> decided ─> refused, or nothing changed?
-//!                                                                           │ no: the history has the change
-//!                                                                           └ yes: limited, counted, recorded ─> answer
+//! write ─> check the guess budget ─> decide ─> rejected, or nothing changed?
+//!                                                ├ no:  the record's history has the change ─> response
+//!                                                └ yes: redact, charge the budget, audit    ─> response
 //! ```
 
 use std::sync::Arc;
@@ -26,14 +29,14 @@ use super::status;
 use crate::raft::ReadMode;
 use crate::testing::defect::{self, Defect};
 
-/// A request to write, kept until its outcome is known.
+/// A write request, kept until its outcome is known.
 pub(super) struct Asked {
     context: RequestContext,
     attempt: Attempt,
 }
 
 impl Asked {
-    /// The writes in a command; `None` if it has none.
+    /// Extracts the writes of a command. Returns `None` if it has none.
     pub fn of(command: &Command) -> Option<Self> {
         let writes = command.writes().to_vec();
         let context = command.context.clone().filter(|_| !writes.is_empty())?;
@@ -50,7 +53,7 @@ impl Asked {
     }
 }
 
-/// Whether every write of a reply changed something, and the reply tells nothing else.
+/// True if every write in the reply changed something, and the reply reveals nothing else.
 pub(super) fn is_done(reply: &Reply) -> bool {
     let is_change = |outcome: &WriteOutcome| match &outcome.outcome {
         Some(Outcome::Written(written)) => written.changed && written.unusual.is_empty(),
@@ -59,7 +62,7 @@ pub(super) fn is_done(reply: &Reply) -> bool {
     reply.outcomes().iter().all(is_change)
 }
 
-/// The reply for an agency that knows people by tokens alone.
+/// Removes uids and record revisions from a reply, for an agency that identifies people only by tokens.
 pub(super) fn without_uids(mut reply: Reply) -> Reply {
     let clear = |outcome: &mut WriteOutcome| match &mut outcome.outcome {
         Some(Outcome::Written(written)) => {
@@ -77,8 +80,9 @@ pub(super) fn without_uids(mut reply: Reply) -> Reply {
 }
 
 impl Call {
-    /// Checks that the agency may still make wrong claims about the people whom its writes name, if it may not read why a write is
-    /// refused. The check comes before the write: afterwards, an applied write would differ from a refused one.
+    /// Checks that the agency has guess budget left for the people that its writes refer to. This applies only to writes whose
+    /// rejection reason the agency may not read. The check must precede the write, because afterward the agency could tell an
+    /// applied write from a rejected one.
     ///
     /// # Errors
     /// `GUESS_BUDGET`.
@@ -87,7 +91,7 @@ impl Call {
         if !self.needs_licence() || !is_naming {
             return Ok(());
         }
-        // If there is no state or no licence, the decision says so.
+        // If the node has no state or the agency is not authorized, the write itself reports that.
         let Ok(reading) = self.reading(ReadMode::AtLeast(1)).await else { return Ok(()) };
         let record = AccessRecordBuilder::default();
         let Ok(view) = LicensedView::of(reading, record, Some(&asked.context), self.shared.uncounted.clone())
@@ -106,10 +110,10 @@ impl Call {
         Ok(())
     }
 
-    /// The reply to writes, as the caller may learn it. `record` receives the people whom it concerns.
+    /// Reduces the reply to what the caller may learn, and adds the people that it refers to to `record`.
     ///
     /// # Errors
-    /// See [`crate::raft::Error`]: what cannot be counted is not told.
+    /// See [`crate::raft::Error`]. If the failed attempts cannot be counted, the reply is withheld.
     pub(super) async fn told(
         self: &Arc<Self>,
         asked: Asked,
@@ -139,7 +143,7 @@ impl Call {
     }
 }
 
-/// The outcomes as the caller may learn them, and the wrong claims in them.
+/// Returns the outcomes as the caller may see them, and the failed attempts among them.
 fn judge(
     view: &LicensedView,
     attempt: &Attempt,

@@ -1,5 +1,5 @@
-//! Limits for incomplete requests. The received part of a message occupies memory until the rest arrives. No other limit covers
-//! it: the deadline, the permits in flight and the agency's limit start with the complete message.
+//! Limits the time and memory that partially received requests may use. The received part of a message occupies memory until the
+//! rest arrives. No other limit covers this, because the deadline and the in-flight limits apply only once a message is complete.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,7 +14,7 @@ use tokio::time::{Sleep, sleep};
 
 use super::status;
 
-/// Time for a request to arrive, and for each further piece of a large one.
+/// The time allowed for a request to arrive, and for each further chunk of a large request.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const PIECE: usize = 16 << 10;
 
@@ -31,12 +31,12 @@ pub(super) struct RequestBody<B> {
     bytes_then: usize,
     /// Bytes of all incomplete requests on the connection.
     begun: Arc<AtomicUsize>,
-    /// Set when the first poll finds no data: most requests arrive together with their headers.
+    /// The timer, started only when a poll finds no data, because most requests arrive together with their headers.
     late: Option<Pin<Box<Sleep>>>,
 }
 
 impl<B> RequestBody<B> {
-    /// The body of a request on the connection with this counter.
+    /// Wraps a request body. `begun` is the connection's counter of bytes in incomplete requests.
     pub fn new(body: B, begun: Arc<AtomicUsize>) -> Self {
         Self { body, bytes: 0, bytes_then: 0, begun, late: None }
     }

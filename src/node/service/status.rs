@@ -2,16 +2,18 @@
 //!
 //! | from | to |
 //! |---|---|
-//! | `Rejection` (decided alike on every node, or by validation) | the status of its reason: see [`dancu_proto::status`] |
+//! | `Rejection` (from validation, or a deterministic decision) | the status for its reason (see [`dancu_proto::status`]) |
 //! | `raft::Error` | UNAVAILABLE, DEADLINE_EXCEEDED, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION |
 //! | a failed disk (`LicensedView::failed`) | UNAVAILABLE / NODE_FAULT; the details go to the log, not to the caller |
 //! | tonic's own (too large, not protobuf) | INVALID_ARGUMENT |
 //!
-//! Every status of this API carries `google.rpc.ErrorInfo`: the reason, the domain "dancu", and metadata. The metadata has
-//! `retry_safe` ("true" when the same request can succeed later, a write under its request id; "false" when it would be refused
-//! again) and details of the reason, such as `current_record_revision`. A field at fault is in `BadRequest` and in `field`. Temporary errors carry
-//! `RetryInfo`, and the same delay as `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6). Errors of gRPC itself have
-//! no reason: an unknown method, a compressed request, a service unknown to the health check.
+//! Every status of this API carries a `google.rpc.ErrorInfo` with the reason, the domain "dancu", and metadata. In the metadata,
+//! `retry_safe` is "true" if the same request can succeed later (a write must keep its request id), and "false" if it would be
+//! rejected again. Other keys give details of the reason, such as `current_record_revision`. An invalid field is reported both in
+//! `BadRequest` and under the key `field`.
+//!
+//! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6). Errors
+//! from gRPC itself have no reason: an unknown method, a compressed request, or a service that the health check does not know.
 
 use std::time::Duration;
 
@@ -26,8 +28,8 @@ use crate::raft::{AsOfError, Error, Fault, FirstRevision, ReadError};
 /// The retry delay for a node that has no leader or is starting: about the duration of an election.
 const RETRY_SOON: Duration = Duration::from_millis(200);
 
-/// A rejection based on the registry's state at `revision`. The metadata has the revision, so that the caller knows how recent
-/// the refusal is.
+/// A rejection based on the registry's state at `revision`. The metadata includes the revision, so that the caller knows how
+/// recent that state is.
 pub fn rejected_at(rejected: &Rejection, revision: u64) -> Status {
     answer(rejected).with("revision", revision).status()
 }
@@ -37,7 +39,7 @@ pub fn invalid(field: &str, detail: &str) -> Status {
     rejection(ErrorReason::FieldInvalid, field, detail).into()
 }
 
-/// A required part of a request.
+/// Unwraps a required field of a request.
 ///
 /// # Errors
 /// `FIELD_INVALID` with the field's path when it is absent.
@@ -74,7 +76,7 @@ impl From<Error> for Status {
     }
 }
 
-/// Converts a failure to create a view, such as a position out of reach. Reports a failed disk.
+/// Converts a read error, such as an unavailable revision, to a status. Reports a disk failure to `fault`.
 pub fn unread(error: &ReadError, fault: &Fault) -> Status {
     match error {
         ReadError::AsOf(AsOfError::RevisionFuture { current }) => {
@@ -133,7 +135,7 @@ pub fn overloaded(retry_after: Duration) -> Status {
     Answer::new(ErrorReason::Overloaded, message).retry_after(retry_after).status()
 }
 
-/// The agency has this many streams of feeds at this node.
+/// The agency already has the maximum number of feed streams at this node.
 pub fn too_many_streams(streams: usize) -> Status {
     let message = format!(
         "this agency already has {streams} streams of feeds at this node: end one, or follow at another node"
@@ -164,13 +166,13 @@ pub fn stopping() -> Status {
     Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON).status()
 }
 
-/// A bug in this program: an impossible state.
+/// Logs an impossible state, which is a bug in this program, and returns `NODE_FAULT`.
 pub fn broken(what: &str) -> Status {
     tracing::error!("a bug in this program: {what}");
     out_of_service()
 }
 
-/// The node is out of service.
+/// The node has stopped serving because of a fault.
 pub fn out_of_service() -> Status {
     let message =
         "this node has a fault and is out of service; nothing acknowledged is lost: try another node";
@@ -187,12 +189,12 @@ pub fn reason_of(status: &Status) -> Option<ErrorReason> {
     status.get_details_error_info().and_then(|info| reason_named(&info.reason))
 }
 
-/// The end of a temporary refusal, if the status has one.
+/// The time at which a temporary rejection ends, if the status specifies one.
 fn until_ms(status: &Status) -> Option<u64> {
     status.get_details_error_info()?.metadata.get("until_ms")?.parse().ok()
 }
 
-/// The status as the response to one request of a stream.
+/// Converts a status to the error message for one request within a stream.
 pub fn within_stream(status: &Status) -> StreamError {
     StreamError {
         code: status.code() as i32,

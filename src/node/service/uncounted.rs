@@ -1,20 +1,20 @@
-//! Wrong claims that await counting by the cluster; see `budget`.
+//! Tracks failed verification attempts locally until the cluster has counted them against the guess budget. See `budget.rs`.
 
 use std::collections::HashMap;
 
 use dancu_proto::store::Guesses;
 use parking_lot::Mutex;
 
-/// Wrong claims that this node has revealed by an error and that the cluster has not counted yet.
+/// Failed attempts that this node may have revealed through an error, and that the cluster has not counted yet.
 #[derive(Default)]
 pub(super) struct Uncounted(Mutex<HashMap<(String, u64), Vec<u64>>>);
 
-/// Maximum number of pairs of agency and person. Once it is reached, no further person is verified here; reaching it takes
-/// long.
+/// The maximum number of (agency, person) pairs. At the limit, this node refuses to verify any further person. Reaching it takes a
+/// long time.
 const PAIRS: usize = 200_000;
 
 impl Uncounted {
-    /// The claims of an agency about a person; `None` when there is no room for more.
+    /// Returns an agency's uncounted claims about a person, or `None` if the table is full and does not have this pair.
     pub fn of(&self, agency: &str, uid: u64) -> Option<Vec<u64>> {
         let pairs = self.0.lock();
         if pairs.is_empty() {
@@ -26,7 +26,7 @@ impl Uncounted {
         }
     }
 
-    /// Adds claims before they are counted.
+    /// Adds claims that the cluster is about to count.
     pub fn note(&self, agency: &str, people: &[Guesses]) {
         let mut pairs = self.0.lock();
         for person in people {
@@ -37,7 +37,7 @@ impl Uncounted {
         }
     }
 
-    /// Removes claims that the cluster has counted, but none added since.
+    /// Removes claims that the cluster has counted. Claims added in the meantime stay.
     pub fn counted(&self, agency: &str, people: &[Guesses]) {
         let mut pairs = self.0.lock();
         for person in people {

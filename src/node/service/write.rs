@@ -1,4 +1,4 @@
-//! Writes of agencies: from the request to one command, and from its reply to the answer.
+//! Serves agencies' writes: turns a request into one command, and the command's reply into the response.
 
 use dancu_domain::validate;
 use dancu_proto::registry::write::Write as Kind;
@@ -14,7 +14,7 @@ use tonic::Status;
 use super::call::Call;
 use super::status;
 
-/// Applies the write that `make` finds in the rest of a request.
+/// Applies a single write, which `make` builds from the request.
 pub async fn one<Q>(
     call: &Call,
     context: Option<RequestContext>,
@@ -43,7 +43,7 @@ pub async fn batch(call: &Call, request: CommitBatchRequest) -> Result<CommitBat
     };
     validate::writes(&request.writes)?;
     if atomicity != Atomicity::Each {
-        // Each write of another batch is rejected by itself, where the command is decided.
+        // In `Each` mode, invalid writes are instead rejected individually when the command is decided.
         for (position, write) in request.writes.iter().enumerate() {
             validate::write(write).map_err(|mut rejection| {
                 rejection.field = format!("writes[{position}].{}", rejection.field);
@@ -56,7 +56,7 @@ pub async fn batch(call: &Call, request: CommitBatchRequest) -> Result<CommitBat
     Ok(CommitBatchResponse { meta: Some(call.meta_of_write(revision, 0)), outcomes })
 }
 
-/// The outcomes of the writes in a command, and the registry's revision after it.
+/// Proposes a command. Returns the outcomes of its writes and the registry's revision after it.
 pub async fn decided(
     call: &Call,
     context: RequestContext,
@@ -69,8 +69,8 @@ pub async fn decided(
     }
 }
 
-/// The validated context of a write, checked against the caller and added to the span. Call it before examining the rest of the
-/// request, so that a caller without permission learns nothing else.
+/// Validates the context of a write, checks it against the caller, and adds it to the span. Call this before examining the rest
+/// of the request, so that an unauthorized caller learns nothing else.
 ///
 /// # Errors
 /// The validation error; as [`Call::identify`].

@@ -1,5 +1,8 @@
-//! Audit records of writes. An applied write is in the history of the changed records. So this covers refused writes, because a
-//! refusal reveals something to the caller too, and changes without a history: policies, licences and consents.
+//! Audit records for writes.
+//!
+//! An applied write needs no audit record, because it is in the history of the records that it changed. This module audits
+//! rejected writes, because a rejection also reveals something to the caller, and changes that have no history: those to policies,
+//! permissions and consents.
 
 use std::io;
 use std::sync::Arc;
@@ -19,17 +22,17 @@ use tonic::{Code, Status};
 use super::dispatch::ConnectionContext;
 use super::{Shared, status};
 
-/// A write's details for the audit record, taken before the command is sent.
+/// The details of a write for its audit record, captured before the command is proposed.
 pub(super) struct WriteAudit {
     context: Option<RequestContext>,
-    /// The full change, when no table keeps its history.
+    /// The full content of the change, if no table keeps its history.
     what: String,
-    /// True when there is no other trace of the change. It is then recorded whatever the outcome.
+    /// True if the change leaves no other trace. It is then audited whatever the outcome.
     pub stands_alone: bool,
 }
 
 impl WriteAudit {
-    /// The details of a command.
+    /// Captures the details of a command.
     pub fn of(command: &Command) -> Self {
         let what = match &command.op {
             Some(Op::PutPolicy(put)) => match &put.item {
@@ -45,7 +48,7 @@ impl WriteAudit {
                 format!("agency {agency_id} suspended: {because}")
             }
             Some(Op::SuspendAgency(asked)) => format!("agency {} no longer suspended", asked.agency_id),
-            // The record names the person by uid alone.
+            // The audit record identifies the person only by uid.
             Some(Op::LiftGuesses(LiftGuessesRequest { agency_id, because, .. })) => {
                 format!("wrong claims of agency {agency_id} forgotten: {because}")
             }
@@ -56,7 +59,7 @@ impl WriteAudit {
         Self { context: command.context.clone(), stands_alone: is_consent || !what.is_empty(), what }
     }
 
-    /// The record of the outcome, if one is needed. `seen` has the people whom it tells something about.
+    /// Builds the audit record for an outcome, if one is needed. `seen` lists the people about whom the outcome reveals something.
     fn record(self, seen: AccessRecord, outcome: Result<&Reply, &Status>) -> Option<AccessRecord> {
         let AccessRecord { persons, withheld_until_ms, .. } = seen;
         let seen = AccessRecord { persons, withheld_until_ms, ..AccessRecord::default() };
@@ -81,7 +84,7 @@ impl WriteAudit {
                     }
                     Status::from((*first).clone())
                 }
-                // Also when nothing changed: an earlier attempt, whose reply was lost, may have made the change.
+                // Audited even if nothing changed, because an earlier attempt whose reply was lost may have made the change.
                 reply::Reply::PolicyChanged(_) => return Some(record),
                 reply::Reply::Lifted(lifted) => {
                     record.persons = about(lifted.person_uid);
@@ -100,24 +103,24 @@ impl WriteAudit {
     }
 }
 
-/// The whole content of a change that has no other history.
+/// Serializes the full content of a change that has no other history.
 fn in_full(what: &str, item: &impl Serialize) -> String {
     serde_json::to_string(item).map_or_else(|why| format!("{what}: {why}"), |item| format!("{what} {item}"))
 }
 
-/// The person that a record concerns; none for 0.
+/// Returns the list of people for an audit record about `uid`. It is empty if `uid` is 0.
 fn about(uid: u64) -> Vec<AccessedPerson> {
     if uid == 0 { Vec::new() } else { vec![AccessedPerson { uid, ..AccessedPerson::default() }] }
 }
 
-/// Sets the refusal and its reason.
+/// Sets the status code and reason of a rejection in an audit record.
 pub(super) fn refuse(record: &mut AccessRecord, why: &Status) {
     record.code = why.code() as u32;
     record.reason = status::reason_of(why).unwrap_or_default().into();
 }
 
-/// Records connections refused for their certificates. At most one per second, so that failed handshakes cannot fill the disk;
-/// the metrics and the node's log have all of them.
+/// Returns a callback that audits connections rejected because of their certificates. It records at most one per second, so that
+/// failed handshakes cannot fill the disk. The metrics and the node's log cover all of them.
 pub(super) fn handshakes(shared: &Arc<Shared>) -> impl Fn(&io::Error) + Send + 'static {
     let (shared, last) = (shared.clone(), AtomicU64::new(0));
     move |why| {
@@ -136,7 +139,7 @@ pub(super) fn handshakes(shared: &Arc<Shared>) -> impl Fn(&io::Error) + Send + '
 }
 
 impl Shared {
-    /// Records a write where required. The write stands even if recording fails.
+    /// Audits a write where required. The write remains in effect even if auditing fails.
     pub(super) fn record_write(
         &self,
         method: &str,
@@ -150,7 +153,7 @@ impl Shared {
         }
     }
 
-    /// Records a call that was refused before its request was read.
+    /// Audits a call that was rejected before its request was read.
     pub(super) fn record_refusal(&self, method: &str, connection: &ConnectionContext, why: &Status) {
         let mut record = AccessRecord { method: method.to_owned(), ..AccessRecord::default() };
         refuse(&mut record, why);

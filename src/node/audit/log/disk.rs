@@ -1,13 +1,13 @@
-//! Writing a log: opens it, appends records, starts new files.
+//! Writes an audit log to disk: recovers it on open, appends records, and rolls over to new segment files.
 //!
 //! ```text
-//! append:       frames -> last file, sync -> hashes -> tree -> mark -> published
-//! a full file:  tree, sync -> new file complete with its head, sync, rename -> append continues there
+//! append:  write the frames to the last segment, sync -> write their hashes to the tree -> raise the watermark -> publish
+//! roll:    sync the tree -> write the new segment with its header, sync, rename -> continue appending there
 //! ```
 //!
-//! After the last record the file has up to a megabyte of zeros, because syncing overwritten data takes two thirds of the time
-//! of syncing a growing file. The zeros are removed when the log is closed, or reopened after a crash. Bypassing the page cache
-//! (`O_DIRECT`) would save some 10 us of processor time per sync, which many answers share.
+//! Up to a megabyte of zeros is preallocated after the last record, because syncing an overwrite takes two thirds of the time of
+//! syncing a growing file. The zeros are truncated when the log is closed, or reopened after a crash. Bypassing the page cache
+//! (`O_DIRECT`) would save only about 10 us of CPU time per sync, and many responses share each sync.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -28,10 +28,10 @@ use crate::storage::codec;
 use crate::storage::error::StorageError;
 use crate::storage::files::{create_dir, fsync_dir, write_atomically};
 
-/// Bytes of zeros written ahead, in a file that may grow that large.
+/// The number of zero bytes to preallocate, unless the segment size is smaller.
 const AHEAD: u64 = 1 << 20;
 
-/// The zeros are written in pieces. Otherwise a megabyte of memory would be allocated and freed for each megabyte of records.
+/// Zeros are written from this static buffer, to avoid allocating and freeing a megabyte for each megabyte of records.
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
 
 /// A log open for writing.
@@ -41,20 +41,20 @@ pub struct Disk {
     segment_bytes: u64,
     segments: Arc<Segments>,
     last: Arc<Segment>,
-    /// The open last file.
+    /// The open file of the last segment.
     file: File,
     /// The offset after the last record.
     length: u64,
-    /// The length of the file.
+    /// The length of the file, including preallocated zeros.
     written: u64,
     frontier: Frontier,
     mark: Mark,
-    /// Set once another value may write to the file.
+    /// Set once another `Disk` may write to the file, so that dropping this one does not truncate it.
     ended: bool,
 }
 
 impl Disk {
-    /// Opens or creates the log in a folder. Removes a torn tail that was never acknowledged.
+    /// Opens or creates the log in a directory. Truncates a torn tail that was never acknowledged.
     ///
     /// # Errors
     /// `Damaged` or `Behind` when acknowledged records are damaged or missing, `Foreign` for another node's log, disk failures.
@@ -126,15 +126,15 @@ impl Disk {
         Ok(disk)
     }
 
-    /// Makes this empty log start after records that no node has any more.
+    /// Makes this empty log start at a later position, after records that all nodes have deleted.
     ///
     /// # Errors
-    /// Disk failures. A log with records stays unchanged.
+    /// Disk failures. If the log already has records, it is left unchanged.
     pub fn begin_after(&mut self, before: &Frontier) -> Result<(), AuditError> {
         if self.frontier.size() > 0 {
             return Ok(());
         }
-        // If the machine stops in between, the remaining files are an empty log.
+        // A crash between these steps leaves a valid empty log.
         std::fs::remove_file(&self.last.path).map_err(StorageError::io("remove", &self.last.path))?;
         self.segments.tree.begin_after(before)?;
         begin(&self.folder, &self.owner, before)?;
@@ -147,11 +147,10 @@ impl Disk {
         &self.segments
     }
 
-    /// Appends records in the form of frames; on return they are durable and readable. Returns the duration of the write and
-    /// the sync.
+    /// Appends framed records, which are durable and readable on return. Returns how long the write and the sync took.
     ///
     /// # Errors
-    /// Disk failures. Do not retry, and do not write to the log any more.
+    /// Disk failures. The caller must not retry, and must not write to this log again.
     pub fn append(&mut self, frames: &[u8]) -> Result<Duration, StorageError> {
         if self.length > self.segment_bytes && self.frontier.size() > self.last.first {
             self.roll()?;
@@ -159,7 +158,7 @@ impl Disk {
         let started = Instant::now();
         let before = self.frontier.size();
         let mut end = self.length;
-        // Each record adds two hashes of 32 bytes, and has some hundred bytes itself.
+        // Each record adds two 32-byte hashes on average and is itself a few hundred bytes long, so this capacity is enough.
         let mut hashes = Vec::with_capacity(frames.len());
         for record in frame::split(frames).map(|frame| frame.record()) {
             self.last.note(self.frontier.size(), end);
@@ -167,7 +166,7 @@ impl Disk {
             end += (frame::HEAD + record.len()) as u64;
         }
         let path = &self.last.path;
-        // A copy of another node's log grows in large pieces with few syncs.
+        // Skip preallocation for large appends. A copy of another node's log grows that way and needs few syncs.
         let ahead = AHEAD.min(self.segment_bytes);
         if end > self.written && (frames.len() as u64) < ahead / 4 {
             self.written = end;
@@ -183,13 +182,13 @@ impl Disk {
         let elapsed = started.elapsed();
         self.segments.tree.write(before, &hashes)?;
         self.mark.raise(Records(self.frontier.size()))?;
-        // Last, because `end` removes everything that was not acknowledged.
+        // Updated last, because `end` truncates to `length` in order to remove everything that was not acknowledged.
         (self.length, self.written) = (end, self.written.max(end));
         self.segments.publish(self.frontier.size());
         Ok(elapsed)
     }
 
-    /// Starts the next file.
+    /// Starts the next segment.
     fn roll(&mut self) -> Result<(), StorageError> {
         self.segments.tree.sync()?;
         self.trim().map_err(StorageError::io("cut", &self.last.path))?;
@@ -203,17 +202,17 @@ impl Disk {
         Ok(())
     }
 
-    /// Removes the zeros written ahead.
+    /// Truncates the preallocated zeros.
     fn trim(&mut self) -> std::io::Result<()> {
         self.written = self.length;
         self.file.set_len(self.length)
     }
 
-    /// Ends the use of the log after an append failed because the disk was full. Removes everything that was not acknowledged,
-    /// so that the log can be reopened.
+    /// Releases the log after an append failed because the disk was full. Truncates everything that was not acknowledged, so that
+    /// the log can be reopened.
     ///
     /// # Errors
-    /// Disk failures: the log must not be reopened yet.
+    /// Disk failures, after which the log must not be reopened yet.
     pub fn end(&mut self) -> Result<(), StorageError> {
         let cut = self.trim().and_then(|()| self.file.sync_all());
         cut.map_err(StorageError::io("cut", &self.last.path))?;
@@ -221,7 +220,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Deletes the files with only records before `position`, except for the last file.
+    /// Deletes the segments that contain only records before `position`, but never the last one. Returns how many it deleted.
     ///
     /// # Errors
     /// Disk failures.
@@ -242,13 +241,13 @@ impl Disk {
 impl Drop for Disk {
     fn drop(&mut self) {
         if !self.ended {
-            // The next start removes the rest.
+            // If this fails, the next start truncates the file.
             let _ = self.trim();
         }
     }
 }
 
-/// Creates the file that continues after `frontier`, durable on return.
+/// Durably creates the segment that starts after `frontier`.
 fn begin(folder: &Path, owner: &Owner, frontier: &Frontier) -> Result<(), StorageError> {
     let head = AuditSegment {
         cluster_id: owner.cluster_id.clone(),
@@ -267,7 +266,7 @@ fn to_append(segment: &Segment) -> Result<File, StorageError> {
     opened.map_err(StorageError::io("open", &segment.path))
 }
 
-/// Reads the last file: the frontier after it, its length, and its hashes.
+/// Recovers the last segment. Returns the Merkle frontier after it, its length in bytes, and its tree hashes.
 fn scan(
     (last, file): (&Segment, &File),
     before: Frontier,
@@ -299,7 +298,7 @@ fn scan(
             }
         }
     };
-    // After the zeros there may be parts of a torn write, which must never end up directly after a record.
+    // Fragments of a torn write may follow the zeros. Truncate them, so that they can never directly follow a later record.
     let cut = file.set_len(end).and_then(|()| file.sync_all());
     cut.map_err(StorageError::io("cut", &last.path))?;
     Ok((frontier, end, hashes))

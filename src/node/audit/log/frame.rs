@@ -1,10 +1,10 @@
-//! A frame: a record in the format used in files and for transfer.
+//! Frames: the checksummed encoding of an audit record, used both in files and for transfer between nodes.
 //!
 //! ```text
 //! [length u32 BE][crc32 u32 BE over length and bytes][bytes: format u8, protobuf]
 //! ```
 //!
-//! Eight zeros are never a valid header, not even of an empty record.
+//! Eight zero bytes are never a valid header, not even for an empty record, so they mark the start of preallocated space.
 
 use std::fs::File;
 use std::io;
@@ -16,7 +16,7 @@ pub const HEAD: usize = 8;
 /// Maximum size of a record.
 pub const MAX: usize = 16 << 20;
 
-/// Bytes read from a file at once.
+/// The number of bytes to read from a file at once.
 const PIECE: usize = 1 << 16;
 
 /// Appends a frame with the bytes that `write` appends.
@@ -52,7 +52,7 @@ impl<'a> Frame<'a> {
         self.0.get(HEAD..).unwrap_or_default()
     }
 
-    /// The record after verifying its checksum.
+    /// Verifies the checksum and returns the record.
     ///
     /// # Errors
     /// A description of the damage.
@@ -62,7 +62,7 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// The consecutive frames in these bytes. A truncated last frame is returned as it is.
+/// Splits bytes into consecutive frames. A truncated last frame is returned as is.
 pub fn split(mut bytes: &[u8]) -> impl Iterator<Item = Frame<'_>> {
     std::iter::from_fn(move || {
         let whole = bytes.first_chunk().map_or(HEAD, |head| HEAD + length(*head));
@@ -77,19 +77,19 @@ pub fn split(mut bytes: &[u8]) -> impl Iterator<Item = Frame<'_>> {
 pub enum Found<'a> {
     /// An intact record.
     Record(&'a [u8]),
-    /// The end of the file, or zeros written ahead.
+    /// The end of the file, or preallocated zeros.
     End,
     /// Anything else, with a description.
     Bad(&'static str),
 }
 
-/// Reads the frames of a file from an offset on, in large pieces.
+/// A buffered reader for the frames in a file.
 pub struct Frames<'a> {
     file: &'a File,
     /// The offset of the next frame.
     pub offset: u64,
     piece: Vec<u8>,
-    /// Its offset in the current piece.
+    /// The offset of the next frame in the buffer.
     next: usize,
 }
 
@@ -127,7 +127,7 @@ impl<'a> Frames<'a> {
         Ok(Found::Record(record))
     }
 
-    /// The next bytes: at least as many as wanted, unless the file ends.
+    /// Fills the buffer and returns at least `wanted` unread bytes, or fewer at the end of the file.
     fn have(&mut self, wanted: usize) -> io::Result<&[u8]> {
         if self.piece.len() - self.next < wanted {
             self.piece.drain(..self.next);
@@ -169,7 +169,7 @@ mod tests {
             file.write_all_at(bytes, 0).unwrap();
             let mut frames = Frames::from(&file, 0);
             let found = frames.advance().unwrap();
-            // The same in memory.
+            // Checking the bytes in memory gives the same result.
             let whole = split(bytes).all(|frame| frame.check().is_ok());
             assert_eq!(whole, !matches!(found, Found::Bad(_)));
             match found {

@@ -1,12 +1,14 @@
-//! The number of acknowledged records, stored next to the log. A torn tail after this number was never acknowledged; before it,
-//! it is damage. Written after each sync without a sync of its own, like `raft.mark`: it survives the end of the process, and
-//! after a power cut it may be older than the log but never newer.
+//! The durability watermark of an audit log: the number of acknowledged records, stored in the file `mark`.
+//!
+//! It distinguishes a torn write from corruption. A bad record beyond the watermark was never acknowledged and can be truncated,
+//! whereas a bad record below it is damage. Like `raft.mark`, the file is written after each sync of the log but is not synced
+//! itself. It survives a process crash. After a power failure it may lag behind the log, but it is never ahead.
 
 use crate::storage::codec;
 use crate::storage::error::StorageError;
 use crate::storage::mark::{self, Promised};
 
-/// The open file.
+/// The open watermark file.
 pub type Mark = mark::Mark<Records>;
 
 /// Number of acknowledged records.

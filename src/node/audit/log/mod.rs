@@ -1,31 +1,33 @@
-//! A log of records on disk: a folder of files. Many callers share each write and sync.
+//! An append-only log of audit records, stored as a directory of segment files and written with group commit.
 //!
 //! ```text
-//! append ─> n     ─┐                                                     ┌─> the caller that waits for n + 1 records
-//! append ─> n + 1 ─┼─> buffer ─> one write, one fdatasync for all ─> mark┤
-//! append ─> n + 2 ─┘                                                     └─> the caller that waits for n + 3 records
+//! append ─> n     ─┐                                                          ┌─> the caller waiting for n + 1 records
+//! append ─> n + 1 ─┼─> buffer ─> one write, one fdatasync for all ─> watermark┤
+//! append ─> n + 2 ─┘                                                          └─> the caller waiting for n + 3 records
 //! ```
 //!
-//! A batch collects records while the previous one is written, and then until the running lookups, counted by
-//! [`Log::announce`], have ended. If more lookups have started by then than records have arrived, it waits for those too, which
-//! delays fewer callers than it speeds up. A single lookup does not wait for others. Callers that send their next request right
-//! after a response soon fall into step, so that twice as many share a sync. The first record of a batch starts the task that
-//! writes it. The first failure closes the log permanently; a sync is never retried. If the disk was full, another [`Log`]
-//! replaces this one once there is space (`Audit::reopen`), because a caller waiting for a record of this log must not be told
-//! that it is durable.
+//! **Batching.** The first record of a batch spawns the task that writes the batch. The batch collects records while the previous
+//! batch is being written, and then until the lookups in progress, which register with [`Log::announce`], have finished. If by then
+//! more new lookups have started than the batch has records, it waits for those too, which delays fewer callers than it speeds up.
+//! A lookup that runs alone does not wait. Clients that send their next request right after each response soon synchronize, so
+//! that twice as many of them share a sync.
 //!
-//! **The task blocks a runtime thread during the sync**; the runtime has at least two. A sync usually takes a fraction of a
-//! millisecond, and only one such task runs at a time. A separate thread per batch would cost two more wake-ups and leave that
-//! thread's processor idle under load. Moving this thread's other tasks elsewhere during the sync (`block_in_place`), or
+//! **Failures.** The first failure closes the log permanently, and a failed sync is never retried. If the disk was full, a new
+//! [`Log`] replaces this one once there is space (`Audit::reopen`). The old one is not reused, because a caller that is waiting for
+//! one of its lost records must never be told that the record is durable.
+//!
+//! **The writer task blocks a runtime thread during the sync.** The runtime has at least two threads, a sync usually takes a
+//! fraction of a millisecond, and only one writer runs at a time. Handing each batch to a separate thread would cost two more
+//! wake-ups and leave that thread's CPU idle under load. Moving the blocked thread's other tasks elsewhere (`block_in_place`), or
 //! running them first, costs more than it gains.
 //!
-//! | file | contents |
+//! | module | responsibility |
 //! |---|---|
-//! | `frame` | a record in a file |
-//! | `segments` | the files, for readers |
-//! | `disk` | opening, appending, starting new files |
-//! | `tree` | the hashes of the Merkle tree |
-//! | `mark` | the number of acknowledged records |
+//! | `frame` | the encoding of a record in a file |
+//! | `segments` | reading the segment files |
+//! | `disk` | recovery, appending, and rolling over to new segments |
+//! | `tree` | the stored hashes of the Merkle tree |
+//! | `mark` | the durability watermark, which is the number of acknowledged records |
 
 pub mod disk;
 pub mod frame;
@@ -56,10 +58,10 @@ use self::segments::Segments;
 use super::error::AuditError;
 use crate::storage::codec;
 
-/// The reason for closing an intact log.
+/// The reason reported when a healthy log is closed at shutdown.
 const STOPPING: &str = "this node is stopping";
 
-/// Maximum time that a batch waits for announced records. Each is waited for by only one batch.
+/// The longest that a batch waits for announced records. Only one batch waits for any given record.
 const GATHERING: Duration = Duration::from_millis(8);
 
 /// The node and cluster of a log.
@@ -76,7 +78,7 @@ pub struct Log {
     segments: Arc<Segments>,
 }
 
-/// The state shared by writing tasks.
+/// The state shared by the writer tasks.
 struct Writer {
     waiting: Mutex<Waiting>,
     /// Locked during a write; `None` once the log is closed.
@@ -90,37 +92,37 @@ struct Writer {
 struct Progress {
     /// Number of durable records.
     records: u64,
-    /// The reason why no more records will become durable, once that is so.
+    /// Set to the reason once no more records can become durable.
     ended: Option<Arc<str>>,
 }
 
-/// Records that wait for the disk.
+/// Records that have been accepted but not yet written.
 #[derive(Default)]
 struct Waiting {
     /// The position of the next record.
     next: u64,
-    /// The records before that, in their file format.
+    /// The pending records, already framed.
     frames: Vec<u8>,
     /// Lookups that may append a record, started since the last batch was collected.
     announced: TaskTracker,
-    /// The reason why no more records are accepted, once that is so.
+    /// Set to the reason once no more records are accepted.
     closed: Option<Arc<str>>,
     /// True if the log was closed because the disk was full.
     is_full: bool,
 }
 
 impl Writer {
-    /// Waits for the disk, and blocks. It is unconstrained because a task that has used up its budget would wait for its own next
-    /// turn, which never comes while it blocks.
+    /// Locks the disk, blocking the thread. The future is unconstrained because a task that has exhausted its Tokio cooperative
+    /// budget would wait to be rescheduled, which cannot happen while it blocks.
     fn blocking_disk(&self) -> tokio::sync::MutexGuard<'_, Option<Disk>> {
         block_on(unconstrained(self.disk.lock()))
     }
 
     /// Writes the next batch.
     async fn write_next(self: Arc<Self>) {
-        // The answers wait for their records.
+        // Responses are waiting for this batch, so background work must yield to it.
         let _callers = Caller::waits();
-        // Waits for the previous batch. The lock is released, so that closing the log need not wait for future records.
+        // Wait for the previous batch. Release the lock again, so that closing the log does not have to wait for future records.
         drop(self.disk.lock().await);
         let latest = Instant::now() + GATHERING;
         loop {
@@ -132,20 +134,20 @@ impl Writer {
                 break;
             }
         }
-        // This thread is about to block on the disk, so tasks that are ready run first.
+        // This thread is about to block on the disk, so let tasks that are ready run first.
         yield_now().await;
         if let Some(disk) = &mut *self.disk.lock().await {
             self.write(disk);
         }
     }
 
-    /// True if more records are announced than waiting.
+    /// True if more records are announced than are waiting to be written.
     fn has_more_to_come(&self) -> bool {
         let waiting = self.waiting.lock();
         waiting.announced.len() as u64 > waiting.next - self.progress.borrow().records
     }
 
-    /// Writes the waiting records, and notifies their callers.
+    /// Writes the pending records and wakes the callers that wait for them.
     fn write(&self, disk: &mut Disk) {
         let frames = {
             let mut waiting = self.waiting.lock();
@@ -175,7 +177,7 @@ impl Writer {
         }
     }
 
-    /// Closes the log: neither waiting nor future records become durable.
+    /// Closes the log. Neither pending nor future records will become durable.
     fn end(&self, reason: &str, is_full: bool) {
         {
             let mut waiting = self.waiting.lock();
@@ -191,7 +193,7 @@ impl Writer {
 }
 
 impl Log {
-    /// Opens or creates the log of `owner` in a folder.
+    /// Opens or creates the log of `owner` in a directory.
     ///
     /// # Errors
     /// See [`Disk::open`].
@@ -213,7 +215,7 @@ impl Log {
         })
     }
 
-    /// Announces a record: the next sync waits briefly for it, until the returned token is dropped.
+    /// Announces that a record is coming. The next sync waits briefly for it, until the returned token is dropped.
     ///
     /// # Errors
     /// `Closed`.
@@ -231,10 +233,10 @@ impl Log {
         self.writer.waiting.lock().announced.len()
     }
 
-    /// Appends a record, and returns its position. It is not durable yet: see [`Log::durable`]. Call it within a runtime.
+    /// Appends a record and returns its position. Use [`Log::durable`] to wait until it is durable. Requires a Tokio runtime.
     ///
     /// # Errors
-    /// `Closed`; `TooLarge` for a record that could not be read back.
+    /// `Closed`, or `TooLarge` for a record that would be too large to read back.
     pub fn append(&self, mut record: AccessRecord) -> Result<u64, AuditError> {
         let is_first = {
             let mut waiting = self.writer.waiting.lock();
@@ -243,7 +245,7 @@ impl Log {
             }
             record.position = waiting.next;
             let before = waiting.frames.len();
-            // Under the lock, because it is short, and a buffer per record would cost more.
+            // Encode under the lock. It is quick, and a separate buffer for each record would cost more.
             frame::put(&mut waiting.frames, |frames| codec::encode_onto(frames, &record));
             if waiting.frames.len() - before > frame::HEAD + frame::MAX {
                 waiting.frames.truncate(before);
@@ -258,10 +260,10 @@ impl Log {
         Ok(record.position)
     }
 
-    /// Waits until this many records are durable; `None` when they already are.
+    /// Returns a future that completes once this many records are durable, or `None` if they already are.
     ///
     /// # Errors
-    /// `Closed` when the records may or may not be on disk: the answer must not leave.
+    /// `Closed` when the records may not have reached the disk. The response must then not be sent.
     pub fn durable(
         &self,
         records: u64,
@@ -281,7 +283,7 @@ impl Log {
         })
     }
 
-    /// The reason why no more records are accepted, if that is so.
+    /// Returns the reason why the log no longer accepts records, or `None` if it is open.
     pub fn closed(&self) -> Option<String> {
         self.writer.waiting.lock().closed.as_ref().map(ToString::to_string)
     }
@@ -291,7 +293,7 @@ impl Log {
         self.writer.waiting.lock().is_full
     }
 
-    /// Releases the folder of a log that was closed because the disk was full. Blocks.
+    /// Releases the directory of a log that was closed because the disk was full, so that a new `Log` can open it. Blocks.
     ///
     /// # Errors
     /// See [`Disk::end`].
@@ -309,10 +311,10 @@ impl Log {
         &self.segments
     }
 
-    /// Deletes the files with only records before `position`. Blocks.
+    /// Deletes the segments that contain only records before `position`. Blocks.
     ///
     /// # Errors
-    /// Disk failures: some files remain for now.
+    /// Disk failures, which leave some segments in place for now.
     pub fn forget(&self, position: u64) -> Result<(), AuditError> {
         if let Some(disk) = &mut *self.writer.blocking_disk() {
             disk.forget(position)?;
@@ -320,7 +322,7 @@ impl Log {
         Ok(())
     }
 
-    /// Closes the log to new records, for this reason.
+    /// Stops accepting records, and reports `reason` to callers from now on.
     pub fn refuse(&self, reason: &str) {
         self.writer.waiting.lock().closed.get_or_insert_with(|| reason.into());
     }

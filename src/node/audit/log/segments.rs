@@ -1,12 +1,12 @@
-//! The files of a log for readers, who may read up to the published size while the writer appends.
+//! Reads the segment files of an audit log. Readers may read up to the published size while the writer appends.
 //!
 //! ```text
 //! 00000000000000000000.log    frame(AuditSegment), frame(record 0), frame(record 1), ..
 //! 00000000000000004711.log    frame(AuditSegment), frame(record 4711), ..
 //! ```
 //!
-//! The first frame of a file has the node and cluster, the position of its first record, and the frontier of the Merkle tree
-//! before that record. So opening a log reads only its last file.
+//! The first frame of a segment is its header. It holds the node and cluster ids, the position of the segment's first record, and
+//! the Merkle frontier before that record. Opening a log therefore needs to read only the last segment.
 
 use std::fs::File;
 use std::io;
@@ -26,15 +26,15 @@ use crate::audit::merkle::Frontier;
 use crate::storage::codec;
 use crate::storage::error::StorageError;
 
-/// The offset of every record with a multiple of this number is remembered.
+/// The sparse in-memory index holds the offset of one in this many records.
 const STRIDE: u64 = 256;
 
-/// The name of the file with this first record.
+/// The file name of the segment that starts at position `first`.
 pub fn name(first: u64) -> String {
     format!("{first:020}.log")
 }
 
-/// The first record of each file in a folder, in order.
+/// Returns the first position of each segment in a directory, in ascending order.
 ///
 /// # Errors
 /// Disk failures.
@@ -50,16 +50,16 @@ pub fn list(folder: &Path) -> Result<Vec<u64>, StorageError> {
     Ok(firsts)
 }
 
-/// A file. Opened only while it is read, because there may be thousands.
+/// A segment file. It is open only while being read, because a log may have thousands.
 pub struct Segment {
-    /// Its first record.
+    /// The position of its first record.
     pub first: u64,
     pub path: PathBuf,
     /// The known offsets of records `first`, `first + STRIDE` and so on.
     places: Mutex<Vec<u64>>,
 }
 
-/// The content of a file's first frame.
+/// The header of a segment, stored in its first frame.
 pub struct Head {
     /// The node and cluster.
     pub owner: Owner,
@@ -68,7 +68,7 @@ pub struct Head {
 }
 
 impl Segment {
-    /// The file in a folder with this first record.
+    /// Refers to the segment in a directory that starts at position `first`.
     pub fn new(folder: &Path, first: u64) -> Self {
         Self { first, path: folder.join(name(first)), places: Mutex::default() }
     }
@@ -81,10 +81,10 @@ impl Segment {
         File::open(&self.path).map_err(StorageError::io("open", &self.path))
     }
 
-    /// Reads the first frame.
+    /// Reads the header.
     ///
     /// # Errors
-    /// `Damaged` when it does not fit this file; disk failures.
+    /// `Damaged` when the header is corrupt or belongs to another segment, and disk failures.
     pub fn head(&self) -> Result<Head, AuditError> {
         let path = &self.path;
         let bad = |detail: &str| AuditError::Damaged {
@@ -107,12 +107,12 @@ impl Segment {
         Ok(Head { owner: Owner { cluster_id, node_id }, before })
     }
 
-    /// The time since its last write; `None` when the system does not provide it.
+    /// The time since the last write, or `None` if the operating system does not report it.
     pub fn age(&self) -> Option<Duration> {
         std::fs::metadata(&self.path).ok()?.modified().ok()?.elapsed().ok()
     }
 
-    /// Remembers the offset of a record. Called in the order of the records.
+    /// Adds a record's offset to the sparse index. Must be called in the order of the records.
     pub fn note(&self, position: u64, offset: u64) {
         let number = position - self.first;
         if number.is_multiple_of(STRIDE) {
@@ -123,7 +123,7 @@ impl Segment {
         }
     }
 
-    /// The nearest known offset at or before a record, and the record at that offset.
+    /// Returns the position and offset of the nearest indexed record at or before `position`.
     fn near(&self, position: u64, file: &File) -> io::Result<(u64, u64)> {
         let number = (position - self.first) / STRIDE;
         let mut places = self.places.lock();
@@ -136,7 +136,7 @@ impl Segment {
         Ok((self.first + at as u64 * STRIDE, places[at]))
     }
 
-    /// Calls `each` with the records from `from` to before `end`, until it returns false.
+    /// Calls `each` for the records in `from..end`, until it returns false.
     ///
     /// # Errors
     /// `Damaged` for the first damaged record.
@@ -174,7 +174,7 @@ impl Segment {
     }
 }
 
-/// All files of a log, and their readable part.
+/// All segments of a log, and the range of records that may be read.
 pub struct Segments {
     files: RwLock<Vec<Arc<Segment>>>,
     /// The tree over the records.
@@ -186,7 +186,7 @@ pub struct Segments {
 }
 
 impl Segments {
-    /// The files in order, with `size` records.
+    /// Creates the list from segments in ascending order, for a log of `size` records.
     pub fn new(files: Vec<Arc<Segment>>, tree: Tree, size: u64) -> Self {
         let first = files.first().map_or(0, |file| file.first).into();
         Self { files: RwLock::new(files), tree, size: size.into(), first }
@@ -237,8 +237,8 @@ impl Segments {
         Ok(records)
     }
 
-    /// Calls `each` with the records from `from` on, until they exceed `max_bytes` together, but with at least one if there is
-    /// any. Skips deleted records.
+    /// Calls `each` for the records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is any.
+    /// Skips deleted records.
     ///
     /// # Errors
     /// `Damaged` for a damaged record.
@@ -263,7 +263,7 @@ impl Segments {
                 }
                 is_wanted
             });
-            // An error in a file deleted meanwhile does not matter.
+            // Ignore an error from a segment that was deleted in the meantime.
             if file.first >= self.first() {
                 visited?;
             }

@@ -1,4 +1,4 @@
-//! Truncated, edited and torn logs, and full disks.
+//! Tests the audit log on disk: recovery from truncated, edited and torn files, group commit, and failed writes.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -23,7 +23,7 @@ fn owner() -> Owner {
     Owner { cluster_id: "a-cluster".to_owned(), node_id: 3 }
 }
 
-/// A record with some text for its position.
+/// Encodes a record for this position. Its length varies with the position.
 fn numbered(position: u64) -> Vec<u8> {
     let method = "x".repeat(usize::try_from(position % 50).unwrap());
     codec::encode(&AccessRecord { node_id: 3, position, method, ..AccessRecord::default() })
@@ -132,7 +132,7 @@ fn zeros_written_ahead_are_removed_after_a_crash() {
     let (whole, ahead) = (last_file(folder.path()).1, last_file(crashed.path()));
     assert!(ahead.1.len() > whole.len() + 10_000, "no zeros were written ahead");
     assert!(ahead.1.starts_with(&whole) && ahead.1[whole.len()..].iter().all(|byte| *byte == 0));
-    // The end of a write may be on disk without its beginning. It must never end up directly after a record.
+    // The end of a write may reach the disk without its beginning. That fragment must never directly follow a later record.
     let mut torn = ahead.1;
     let next = whole.len() + frame::HEAD + numbered(2).len();
     torn[next..next + 100].fill(7);
@@ -299,7 +299,7 @@ async fn log_closes_for_a_task_without_budget() {
     assert_eq!(log.segments().size(), 1);
 }
 
-/// With paused time, which advances only while all tasks wait.
+/// Runs with a paused clock, which advances only while all tasks are waiting.
 #[tokio::test(start_paused = true)]
 async fn sync_waits_briefly_for_announced_records() {
     let folder = tempfile::tempdir().unwrap();
@@ -353,7 +353,7 @@ async fn sync_waits_again_while_most_announced_records_are_missing() {
 async fn log_stays_closed_after_a_failed_write() {
     let folder = tempfile::tempdir().unwrap();
     let metrics = Arc::new(Metrics::new());
-    // Every batch starts a file.
+    // Every batch starts a new segment.
     let log = Log::open(folder.path(), &owner(), 0, metrics.clone()).unwrap();
     append(&log).await.unwrap();
     let aside = folder.path().with_extension("aside");
@@ -367,7 +367,7 @@ async fn log_stays_closed_after_a_failed_write() {
     assert_eq!(Disk::open(folder.path(), &owner(), 0).unwrap().segments().size(), 1);
 }
 
-/// Otherwise it would be written and then block all later records.
+/// An oversized record could not be read back, and would block all later records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn record_over_the_maximum_size_is_refused() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,8 @@
-//! The file `tree`: the hash of every complete subtree, 32 bytes each, in the order of completion. It allows a proof to be read
-//! with a few accesses. It is derived from the records and written without a sync. Before a new segment starts it is synced, so
-//! that only hashes of the last segment ever have to be recomputed.
+//! Stores the Merkle tree of an audit log in the file `tree`, so that a proof takes only a few reads.
+//!
+//! The file holds the 32-byte hash of every complete subtree, in the order in which the subtrees were completed. It is derived from
+//! the records, so appends are not synced. It is synced before a new segment starts, so recovery has to recompute only the hashes
+//! of the last segment.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -44,13 +46,13 @@ impl Tree {
     /// The hash of a complete subtree.
     ///
     /// # Errors
-    /// Disk failures; a missing hash.
+    /// Disk failures, or a missing hash.
     pub fn subtree(&self, level: u32, index: u64) -> Result<Hash, StorageError> {
         let mut hash = [0; 32];
         let offset = merkle::stored_at(level, index) * HASH;
         self.file.read_exact_at(&mut hash, offset).map_err(StorageError::io("read", &self.path))?;
         if hash == [0; 32] {
-            // A copy that started later than its original log has a gap there.
+            // A copy that starts later than its original log has a hole here.
             let what = self.path.display().to_string();
             return Err(StorageError::corrupt(
                 what,
@@ -77,7 +79,7 @@ impl Tree {
         self.file.write_all_at(hashes, offset).map_err(StorageError::io("write", &self.path))
     }
 
-    /// Writes the subtrees before the start of a log, durable on return.
+    /// Durably writes the frontier that precedes a log's first record.
     ///
     /// # Errors
     /// Disk failures.

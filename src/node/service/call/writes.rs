@@ -1,4 +1,5 @@
-//! The writes of a call: its licence and budget before, what the caller may learn afterwards, and the audit record.
+//! The write path of a [`Call`]. It checks the agency's quota and guess budget, proposes the command, limits what the reply
+//! reveals to the caller, and writes the audit record.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,11 +22,11 @@ use crate::service::status;
 use crate::service::write_audit::WriteAudit;
 
 impl Call {
-    /// Has the cluster apply a command of the caller. The agency's licence is checked where the command is decided, with the same
-    /// result on every node. Returns the reply, and the registry's revision after it.
+    /// Proposes the caller's command and waits until it is applied. The agency's permissions are checked where the command is
+    /// decided, so the result is the same on every node. Returns the reply and the registry's revision after the command.
     ///
     /// # Errors
-    /// The reason of a rejected command; see [`Error`], and [`Call::spend`].
+    /// The reason why the command was rejected. See also [`Error`] and [`Call::spend`].
     pub(in crate::service) async fn write(
         &self,
         context: Option<RequestContext>,
@@ -47,7 +48,7 @@ impl Call {
             Err(why) => return self.answered(audit, None, Err(why)).await,
         };
         if audit.stands_alone {
-            // In its own task, so that it is recorded even when the caller disconnects.
+            // Spawned, so that the write is audited even if the caller disconnects.
             let (shared, connection, method) = (self.shared.clone(), self.connection.clone(), self.method);
             let deadline = self.deadline;
             let writing = tokio::spawn(async move {
@@ -65,7 +66,7 @@ impl Call {
         self.answered(audit, asked, written).await
     }
 
-    /// A reply without uids, if the caller is an agency that knows people by tokens alone.
+    /// Removes the uids from a reply if the caller is an agency that identifies people only by tokens.
     fn known(&self, reply: Reply) -> Reply {
         let Caller::Known(Principal::Agency(id)) = self.caller() else { return reply };
         let policies = self.shared.node.policies().unwrap_or_default();
@@ -73,8 +74,8 @@ impl Call {
         if is_by_tokens { refusal::without_uids(reply) } else { reply }
     }
 
-    /// Records the outcome of a write where required, with the people whom a refusal concerns, and returns what the caller may learn
-    /// of it.
+    /// Audits the outcome of a write where required, including the people that a rejection refers to. Returns the outcome, reduced
+    /// to what the caller may learn.
     async fn answered(
         &self,
         audit: WriteAudit,
@@ -89,13 +90,14 @@ impl Call {
                 return written;
             }
         };
-        // In its own task, because a caller who does not wait for a refusal knows it all the same.
+        // Spawned, because a caller can infer a rejection without waiting for the response.
         let call = self.detached();
         let telling = tokio::spawn(async move {
             let seen = AccessRecordBuilder::default();
             let told = call.told(asked, &reply, &seen).await;
             let seen = std::mem::take(&mut *seen.record());
-            // With the reason that the caller gets: the person learns of this record, and so does the agency that tells them.
+            // Record the reason that the caller receives, not the full one: this record is disclosed to the data subject, and
+            // therefore also to the agency that requests the disclosure for them.
             let outcome = Ok(told.as_ref().unwrap_or(&reply));
             call.shared.record_write(call.method, &call.connection, audit, seen, outcome);
             told
@@ -103,7 +105,7 @@ impl Call {
         telling.await.unwrap_or_else(|_| Err(status::stopping()))
     }
 
-    /// Applies a command of the cluster itself.
+    /// Proposes an internal command, which needs no authorization.
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
@@ -130,12 +132,13 @@ impl Call {
         })
     }
 
-    /// Boxed, because a write's future is large and most lookups, which reserve room for it, never write.
+    /// Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
     fn writing(&self, command: Command, deadline: Instant) -> BoxFuture<'_, Result<Reply, Error>> {
         Box::pin(self.shared.node.write(command, deadline))
     }
 
-    /// Marks the command with whether the caller is authenticated, and charges it to the agency's quota.
+    /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring
+    /// authorization.
     async fn licensed(&self, command: Command, asked: Option<&Asked>) -> Result<Command, Status> {
         let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(command) };
         if let Some(asked) = asked {
@@ -146,7 +149,7 @@ impl Call {
         Ok(Command { licensed: true, ..command })
     }
 
-    /// The same call for work that goes on without the caller, with the default deadline.
+    /// Copies the call for work that continues without the caller. The copy has the default deadline and no permits.
     fn detached(&self) -> Arc<Self> {
         Arc::new(Self {
             shared: self.shared.clone(),
@@ -160,8 +163,8 @@ impl Call {
         })
     }
 
-    /// Sends a chunk of an import. While the leader is overloaded it retries, which slows the sender down instead of failing the
-    /// stream. These waits do not count towards the deadline, because the leader has nothing of the write yet.
+    /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
+    /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
     async fn write_when_taken(&self, command: Command) -> Result<Reply, Status> {
         let limits = &self.shared.limits;
         let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);

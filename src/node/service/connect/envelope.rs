@@ -1,4 +1,4 @@
-//! Envelopes: the form of messages in streams, the same as in gRPC.
+//! Envelopes, which frame the messages of a Connect stream. gRPC uses the same framing.
 //!
 //! ```text
 //! flags: 1 byte │ length: 4 bytes, big-endian │ message
@@ -9,19 +9,19 @@ use tonic::Status;
 
 use crate::service::status;
 
-/// The length of the flags and the length.
+/// The size of the flags and length fields, in bytes.
 pub const PREFIX: usize = 5;
 
-/// Appends a message in another encoding.
+/// Converts a message to another encoding and appends it to a buffer.
 pub type Translate = fn(&[u8], &mut BytesMut) -> Result<(), Status>;
 
-/// Leaves a message as it is.
+/// Appends a message unchanged.
 pub fn copy(message: &[u8], to: &mut BytesMut) -> Result<(), Status> {
     to.put_slice(message);
     Ok(())
 }
 
-/// The same status as tonic's for a message that is too long.
+/// The status for a message that is too long. It has the same code as tonic's.
 pub fn too_long() -> Status {
     Status::out_of_range("the message is too long")
 }
@@ -44,24 +44,24 @@ pub fn put(
     Ok(())
 }
 
-/// Translates the messages of a stream that arrives in pieces.
+/// Translates the messages of a stream that arrives in arbitrary chunks.
 pub struct Envelopes {
     max_bytes: usize,
     translate: Translate,
-    /// The beginning of the next envelope.
+    /// The bytes received so far of the next envelope.
     begun: BytesMut,
 }
 
 impl Envelopes {
-    /// Refuses messages longer than `max_bytes`.
+    /// Creates a translator that rejects messages longer than `max_bytes`.
     pub fn new(max_bytes: usize, translate: Translate) -> Self {
         Self { max_bytes, translate, begun: BytesMut::new() }
     }
 
-    /// The translated envelopes that are complete with this piece.
+    /// Consumes a chunk, and returns the translation of every envelope that the chunk completes.
     ///
     /// # Errors
-    /// For an envelope that is too long or compressed, and those of the translation.
+    /// When an envelope is too long or compressed, or its translation fails.
     pub fn translate(&mut self, piece: &[u8]) -> Result<Bytes, Status> {
         self.begun.put_slice(piece);
         let mut done = BytesMut::new();
@@ -84,7 +84,7 @@ impl Envelopes {
         Ok(done.freeze())
     }
 
-    /// Checks that nothing is missing at the end of the stream.
+    /// Checks that the stream did not end in the middle of an envelope.
     ///
     /// # Errors
     /// `FIELD_INVALID` for an incomplete envelope.

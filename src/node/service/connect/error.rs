@@ -5,7 +5,7 @@
 //!   "value": "…", "debug": {"reason": "DATE_INVALID", "domain": "dancu", "metadata": {"field": "person.birth_date"}}}]}
 //! ```
 //!
-//! `value` is the detail in protobuf, for client libraries; `debug` shows the reason to people.
+//! `value` holds the detail encoded as protobuf, for client libraries. `debug` shows the reason in human-readable form.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use tonic_types::{StatusExt, pb};
 /// The flag of the last envelope of a stream.
 const LAST: u8 = 2;
 
-/// The headers that have the status in gRPC.
+/// The headers that carry the status in gRPC.
 const STATUS: [&str; 5] = [
     "grpc-status",
     "grpc-message",
@@ -45,7 +45,7 @@ pub fn remove_status(headers: &mut HeaderMap) {
 fn code(code: Code) -> (&'static str, StatusCode) {
     match code {
         Code::Ok => ("ok", StatusCode::OK),
-        // No HTTP standard has it; the protocol demands it.
+        // 499 is not a standard HTTP status, but the Connect protocol requires it.
         Code::Cancelled => ("canceled", StatusCode::from_u16(499).unwrap_or(StatusCode::BAD_REQUEST)),
         Code::Unknown => ("unknown", StatusCode::INTERNAL_SERVER_ERROR),
         Code::InvalidArgument => ("invalid_argument", StatusCode::BAD_REQUEST),
@@ -70,13 +70,13 @@ pub fn unary(status: &Status, head: &mut Parts) -> Bytes {
     head.status = code(status.code()).1;
     head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     if let Some(delay) = status.get_details_retry_info().and_then(|info| info.retry_delay) {
-        // In whole seconds, and never too early.
+        // Rounded up to whole seconds, so that the client never retries too early.
         head.headers.insert(RETRY_AFTER, (delay + Duration::from_millis(999)).as_secs().into());
     }
     object(status).to_string().into()
 }
 
-/// The last envelope of a stream: its outcome.
+/// Builds the final envelope of a stream, which carries the stream's status.
 pub fn end_of_stream(status: &Status) -> Bytes {
     let outcome = if status.code() == Code::Ok { json!({}) } else { json!({ "error": object(status) }) };
     let outcome = outcome.to_string();
@@ -84,7 +84,7 @@ pub fn end_of_stream(status: &Status) -> Bytes {
     [&[LAST][..], &length, outcome.as_bytes()].concat().into()
 }
 
-/// The response to a request that is no call of a method.
+/// The response to an HTTP request that is not a valid method call.
 pub fn refusal(status: StatusCode, message: &str) -> Response<Body> {
     let body = json!({ "code": "unknown", "message": message }).to_string();
     let mut response = response(status, "application/json", body);
@@ -94,7 +94,7 @@ pub fn refusal(status: StatusCode, message: &str) -> Response<Body> {
     response
 }
 
-/// The response to a request that was refused.
+/// The response to a request that was rejected with a gRPC status.
 pub fn refused(status: &Status) -> Response<Body> {
     let (mut head, ()) = Response::new(()).into_parts();
     let body = unary(status, &mut head);
@@ -110,7 +110,7 @@ pub fn response(status: StatusCode, content_type: &'static str, body: impl Into<
 
 fn object(status: &Status) -> Value {
     let mut error = json!({ "code": code(status.code()).0, "message": status.message() });
-    // The node made them, so they are readable.
+    // This node encoded the details, so they can be decoded.
     let details = pb::Status::decode(status.details()).unwrap_or_default().details;
     if !details.is_empty() {
         error["details"] = details.iter().map(detail).collect();

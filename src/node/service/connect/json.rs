@@ -1,4 +1,4 @@
-//! The JSON of each method's messages, which is that of `proto::json`.
+//! Converts each method's requests from JSON and its responses to JSON, using the mapping in `proto::json`.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -13,7 +13,7 @@ use tonic::Status;
 use super::envelope::{Translate, too_long};
 use crate::service::status;
 
-/// Translations of a method's messages.
+/// The conversions for one method's request and response.
 pub struct Messages {
     /// From JSON to protobuf.
     pub request: Translate,
@@ -51,7 +51,7 @@ macro_rules! methods {
 
 const METHODS: &[(&str, Messages)] = dancu_proto::with_public_methods!(methods);
 
-/// The messages of the method at this path; `None` for the standard services of gRPC.
+/// Returns the conversions for the method at this path, or `None` for the standard gRPC services.
 pub fn messages(path: &str) -> Option<&'static Messages> {
     static BY_PATH: LazyLock<HashMap<&str, &Messages>> =
         LazyLock::new(|| METHODS.iter().map(|(path, messages)| (*path, messages)).collect());

@@ -1,5 +1,5 @@
-//! DataAccess: chosen fields of a record, selected by name or by procedure, and households. `domain::access` filters the
-//! fields.
+//! The DataAccess service. It reads households and selected fields of a record. The caller lists the fields, or specifies an
+//! administrative procedure that defines them. `domain::access` does the filtering.
 
 use dancu_domain::access;
 use dancu_domain::command::Alias;

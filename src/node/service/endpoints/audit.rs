@@ -1,4 +1,4 @@
-//! Audit: the contents of the audit trail and their proofs. Each call is recorded as an access itself.
+//! The Audit service, which returns audit records and proofs about them. Each call is itself audited as an access.
 //!
 //! | file | methods |
 //! |---|---|
@@ -51,7 +51,7 @@ fn unknown(field: &str, detail: &str) -> Status {
     rejection(ErrorReason::AccessUnknown, field, detail).into()
 }
 
-/// The node that wrote the requested log.
+/// Returns the id of the node whose log is requested. 0 means this node.
 fn requested_node(call: &Lookup, node_id: u64) -> Result<u64, Status> {
     let own = call.audit()?.owner().node_id;
     Ok(if node_id == 0 { own } else { node_id })
@@ -70,7 +70,7 @@ async fn newest(call: &Lookup, node_id: u64) -> Result<Checkpoint, Status> {
     })
 }
 
-/// A log, and the newest checkpoint that the locally available part of it can prove.
+/// Returns a node's log and its newest checkpoint. Fails unless this node has all records that the checkpoint covers.
 async fn provable(call: &Lookup, node_id: u64) -> Result<(Arc<Segments>, Checkpoint), Status> {
     let audit = call.audit()?.clone();
     let segments = looked_up(move || audit.segments_of(node_id)).await?;

@@ -1,5 +1,5 @@
-//! ClusterAdmin: each method calls the node. These calls do not count towards the limit of requests in flight, because
-//! operators must get through during overload.
+//! The ClusterAdmin service, whose methods delegate to the Raft node. These calls do not count toward the limit on in-flight
+//! requests, because operators must get through during overload.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -67,7 +67,7 @@ service! {
     call confirm_recovery(ConfirmRecoveryRequest) -> ConfirmRecoveryResponse = confirm;
 }
 
-/// A call of an operator to the node.
+/// An operator's call: the node and the deadline. Unlike a [`Call`], it bypasses admission control.
 pub(super) struct Order {
     node: Arc<Node>,
     deadline: Instant,
@@ -86,7 +86,7 @@ impl Shared {
 }
 
 impl Order {
-    /// Has the leader carry out an operation.
+    /// Has the leader execute an operation.
     async fn lead(&self, op: Op) -> Result<AdminResponse, Status> {
         let request = AdminRequest { op: Some(op) };
         let response = self.within(self.node.admin(request, self.deadline)).await?;

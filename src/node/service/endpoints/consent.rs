@@ -1,4 +1,5 @@
-//! Consent: recording, ending and listing consents. `domain::policy` decides whether a consent covers a call.
+//! The Consent service, which grants, withdraws, checks and lists consents. `domain::policy` decides whether a consent covers a
+//! call.
 
 use dancu_domain::policy;
 use dancu_proto::error::rejection;
@@ -63,7 +64,7 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
     let is_own = view.licence().agency().is_some_and(|agency| agency.agency_id == consent.agency_id);
     if !is_own {
         view.licence().may(Operation::GrantConsent, "").map_err(|_| unknown())?;
-        // The reason why the person is hidden would reveal that the consent exists. A failed disk reveals nothing.
+        // Returning the reason why the person is hidden would reveal that the consent exists. A disk failure reveals nothing.
         let hidden = |why: Status| if why.code() == Code::Internal { why } else { unknown() };
         view.record(consent.person_uid, "consent_id").map_err(hidden)?;
     }

@@ -1,5 +1,5 @@
-//! Credentials and EidAccount: a person's credentials, and the account for electronic identification. Each write becomes one
-//! command; `domain::command` decides which changes of status are allowed.
+//! The Credentials and EidAccount services, which manage a person's documents and electronic identity account. Each write becomes
+//! one command, and `domain::command` decides which status changes are allowed.
 
 use dancu_domain::policy::Licence;
 use dancu_proto::error::rejection;
@@ -36,7 +36,7 @@ fn changed(key: Option<PersonKey>, change: Change) -> Op {
     Op::Credential(ChangeCredential { key, change: Some(change) })
 }
 
-/// The write that gives a credential a status.
+/// Builds the write that sets a credential's status.
 fn with(status: CredentialStatus, request: CredentialStatusRequest) -> Result<Op, Status> {
     let credential = Some(status::required(request.credential, "credential")?);
     let since = Some(status::required(request.since, "since")?);
@@ -77,7 +77,7 @@ async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCred
     Ok(ReadCredentialsResponse { meta, credentials: view.licence().visible(person).credentials })
 }
 
-/// The account of a person. For use it must not be locked.
+/// Reads a person's electronic identity account. With `to_use`, a locked account is an error.
 async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result<ReadEidResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let need = |licence: &Licence| licence.may_read(&[PersonField::EidAccount], "");

@@ -1,7 +1,11 @@
-//! gRPC health: SERVING while the node is ready, for "" and for each service; for "stale" while the node answers stale
-//! reads; and for "writes" while writes sent to it can succeed.
+//! The gRPC health service.
 //!
-//! ClusterAdmin is always SERVING: a node that waits for a cluster must be reachable to join one.
+//! | service name | SERVING while |
+//! |---|---|
+//! | `""`, and each registry service | the node is ready |
+//! | `stale` | the node serves stale reads |
+//! | `writes` | writes sent to the node can succeed |
+//! | ClusterAdmin | the server runs, because a node that is waiting for a cluster must be reachable in order to join one |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,16 +18,16 @@ use tonic_health::server::{HealthReporter, health_reporter};
 
 use super::{Shared, dispatch};
 
-/// The interval of readiness checks.
+/// The interval between readiness checks.
 const PERIOD: Duration = Duration::from_millis(200);
 
-/// The operators' service by its full name.
+/// The fully qualified name of the ClusterAdmin service.
 const ADMIN: &str = <ClusterAdminServer<Arc<Shared>> as NamedService>::NAME;
 
-/// The service name whose health says whether BOUNDED_STALE reads are answered.
+/// The service name whose health reports whether BOUNDED_STALE reads are served.
 const STALE: &str = "stale";
 
-/// The service name whose health says whether writes can succeed.
+/// The service name whose health reports whether writes can succeed.
 const WRITES: &str = "writes";
 
 /// The health service, kept up to date until the server stops.

@@ -1,16 +1,16 @@
-//! The gRPC services, one file or folder each. The parent folder handles a request before and after its method.
+//! The gRPC services, one module each. The parent module does the work that precedes and follows every method.
 
-/// Implements a service from a table of its methods, whose messages are those of its package. The kind of a method says what the
-/// function behind it gets:
+/// Implements a service from a table of its methods. The request and response types are taken from the service's package. The kind
+/// of a method determines the arguments of its handler:
 ///
-/// | kind | function |
+/// | kind | handler |
 /// |---|---|
-/// | `read` | of a `Lookup` of the caller, who is identified, and the request: see `Shared::lookup` |
-/// | `write` | of the request, and makes the write: see `write::one` |
-/// | `call` | of the `Call` and the request |
-/// | `order` | of the operator's `Order` and the request: see `cluster` |
+/// | `read` | takes a `Lookup`, whose caller is already identified, and the request (see `Shared::lookup`) |
+/// | `write` | takes the request and returns the write to apply (see `write::one`) |
+/// | `call` | takes the `Call` and the request |
+/// | `order` | takes the operator's `Order` and the request (see `cluster`) |
 ///
-/// Methods of other kinds follow in braces.
+/// Methods that fit none of these kinds follow the table, in braces.
 macro_rules! service {
     (
         $package:ident::$server:ident::$service:ident;
@@ -104,9 +104,9 @@ impl Deref for Api {
     }
 }
 
-/// All services, in the dispatcher.
+/// Builds the dispatcher with all services.
 pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
-    // Now, so that no request waits for that.
+    // Load the lists now, so that no request has to wait for them.
     tracing::debug!(units = all_units().len(), "loaded the lists of administrative units");
     let limit = shared.limits.max_message_bytes;
     // Responses are limited where they are built (call.rs), with a better error than the transport's.
@@ -130,8 +130,8 @@ pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
     Ok(calls)
 }
 
-/// The reflection service for this listener. The protocol between nodes has a listener of its own. Each version of reflection
-/// lists only itself.
+/// Builds the reflection service for the client listener. It omits the peer protocol, which has a separate listener. Of the two
+/// reflection versions, each lists only itself.
 pub(super) fn reflection(own: &'static str) -> tonic_reflection::server::Builder<'static> {
     dispatch::services("dancu.")
         .chain(["grpc.health.v1.Health", own])

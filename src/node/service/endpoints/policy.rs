@@ -1,5 +1,5 @@
-//! Policy: management of agencies, procedures and policies by operators, and explanation of decisions. `domain::policy`
-//! decides.
+//! The Policy service. Operators use it to manage agencies, procedures and policies, and callers use it to have an authorization
+//! decision explained. The decisions themselves are made in `domain::policy`.
 
 use dancu_domain::{policy, validate};
 use dancu_proto::registry::{
@@ -36,13 +36,13 @@ service! {
     call explain(ExplainRequest) -> ExplainResponse = explained;
 }
 
-/// Stores one part of the policies. `field` is its path in the request.
+/// Stores one policy item, such as an agency or a feed. `field` is the item's path in the request.
 pub(super) async fn put(call: &Call, item: Option<Item>, field: &str) -> Result<PutPolicyResponse, Status> {
     let item = Some(status::required(item, field)?);
     changed(call, Op::PutPolicy(PutPolicyItem { item })).await
 }
 
-/// Commits a change of policies, and logs it with the name of the caller.
+/// Commits a policy change and logs it with the caller's name.
 pub(super) async fn changed(call: &Call, op: Op) -> Result<PutPolicyResponse, Status> {
     match call.write(None, op).await? {
         (Reply::PolicyChanged(changed) | Reply::Lifted(LiftedGuesses { changed, .. }), revision) => {
@@ -70,7 +70,7 @@ async fn explained(call: &Call, request: ExplainRequest) -> Result<ExplainRespon
     validate::context_for_read(&context)?;
     let caller = call.caller();
     let agency = match caller {
-        // Operators may ask about any agency and must name it.
+        // Operators may ask about any agency, but must specify which.
         Caller::Known(Principal::Operator { .. }) => context.agency_id.as_str(),
         _ => caller.agency(&context)?,
     };

@@ -1,5 +1,5 @@
-//! UinManagement: generating, cancelling and replacing personal ids, and checking their structure. The leader adds the random
-//! digits of a new number to the command. Every node decides alike which numbers are free.
+//! The UinManagement service, which generates, cancels and reissues personal ids, and checks their structure. The leader adds the
+//! random digits for a new number to the command, so the choice of a free number is deterministic.
 
 use dancu_domain::identifier::{PersonalId, check_structure};
 use dancu_domain::{date, units};
@@ -68,8 +68,8 @@ fn check(request: &CheckUinStructureRequest) -> Result<CheckUinStructureResponse
     })
 }
 
-/// The name of a province before the merger, whose code has a leading zero here; empty for a country code and for an unknown
-/// code.
+/// Returns the name of a province before the 2025 mergers. In a personal id, province codes have a leading zero. Returns an empty
+/// string for a country code or an unknown code.
 fn province(code: &str) -> &'static str {
     let province = code.strip_prefix('0').and_then(|code| units::find(UnitEdition::V63, code));
     province.map_or("", |province| province.name)

@@ -1,5 +1,5 @@
-//! AdminUnits: administrative units and their conversion between editions, by `domain::units`. It does not read the registry,
-//! so a node answers in any state.
+//! The AdminUnits service, which looks up administrative units and converts them between editions using `domain::units`. It does
+//! not read the registry, so a node can serve it in any state.
 
 use dancu_domain::{text, units};
 use dancu_proto::error::rejection;
@@ -10,7 +10,7 @@ use tonic::Status;
 
 use crate::service::status;
 
-/// The longest name or address.
+/// The maximum length of a name or address, in characters.
 const NAME_CHARS: usize = 300;
 
 service! {
@@ -29,7 +29,7 @@ service! {
     };
 }
 
-/// The unit in a request.
+/// Looks up a unit by its code and edition.
 fn find(code: &str, of: i32) -> Result<&'static units::Unit, Status> {
     let of = edition(of, "edition")?;
     units::find(of, code).ok_or_else(|| {
@@ -38,7 +38,7 @@ fn find(code: &str, of: i32) -> Result<&'static units::Unit, Status> {
     })
 }
 
-/// The unit whose name is in a request, or those that have this name.
+/// Looks up a unit by name. Returns the candidates if several units have that name.
 fn named(request: &GetUnitRequest) -> Result<GetUnitResponse, Status> {
     if !request.code.is_empty() {
         return Err(status::invalid("code", "must be empty beside a name"));

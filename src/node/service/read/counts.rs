@@ -1,4 +1,4 @@
-//! Reads for statistics. Their answers have no person, so none is added to the access record.
+//! Reads for statistics. Their responses contain no individual people, so these methods add nobody to the audit record.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ impl LicensedView {
         self.now.as_ref().unwrap_or(&self.state).revision()
     }
 
-    /// The changes after a revision, up to another one that the register had reached when this view was created.
+    /// Returns the changes after revision `after`, up to `until`. The registry must have reached `until` when this view was created.
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -25,7 +25,7 @@ impl LicensedView {
         newest.clone().at(AsOf::Revision(until))?.changes_after(after, limit)
     }
 
-    /// The last revision at an instant that is not later than this view.
+    /// Returns the last revision at a point in time, which must not be later than this view.
     ///
     /// # Errors
     /// See [`ReadError`].

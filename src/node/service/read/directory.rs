@@ -1,4 +1,4 @@
-//! What a refused write may name: see `domain::policy::refusal`.
+//! The lookups that `domain::policy::refusal` needs to decide what the rejection of a write may reveal.
 
 use dancu_domain::command::may_be_one;
 use dancu_domain::policy::refusal::Directory;
@@ -9,7 +9,7 @@ use tonic::Status;
 use super::LicensedView;
 use crate::raft::Resolved;
 
-/// The most namesakes that are compared with an added person, as in the decision about it.
+/// The maximum number of namesakes that are compared with a new person, as when the write is decided.
 const NAMESAKES: usize = 100;
 
 impl Directory for LicensedView {
@@ -43,7 +43,7 @@ impl Directory for LicensedView {
 }
 
 impl LicensedView {
-    /// The person with a key, also outside the agency's provinces.
+    /// Looks up a person by key, even outside the agency's provinces.
     fn anybody(&self, key: &PersonKey) -> Result<Option<Person>, Status> {
         Ok(match self.resolve(key, "")? {
             Ok(Resolved::Found { row, .. }) => row.person,

@@ -1,4 +1,5 @@
-//! What a caller sees of a record: the papers of its licence, and addresses in the edition that it asks for.
+//! Prepares a record for the caller. Removes the documents that the caller may not see, and converts addresses to the requested
+//! edition of the administrative units.
 
 use dancu_domain::units;
 use dancu_proto::registry::{Person, ReadOptions, UnitEdition};

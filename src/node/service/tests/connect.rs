@@ -1,4 +1,4 @@
-//! The Connect protocol over HTTP/1.1 and HTTP/2, with a service that needs no node. `live::connect` has a node.
+//! Tests the Connect protocol over HTTP/1.1 and HTTP/2, using a service that needs no node. `live::connect` tests it with a node.
 
 use bytes::Bytes;
 use dancu_runtime::machine;
@@ -155,13 +155,13 @@ async fn error_has_an_http_status_and_says_what_is_wrong() {
     }
 }
 
-/// Otherwise clients without TLS would give a node up for its HTTP listener when a connection breaks.
+/// Otherwise, after a broken connection, a plaintext client would mistake the port for the HTTP listener and give up on the node.
 #[tokio::test]
 async fn listener_for_clients_is_not_taken_for_the_http_listener() {
     assert_eq!(machine::spoken_at(&health().await.to_string()).await, None);
 }
 
-/// gRPC ends with trailers, which many programs for HTTP/1.1 lose.
+/// A gRPC response ends with trailers, which many HTTP/1.1 implementations drop.
 #[tokio::test]
 async fn grpc_is_refused_over_http_1() {
     let address = health().await;

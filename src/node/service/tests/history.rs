@@ -1,4 +1,4 @@
-//! Reads of the past: deleted versions and merged records.
+//! Tests historical reads, including compacted versions and merged records.
 
 use std::collections::BTreeSet;
 
@@ -67,8 +67,7 @@ async fn reads_before_the_retention_are_refused_with_the_first_revision() {
     server.shutdown().await;
 }
 
-/// Two clients keep changing a record while a third reads it as of the present instant. A write may be in progress at that
-/// instant.
+/// Two clients keep changing a record while a third reads it as of the current time, when a write may be in flight.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answer_as_of_an_instant_never_changes() {
     let server = Server::ready_with(LimitsConfig::default(), HistoryConfig::default()).await;

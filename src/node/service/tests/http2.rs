@@ -1,4 +1,4 @@
-//! The transport with requests that are not gRPC, and with many cancellations at once.
+//! Tests the HTTP/2 transport with non-gRPC requests and with mass cancellation.
 
 use hyper::{Request, StatusCode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -46,7 +46,7 @@ pub(super) fn request(path: &str) -> Vec<u8> {
     [vec![0x83, 0x86], path, [vec![0x01], text("node")].concat(), content_type].concat()
 }
 
-/// As when a node hangs for a moment and many calls on one connection time out.
+/// This happens when a node stalls briefly and many calls on one connection time out.
 #[tokio::test]
 async fn many_cancellations_at_once_keep_the_connection_open() {
     let (_, health) = tonic_health::server::health_reporter();

@@ -1,4 +1,4 @@
-//! The server with a real node: one voter in its own folder, called over TCP with the generated clients.
+//! Tests the server with a real node: a single voter with its own data directory, called over TCP by the generated clients.
 
 mod audit;
 mod connect;
@@ -97,12 +97,12 @@ impl Server {
         Self::ready_with(limits, HistoryConfig::default()).await
     }
 
-    /// The same with this retention of the history.
+    /// Like `ready`, with this history retention.
     pub(super) async fn ready_with(limits: LimitsConfig, history: HistoryConfig) -> Self {
         Self::waiting_with(limits, history).await.formed().await
     }
 
-    /// Forms a cluster of this node alone.
+    /// Forms a single-node cluster.
     async fn formed(self) -> Self {
         let server = self;
         let peer_addresses = vec![server.node.member().peer_address];

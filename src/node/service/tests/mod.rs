@@ -1,5 +1,5 @@
-//! Conversion of reasons to statuses and of options to read modes, and the contents of reflection. `live` tests the server with
-//! a real node, `history` its reads of the past.
+//! Tests the conversion of reasons to statuses and of options to read modes, and the contents of reflection. `live` tests the
+//! server with a real node, and `history` tests historical reads.
 
 mod connect;
 mod history;
@@ -222,7 +222,7 @@ async fn tonic_errors_are_translated_and_counted() {
     }
 }
 
-/// As proto/README.md says: gRPC itself refuses these, so they have its codes and no reason.
+/// As proto/README.md says, gRPC itself rejects these requests, so the errors have its codes and no reason.
 #[tokio::test]
 async fn errors_of_grpc_itself_have_no_reason() {
     let health = tonic_health::server::health_reporter().1;

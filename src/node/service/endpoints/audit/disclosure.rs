@@ -1,7 +1,7 @@
-//! DiscloseAccesses: the accesses of agencies to a person, for that person.
+//! DiscloseAccesses, which lists the accesses that agencies have made to a person's data, for disclosure to that person.
 //!
-//! A withheld access leaves no trace: a page has as many accesses as without it, and the token of the next page names the last
-//! access that the page shows.
+//! An access can be withheld from the person for a time. It then leaves no trace in the response: the page has as many entries as
+//! it would without that access, and the next-page token refers to the last access shown.
 
 use dancu_proto::registry::{
     AccessRecord, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess, Operation,
@@ -17,10 +17,10 @@ use crate::audit::{Audit, AuditError};
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
 
-/// Records looked up at a time.
+/// The number of records to look up at a time.
 const STEP: usize = 500;
 
-/// The accesses to the person for whom an agency asks.
+/// Returns the accesses to the person on whose behalf an agency is asking.
 pub async fn to_person(
     call: &Lookup,
     request: DiscloseAccessesRequest,
@@ -49,7 +49,7 @@ pub async fn to_person(
     call.sendable(answer, "limit")
 }
 
-/// Up to `limit` accesses after a position that the person may learn of.
+/// Returns up to `limit` accesses after a position, skipping those that must not be disclosed.
 fn disclosed(
     audit: &Audit,
     uids: &[u64],
@@ -71,14 +71,14 @@ fn disclosed(
     Ok(found)
 }
 
-/// Whether the person may learn of an access. Operators and auditors read no records. Their entries are about the trail itself, and
-/// could reveal a withheld access.
+/// Whether an access may be disclosed to the person. Accesses by operators and auditors are not: they read no person records,
+/// only the audit trail itself, so their entries could reveal a withheld access.
 fn may_be_disclosed(access: &AccessRecord, now_ms: u64) -> bool {
     let is_of_agency = access.caller.is_empty() || access.caller.starts_with("agency ");
     is_of_agency && access.withheld_until_ms <= now_ms
 }
 
-/// The access with names instead of codes, and without what only concerns the agency.
+/// Adds the agency's name and the procedure's purpose to an access, and removes the details that are internal to the agency.
 fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
     for seen in &mut access.persons {
         (seen.uid, seen.merged_from) =

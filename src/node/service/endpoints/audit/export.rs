@@ -1,4 +1,5 @@
-//! Export: the hashed records of a log, with the checkpoints between them, up to the newest checkpoint.
+//! Export, which streams the records of an audit log exactly as they were hashed, interleaved with the log's checkpoints. The
+//! stream ends with the newest checkpoint.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use crate::service::lookup::Lookup;
 /// Bytes of records in one message.
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// The parts of a log, produced while it is read.
+/// Returns the messages of an export. The log is read as the stream is consumed.
 pub async fn parts(
     call: &Lookup,
     request: ExportAccessesRequest,

@@ -1,4 +1,4 @@
-//! AccessHistory and Query: the records of all nodes, from the index of a central node.
+//! AccessHistory and Query, which search the audit records of all nodes through the index that a central node maintains.
 
 use std::sync::Arc;
 
@@ -54,10 +54,10 @@ pub async fn of_person(
     Ok(AccessHistoryResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
 }
 
-/// The uids of a person: of the record that the key names, and of those that were merged into it.
+/// Returns all uids of a person: that of the record for `key`, and those of the records that were merged into it.
 pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64>, Status> {
     let person = match key.key {
-        // A uid names a record, even a merged one.
+        // A uid identifies one record, even if that record has been merged.
         Some(Key::PersonUid(uid)) => view.record(uid, "key")?,
         _ => view.only(key, "key")?.person,
     };
@@ -75,7 +75,7 @@ pub(super) fn limit_to(access: &mut AccessRecord, uids: &[u64]) {
 pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<QueryAccessesResponse, Status> {
     let (limit, mut after) = (limit(request.limit)?, place(&request.page)?);
     if request.until_ms != 0 && after.is_none() {
-        // Start after all records at or after that time: the newest come first.
+        // Results are ordered newest first, so this skips all records at or after `until_ms`.
         after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: u64::MAX });
     }
     let (audit, coverage) = gathered(call).await?;
@@ -102,15 +102,15 @@ fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
         && (!request.refused || access.code != 0)
 }
 
-/// The audit log after fetching new records from the reachable nodes, and how much of each log is here.
+/// Fetches new records from the reachable nodes. Returns the audit trail and how much of each node's log this node has.
 pub(super) async fn gathered(call: &Lookup) -> Result<(Arc<Audit>, Vec<LogCoverage>), Status> {
     let audit = call.audit()?.clone();
     let coverage = call.fetch_audit().await?;
     Ok((audit, coverage))
 }
 
-/// The matching records among the first `searched` positions, up to a number and a size. Deleted records are skipped. If there is
-/// another position after them, the page is not the last.
+/// Reads the matching records among the first `searched` positions, up to a count and a size limit. Deleted records are skipped.
+/// If `places` has further positions, the page is marked as not being the last.
 pub(super) fn read(
     audit: &Audit,
     places: &[RecordPosition],
@@ -142,7 +142,7 @@ pub(super) fn read(
     Ok(page)
 }
 
-/// The number of accesses that a request asks for.
+/// Validates the page size of a request and applies the default.
 pub(super) fn limit(asked: u32) -> Result<usize, Status> {
     match asked as usize {
         0 => Ok(DEFAULT_LIMIT),
@@ -151,13 +151,13 @@ pub(super) fn limit(asked: u32) -> Result<usize, Status> {
     }
 }
 
-/// A page token is the position after which the page starts. It contains nothing that its holder has not seen.
+/// Encodes a page token, which is the position after which the next page starts. It contains nothing that the caller has not seen.
 pub(super) fn token(last: Option<RecordPosition>) -> Vec<u8> {
     let numbers = last.map(|place| [place.time_ms, place.node_id, place.position]);
     numbers.into_iter().flatten().flat_map(u64::to_be_bytes).collect()
 }
 
-/// The position in a token; `None` for the first page.
+/// Decodes a page token. Returns `None` for the first page.
 pub(super) fn place(token: &[u8]) -> Result<Option<RecordPosition>, Status> {
     if token.is_empty() {
         return Ok(None);
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
     use crate::audit::Owner;
 
-    /// Such records used to end a person's history.
+    /// A page without any readable record must not be reported as the last one.
     #[test]
     fn unreadable_record_does_not_hide_later_ones() {
         let data = tempfile::tempdir().unwrap();

@@ -1,11 +1,11 @@
-//! One stream of a feed.
+//! One stream of a change feed. This module decides when the next message is produced.
 //!
 //! ```text
-//! the consumer has room ─> something changed, or a second has passed ─> one message ─> the consumer has room ..
+//! consumer is ready ─> wait for a change, at most one second ─> send one message ─> consumer is ready ..
 //! ```
 //!
-//! The transport asks for a message when the consumer has taken the last one. Each message is a call of its own, with its own
-//! admission, licence check and access record. The register is read for one message at a time, in the background.
+//! The transport polls for a message once the consumer has accepted the previous one. Each message is handled as a separate call,
+//! with its own admission, authorization and audit record. The registry is read in the background, for one message at a time.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,17 +25,17 @@ use super::message;
 use crate::service::dispatch::{ConnectionContext, FOLLOW, Record};
 use crate::service::{Shared, status};
 
-/// A consumer receives a message at least every second. This leaves time to make it.
+/// The longest wait for a change. A consumer receives a message at least once a second, and this leaves time to build it.
 const QUIET: Duration = Duration::from_millis(800);
 
-/// Each stream that is up to date waits this long for every stream of this node, so that more changes share a message. A write
-/// then costs a node as much with a hundred feeds as with ten, and arrives a little later.
+/// An up-to-date stream waits this long per stream open at this node, so that more changes are batched into one message. A write
+/// then costs the node no more with a hundred feeds than with ten, but is delivered slightly later.
 const SHARE: Duration = Duration::from_millis(1);
 
-/// A stream that is further behind, in revisions, does not wait for others.
+/// A stream that is more than this many revisions behind skips the batching delay.
 const BACKLOG: u64 = 100;
 
-/// This node's streams of feeds.
+/// The feed streams that are open at this node.
 #[derive(Default)]
 pub(in crate::service) struct Followers(Mutex<Vec<Weak<Progress>>>);
 
@@ -53,7 +53,7 @@ impl Progress {
         FeedLabels { feed: self.feed.clone() }
     }
 
-    /// A message was sent.
+    /// Updates the position and the metrics after a message was sent.
     fn sent(&self, message: &FollowResponse) {
         let items = message.items.len() as u64;
         self.complete_revision.store(message.complete_revision, Ordering::Relaxed);
@@ -99,10 +99,10 @@ impl Followers {
     }
 }
 
-/// The permits of a stream: that of its connection, and that of its agency.
+/// The permits that a stream holds: one from its connection's limit and one from its agency's.
 type Places = (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>);
 
-/// The messages of a stream, each made on request.
+/// Returns the stream of a feed's messages. Each message is built when the stream is polled.
 pub fn messages(
     shared: Arc<Shared>,
     connection: Arc<ConnectionContext>,
@@ -120,14 +120,14 @@ pub fn messages(
 struct Follower {
     shared: Arc<Shared>,
     connection: Arc<ConnectionContext>,
-    /// With the cursor of the last message.
+    /// The original request, with the cursor of the last message.
     request: FollowRequest,
     progress: Arc<Progress>,
     /// The remaining parts of a message that exceeded the size limit.
     parts: VecDeque<FollowResponse>,
     /// When the next message is due, even without changes.
     due: Instant,
-    /// Whether the stream is so far behind that its next scan need not wait for others.
+    /// Whether the stream is so far behind that its next scan skips the batching delay.
     has_more: bool,
     _places: Places,
 }
@@ -158,9 +158,9 @@ impl Follower {
         }
     }
 
-    /// Waits until the register has changed or a message is due. A stream that catches up only yields to callers.
+    /// Waits until the registry has changed or a message is due. A stream that is catching up only pauses to yield to other calls.
     async fn something_to_send(&self) {
-        // A node without a register refuses the message itself, after the check of the context.
+        // If the node has no registry, building the message fails, after the context has been validated.
         let Ok(mut applied) = self.shared.node.applied() else { return };
         let revision = applied.borrow().revision;
         if self.request.cursor.as_ref().is_some_and(|cursor| message::catches_up(cursor, revision)) {

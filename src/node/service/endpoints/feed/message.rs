@@ -1,6 +1,7 @@
-//! One message of a feed: a page of a snapshot, the changes after the cursor, or people with new or ended consents.
+//! Builds one message of a change feed. A message contains a page of a snapshot, the changes after the cursor, or the people whose
+//! consents have begun or ended.
 //!
-//! Each message reads the state linearizably, so it reflects every acknowledged change of policies.
+//! Each message is built from a linearizable read, so it reflects every acknowledged policy change.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -17,25 +18,25 @@ use crate::raft::{AsOfError, ReadError, ScanLimit};
 use crate::service::lookup::Lookup;
 use crate::service::read::LicensedView;
 
-/// Limits of a message in people and bytes. A single revision may exceed them.
+/// The limits on a message, in people and in bytes. A single revision may exceed them.
 const PEOPLE: usize = 1000;
 const BYTES: usize = 1 << 20;
 
-/// Interval of checks for new and ended consents.
+/// The interval between checks for consents that have begun or ended.
 const CONSENTS_MS: u64 = 10_000;
 
 /// How a stream continues.
 enum Start {
     /// After a cursor.
     Resume(FeedCursor),
-    /// With everybody in scope, for this reason.
+    /// With a snapshot of everyone in scope, for the given reason.
     Snapshot(SnapshotReason),
 }
 
-/// The message after the cursor of a request.
+/// Builds the message that follows the request's cursor.
 ///
 /// # Errors
-/// `FEED_UNKNOWN`; refusals by the agency's licence; see [`crate::raft::Error`].
+/// `FEED_UNKNOWN`, or the reason why the agency is not authorized. See also [`crate::raft::Error`].
 pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse, Status> {
     let (feed, view) = call.read_feed(&asked.feed, asked.context.as_ref()).await?;
     let now_ms = now_ms();
@@ -57,7 +58,7 @@ pub(super) fn catches_up(cursor: &FeedCursor, revision: u64) -> bool {
     cursor.next_uid != 0 || revision.saturating_sub(cursor.revision) > PEOPLE as u64
 }
 
-/// Checks that a stream can continue from a cursor.
+/// Decides whether a stream can resume from its cursor or needs a new snapshot.
 fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, revision: u64) -> Start {
     let Some(cursor) = cursor else { return Start::Snapshot(SnapshotReason::First) };
     if cursor.revision > revision || !call.shared.node.goes_on_from(&cursor.cluster_id, cursor.revision) {
@@ -69,7 +70,7 @@ fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, revision: u64
     Start::Resume(cursor)
 }
 
-/// Makes one message.
+/// The inputs for building one message.
 struct Page<'a> {
     view: &'a LicensedView,
     scope: &'a Scope,
@@ -107,7 +108,7 @@ impl Page<'_> {
     }
 
     fn go_on(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
-        // Revisions of an earlier cluster continue in this one.
+        // This cluster continues the revisions of its ancestors, so their cursors stay valid.
         let cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
         if cursor.next_uid != 0 {
             return self.snapshot(cursor);
@@ -162,7 +163,7 @@ impl Page<'_> {
         FollowResponse { items, cursor: Some(cursor), complete_revision, behind, ..FollowResponse::default() }
     }
 
-    /// The items for these versions. The access record names each person in them.
+    /// Builds the feed items for these record versions, and adds each included person to the audit record.
     fn items<'a>(
         &self,
         versions: impl Iterator<Item = Cow<'a, PersonChange>>,
@@ -178,8 +179,8 @@ impl Page<'_> {
     }
 }
 
-/// Splits a message that exceeds the size limit: one revision may change many people. All parts but the last carry the cursor `before`,
-/// so a consumer that loses one of them receives all of them again.
+/// Splits a message that exceeds the size limit, which can happen because one revision may change many people. All parts but the
+/// last carry the cursor `before`, so a consumer that loses one part receives all of them again.
 pub fn split(
     message: FollowResponse,
     before: Option<&FeedCursor>,

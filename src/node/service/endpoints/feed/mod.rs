@@ -1,13 +1,14 @@
-//! ChangeFeed: operators create feeds, agencies follow them.
+//! The ChangeFeed service. Operators create feeds, and agencies follow them to receive changes to the registry.
 //!
-//! | file | part |
+//! | file | responsibility |
 //! |---|---|
-//! | `mod.rs` | the methods |
-//! | `follower.rs` | one stream: when the next message is made |
-//! | `message.rs` | one message: the people and changes after the cursor |
+//! | `mod.rs` | the gRPC methods |
+//! | `follower.rs` | one stream: decides when to build the next message |
+//! | `message.rs` | one message: reads the people and changes after the cursor |
+//! | `turns.rs` | schedules the reads of all streams |
 //!
-//! A node stores nothing for a consumer except the stream itself. Each message is read from the register when the consumer has
-//! room for it, so a slow consumer costs no memory, and an absent one nothing.
+//! A node keeps no state for a consumer except the open stream. It reads each message from the registry only when the consumer can
+//! accept it, so a slow consumer uses no extra memory and a disconnected consumer costs nothing.
 
 mod follower;
 mod message;
@@ -27,7 +28,8 @@ use super::policy::put;
 use crate::service::call::Call;
 use crate::service::{dispatch, status};
 
-/// Streams of one agency at one node: two for each of its feeds. A lost connection may hold one until it is noticed.
+/// The maximum number of streams per agency at one node: two for each feed, because a lost connection holds on to its stream until
+/// the loss is detected.
 pub(in crate::service) const STREAMS: usize = 32;
 
 service! {

@@ -1,8 +1,8 @@
-//! The order in which the streams of a node read the register.
+//! Schedules the registry reads of a node's change feed streams.
 //!
-//! Streams that are up to date take turns among themselves and never pause. Streams that catch up take turns too, and share one
-//! [`Pace`]: together they yield to callers as a single background task does. A stream pauses before it asks for its turn, so it holds
-//! neither a lock nor a permit meanwhile.
+//! There are two queues, and each runs one read at a time. Up-to-date streams use the first and never pause. Streams that are
+//! catching up use the second and share one [`Pace`], so together they yield to client calls like a single background task. A
+//! stream pauses before it queues for its turn, so it holds no lock or permit while paused.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use tonic::Status;
 
 use crate::service::status;
 
-/// The turns of all streams of a node.
+/// The read queues shared by all feed streams of a node.
 #[derive(Default)]
 pub(in crate::service) struct Turns {
     live: Arc<tokio::sync::Mutex<()>>,
@@ -22,7 +22,7 @@ pub(in crate::service) struct Turns {
 }
 
 impl Turns {
-    /// Pauses a stream that catches up, while calls are in flight.
+    /// Pauses a stream that is catching up while other calls are in flight.
     pub async fn pause(&self) {
         let pace = self.pace.lock().clone();
         pace.rest().await;
@@ -31,7 +31,7 @@ impl Turns {
     /// Reads one message in the background.
     ///
     /// # Errors
-    /// `DEADLINE` when its turn does not come by `deadline`; the errors of `work`.
+    /// `DEADLINE` if the stream does not get its turn by `deadline`, or the errors of `work`.
     pub async fn read<T: Send + 'static>(
         &self,
         catches_up: bool,

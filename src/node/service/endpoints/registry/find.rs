@@ -1,11 +1,11 @@
-//! FindPersons: searches people by name, in pages that all show the same revision.
+//! FindPersons, which searches for people by name. All pages of a search show the same revision.
 //!
-//! The first page uses the requested read mode, by default a staleness of at most five seconds. Its revision is in the token
-//! for the next page, which is read as of that revision. Each page reads a bounded number of index rows. So a search for a
-//! common name in a small unit may return a page with few or no people that is not the last.
+//! The first page uses the requested read mode, which defaults to a staleness of at most five seconds. The next-page token carries
+//! that page's revision, and later pages are read as of it. Each page reads a bounded number of index rows, so a search for a
+//! common name in a small administrative unit may return a page with few or no people that is not the last.
 //!
-//! An agency limited to some provinces must not learn of people elsewhere, not even from the positions in tokens. Its pages
-//! read more index rows, and a token holds the position of the last person whom the agency may see.
+//! An agency that is limited to certain provinces must not learn about people elsewhere, not even from the positions in page
+//! tokens. Its pages therefore read more index rows, and its tokens hold the position of the last person that it may see.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::units::{self, Coverage};
@@ -25,10 +25,11 @@ use crate::service::status;
 
 /// Default staleness of a first page.
 const DEFAULT_STALENESS_MS: u64 = 5_000;
-/// Maximum index reads per page: few enough to end soon, enough to fill a page although a unit excludes most people.
+/// The maximum number of index reads per page. It is low enough to finish quickly, and high enough to fill a page when the filter
+/// on the administrative unit excludes most people.
 const READS: usize = 8;
-/// The same for an agency limited to some provinces, with the number of people per read. More people than share any one name,
-/// so that a search does not stop halfway.
+/// The maximum number of index reads, and the people per read, for an agency that is limited to certain provinces. The product
+/// exceeds the number of people who share any one name, so that a search does not stop halfway.
 const PROVINCIAL_READS: (usize, usize) = (200, 1_000);
 
 /// One page of a search.
@@ -53,7 +54,7 @@ pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPers
     Ok(FindPersonsResponse { meta: Some(meta), persons, next_page: next_page.unwrap_or_default().into() })
 }
 
-/// Hits are whole records, so the licence must cover every field.
+/// Results are whole records, so the caller must be permitted to read every field.
 fn may_find(licence: &Licence) -> Result<(), Rejection> {
     licence.may(Operation::Find, "")?;
     licence.may_read_whole()
@@ -76,7 +77,7 @@ struct Search {
     name: String,
     born: Option<PartialDate>,
     unit: Option<Address>,
-    /// For the edition of units in the results; the other options are not used here.
+    /// Only the edition of the administrative units for the results is taken from these options.
     options: Option<ReadOptions>,
     limit: usize,
     max_bytes: usize,
@@ -89,7 +90,7 @@ impl Search {
         Self { name, born: request.birth_date, unit, options, limit, max_bytes }
     }
 
-    /// The people after a position, and the position for the next page.
+    /// Returns the matches after a position, and the position at which the next page starts.
     fn page(
         &self,
         view: &LicensedView,
@@ -153,7 +154,7 @@ fn place_of(person: &Person) -> NameCursor {
     NameCursor { born: (born.year, born.month, born.day), uid: person.uid }
 }
 
-/// True when an address certainly lies in a unit.
+/// True if an address is definitely inside an administrative unit.
 fn within(held: Option<&Address>, unit: &Address) -> bool {
     held.is_some_and(|held| units::covers(unit, held) == Coverage::Covers)
 }

@@ -1,10 +1,10 @@
-//! For the fuzzer: arbitrary page tokens. See `crate::testing::fuzz`.
+//! The fuzz target for page tokens. See `crate::testing::fuzz`.
 
 use dancu_proto::registry::FindPersonsRequest;
 
 use super::page::Page;
 
-/// A valid token decodes to the page that it encodes; any other is refused.
+/// Checks that a token is accepted only if it is the exact encoding of the page that it decodes to.
 pub(crate) fn page(request: &FindPersonsRequest) {
     if let Some(page) = Page::of(&request.page, request) {
         assert_eq!(page.token(request), request.page, "an invalid token was accepted");

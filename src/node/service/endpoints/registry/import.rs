@@ -1,16 +1,16 @@
-//! Import: a stream of chunks of people. Each chunk is one command with its own request id.
+//! Import, which loads people from a stream of chunks. Each chunk becomes one command with its own request id.
 //!
 //! ```text
-//! chunk 1 ─ check ─┬─ write ──────────┬─> answer 1
-//! chunk 2 ─ check ─┼─ write ────┬─────┼─> answer 2     at most 4 at once, answers in the order of chunks
-//! chunk 3 ─ check ─┼─ write ────┼──┬──┼─> answer 3
+//! chunk 1 ─ check ─┬─ write ──────────┬─> response 1
+//! chunk 2 ─ check ─┼─ write ────┬─────┼─> response 2     at most 4 at once; responses keep the order of the chunks
+//! chunk 3 ─ check ─┼─ write ────┼──┬──┼─> response 3
 //! chunk 4          └ in flight ─┘  │  │
 //! ```
 //!
-//! A chunk is read from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender down to
-//! the speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not abort a
-//! chunk. The stream ends at the first chunk that cannot be applied as a whole. All chunks answered before are durable, and the
-//! client resumes after them on a new stream.
+//! The node reads a chunk from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender to the
+//! speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not abort a chunk.
+//! The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable, and the client resumes
+//! after them on a new stream.
 
 use std::sync::Arc;
 
@@ -31,12 +31,12 @@ use crate::service::caller::Caller;
 use crate::service::dispatch::{ConnectionContext, IMPORT, Record};
 use crate::service::{Shared, status, write};
 
-/// Maximum number of chunks in progress, on one stream and on all streams of a node together.
+/// The maximum number of chunks in flight, both per stream and across all streams of a node.
 pub const CHUNKS: usize = 4;
-/// Limit of chunk numbers, so that the import's id, a "/" and the number fit into a request id.
+/// The upper bound on chunk numbers, chosen so that the import's id, a "/" and the number fit into a request id.
 const MAX_CHUNK: u64 = 100_000_000_000;
 
-/// The answers to the chunks of a stream, in order.
+/// Returns the responses to the chunks of a stream, in order.
 pub fn answers(
     shared: Arc<Shared>,
     (connection, place): (Arc<ConnectionContext>, OwnedSemaphorePermit),
@@ -85,13 +85,13 @@ impl Reader {
         let Some(request) = self.shared.next_part(&mut self.chunks).await? else { return Ok(None) };
         if self.import.is_none() {
             let context = import_context(&self.connection.caller, request.context);
-            // The audit of calls does not see errors within a stream.
+            // The dispatcher does not see errors inside a stream, so this one is audited here.
             self.import = Some(context.inspect_err(|why| {
                 if status::reason_of(why) == Some(ErrorReason::AgencyMismatch) {
                     self.shared.record_refusal(IMPORT, &self.connection, why);
                 }
             })?);
-            // A resumed import starts at its first unanswered chunk.
+            // A resumed import starts at its first unacknowledged chunk.
             self.next = request.chunk;
         }
         if request.chunk != self.next || !(1..MAX_CHUNK).contains(&request.chunk) {
@@ -133,7 +133,7 @@ struct Chunk {
 }
 
 impl Chunk {
-    /// Applies the chunk when a permit is free. If the stream is `gone` by then, the chunk is dropped.
+    /// Applies the chunk once a permit is free. If `gone` is canceled first, the stream has ended and the chunk is dropped.
     async fn run(self, gone: CancellationToken) -> Result<ImportResponse, Status> {
         let imports = self.shared.imports.clone();
         let turn = gone.run_until_cancelled(imports.acquire()).await;
@@ -142,8 +142,8 @@ impl Chunk {
         Record::of_part(&metrics, IMPORT, self.apply()).await
     }
 
-    /// The state machine rejects malformed people one by one. So one bad record does not stop the others, and a retry sends the
-    /// same command.
+    /// Leaves validation of the people to the state machine, which rejects them individually. One bad record therefore does not
+    /// block the others, and a retry sends the same command.
     async fn apply(self) -> Result<ImportResponse, Status> {
         let call = self.shared.admit_part(self.connection, IMPORT).await?;
         let create = |person| Op::Create(CreatePerson { person: Some(person), accept_existing: true }.into());

@@ -1,4 +1,4 @@
-//! PopulationRegistry, one or two operations per file:
+//! The PopulationRegistry service, which creates, changes, reads and searches person records.
 //!
 //! | file | methods |
 //! |---|---|

@@ -1,11 +1,11 @@
-//! Page tokens of FindPersons: the position, the revision and a digest of the search.
+//! Page tokens for FindPersons. A token holds the position in the name index, the revision, and a digest of the search.
 //!
 //! ```text
 //! format u8 = 1 | revision u64 | instant u64 | year u32 | month u8 | day u8 | uid u64 | digest 8 bytes
 //! ```
 //!
-//! Numbers are big endian. The digest covers the rest of the token and the search criteria. It detects a changed token and a
-//! token of another search. It protects against mistakes only; a forged token gives no access beyond the search itself.
+//! Numbers are big-endian. The digest covers the rest of the token and the search criteria, so it detects a modified token or one
+//! from another search. It guards only against mistakes: a forged token grants no access beyond the search itself.
 
 use dancu_domain::text;
 use dancu_proto::registry::{Address, FindPersonsRequest};
@@ -27,8 +27,8 @@ const BODY: usize = 1 + 8 + 8 + 4 + 1 + 1 + 8;
 pub struct Page {
     /// The revision of the first page.
     pub revision: u64,
-    /// Always `u64::MAX`. Earlier versions stored the instant of the first page here, together with a revision that may be
-    /// later.
+    /// Always `u64::MAX` in new tokens. Older releases stored the time of the first page here, together with a revision that may be
+    /// later than that time.
     pub instant_ms: u64,
     /// The last index key read.
     pub after: NameCursor,
@@ -43,7 +43,7 @@ impl Page {
         token.extend(self.revision.to_be_bytes());
         token.extend(self.instant_ms.to_be_bytes());
         token.extend(year.to_be_bytes());
-        // Month and day of a record are validated: at most 31.
+        // A record's month and day have been validated and are at most 31, so each fits in a byte.
         token.extend([month.to_be_bytes()[3], day.to_be_bytes()[3]]);
         token.extend(self.after.uid.to_be_bytes());
         let digest = digest(&token, request);
@@ -71,7 +71,7 @@ impl Page {
     }
 }
 
-/// Ties a token to its search: the criteria, but not the caller and the limit.
+/// Binds a token to its search. The digest covers the criteria, but not the caller or the page size.
 fn digest(body: &[u8], request: &FindPersonsRequest) -> [u8; DIGEST] {
     let unit = request.unit.as_ref().map(|unit| Address {
         unit_code: unit.unit_code.clone(),

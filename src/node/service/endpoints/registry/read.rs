@@ -1,4 +1,4 @@
-//! ReadPerson, BatchReadPersons, ReadPersonHistory.
+//! ReadPerson, BatchReadPersons and ReadPersonHistory, which return whole records by key.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::validate;
@@ -24,7 +24,7 @@ pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPerson
     Ok(ReadPersonResponse { meta: Some(meta), person: Some(person), resolution: Some(resolution) })
 }
 
-/// Several people from one view.
+/// Reads several people from the same view.
 pub async fn batch(
     call: &Lookup,
     request: BatchReadPersonsRequest,
@@ -40,7 +40,7 @@ pub async fn batch(
             let found = result(&view, key, &format!("keys[{position}]"), request.options.as_ref())?;
             bytes += found.encoded_len();
             results.push(found);
-            // A response over the limit is refused by `sendable`, so the rest need not be read.
+            // `sendable` will reject the oversized response, so there is no need to read the rest.
             if bytes > max_bytes {
                 break;
             }
@@ -50,7 +50,7 @@ pub async fn batch(
     call.sendable(BatchReadPersonsResponse { meta: Some(meta), results: results.await? }, "keys")
 }
 
-/// Versions of one person, newest first: up to the limit, and as many as fit into one message.
+/// Returns the versions of a person's record, newest first, up to the requested limit or as many as fit into one message.
 pub async fn history(
     call: &Lookup,
     request: ReadPersonHistoryRequest,
@@ -63,7 +63,7 @@ pub async fn history(
     };
     let view = call.read(request.options.as_ref(), need).await?;
     let person = match &key.key {
-        // A uid names a record, even a merged one; a number names a person.
+        // A uid identifies one record, even a merged one. Any other key resolves to the person's surviving record.
         Some(Key::PersonUid(uid)) => view.record(*uid, "key")?,
         _ => view.only(&key, "key")?.person,
     };

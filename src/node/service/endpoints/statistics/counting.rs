@@ -1,9 +1,9 @@
-//! Long counts: one at a time, in the background, with their results kept.
+//! Runs the long scans behind statistics in the background, one at a time, and caches their results.
 //!
 //! ```text
-//! request ─> kept? ─ yes ─> answer
-//!              └ no ─> the turn to count ─> background threads read page by page ─> kept
-//!                      after a second: the progress is the answer, and the count goes on
+//! request ─> cached? ─ yes ─> response
+//!              └ no ─> wait for the permit ─> background threads scan page by page ─> cache
+//!                      after one second, the response reports the progress and the scan continues
 //! ```
 
 use std::collections::VecDeque;
@@ -27,27 +27,27 @@ use crate::service::status;
 /// How long a request waits for a count.
 const WAIT: Duration = Duration::from_secs(1);
 
-/// Kept populations, of some megabytes each.
+/// The number of cached population counts. Each takes a few megabytes.
 const POPULATIONS: usize = 8;
 
-/// Kept months of events: at most some hundred kilobytes each, and more than one request needs.
+/// The number of cached months of events, which is more than one request can need. Each takes at most a few hundred kilobytes.
 const MONTHS: usize = 240;
 
 /// A result, or the number of records read so far.
 pub(super) type Counted<T> = Result<T, u64>;
 
-/// The counts of this node.
+/// This node's running count and cached results.
 pub(in crate::service) struct Counting {
-    /// One permit: a second count at the same time would finish neither sooner.
+    /// Has one permit, because running two counts concurrently would not finish either of them sooner.
     turn: Arc<Semaphore>,
     progress: Progress,
     populations: Kept<u64, Population>,
-    /// By month, and for a month that is not over by revision.
+    /// Keyed by month and, for the current month, also by revision.
     events: Kept<(Month, u64), Events>,
 }
 
 impl Counting {
-    /// No counts yet.
+    /// Starts with empty caches.
     pub fn new(stopping: CancellationToken, metrics: Arc<Metrics>) -> Arc<Self> {
         Arc::new(Self {
             turn: Arc::new(Semaphore::new(1)),
@@ -57,7 +57,7 @@ impl Counting {
         })
     }
 
-    /// The population at the revision of a view. Moves the nearest kept one there, if that is less work than reading everybody.
+    /// Counts the population at a view's revision. Starts from the nearest cached count if that is cheaper than a full scan.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -76,7 +76,7 @@ impl Counting {
         self.run(|| self.populations.get(revision), count).await
     }
 
-    /// The events of months. The view is at the end of the last one, or in the present one.
+    /// Counts the events in each month. The view must be at the end of the last month, or within the current month.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -100,7 +100,7 @@ impl Counting {
         self.run(known, count).await
     }
 
-    /// Returns what is known, or has it counted. After [`WAIT`] the count continues without the request.
+    /// Returns the cached result, or runs `count`. After [`WAIT`], returns the progress and lets the count continue.
     async fn run<T>(
         &self,
         known: impl Fn() -> Option<T>,
@@ -114,7 +114,7 @@ impl Counting {
             return Ok(Err(self.progress.so_far()));
         };
         let turn = turn.map_err(|_| status::stopping())?;
-        // Another request may have wanted the same.
+        // Another request may have computed the same result in the meantime.
         if let Some(found) = known() {
             return Ok(Ok(found));
         }
@@ -151,7 +151,7 @@ impl Progress {
         if self.stopping.is_cancelled() { Err(Interrupted::Stopping) } else { Ok(()) }
     }
 
-    /// The same for a page of a count of all people, whose progress the node reports.
+    /// Like `add`, for a page of a full population scan, whose progress the node reports.
     ///
     /// # Errors
     /// See [`Progress::add`].
@@ -167,7 +167,7 @@ impl Progress {
     }
 }
 
-/// The last results, those used longest ago first.
+/// An LRU cache of results. The least recently used entry comes first.
 struct Kept<K, V> {
     most: usize,
     results: Mutex<VecDeque<(K, Arc<V>)>>,

@@ -1,10 +1,10 @@
-//! Statistics: counts people and events for agencies and operators, by `domain::statistics`.
+//! The Statistics service, which counts people and events for agencies and operators. `domain::statistics` has the rules.
 //!
-//! | file | part |
+//! | file | responsibility |
 //! |---|---|
-//! | `mod.rs` | the methods: which state and which figures a caller gets |
-//! | `counting.rs` | long counts in the background, and their results |
-//! | `scan.rs` | the reads of a count |
+//! | `mod.rs` | the gRPC methods, which decide the state to count and how exact the results may be |
+//! | `counting.rs` | runs counts in the background and caches their results |
+//! | `scan.rs` | reads the records and changes for a count |
 
 mod counting;
 mod scan;
@@ -27,10 +27,10 @@ use crate::service::read::LicensedView;
 use crate::service::status;
 use crate::testing::defect::{self, Defect};
 
-/// Months in one request for events.
+/// The maximum number of months in one request for events.
 const MONTHS: u32 = 120;
 
-/// The years of months in requests.
+/// The years that a request may specify.
 const YEARS: std::ops::Range<u32> = 1970..2100;
 
 service! {
@@ -62,7 +62,7 @@ async fn population(call: &Lookup, asked: CountPopulationRequest) -> Result<Coun
     let answer = CountPopulationResponse { meta, ages_on: ages_on_day, ..CountPopulationResponse::default() };
     Ok(match call.shared.counting.population(view).await? {
         Ok(people) => {
-            // Some ten milliseconds, which no other call should wait for.
+            // This takes tens of milliseconds, so it must not block other calls.
             let counts = machine::blocking(move || people.table(ages_on, &by, &figures)).await;
             let counts = counts.map_err(|_| status::broken("the thread of a table panicked"))?;
             CountPopulationResponse { counts, ..answer }
@@ -90,20 +90,20 @@ async fn events(call: &Lookup, asked: CountEventsRequest) -> Result<CountEventsR
     call.sendable(answer, "until")
 }
 
-/// What decides which figures a caller gets.
+/// The properties of a request that determine which results the caller may get.
 struct Question {
-    /// Whether exact figures are wanted.
+    /// Whether the caller requested exact counts.
     exact: bool,
     /// The fields that are counted.
     counted: &'static [PersonField],
-    /// Whether the count ends at the start of a month, as all counts do for callers who may not read these fields.
+    /// Whether the count ends at the start of a month. This is required of callers who may not read the counted fields.
     is_of_month: bool,
-    /// The field of the request with the end of the count.
+    /// The request field that specifies where the count ends.
     field: &'static str,
 }
 
 impl Question {
-    /// The state to count, and the figures that the caller may get.
+    /// Returns the state to count, and the kind of results that the caller may get.
     async fn view(&self, call: &Lookup, options: &ReadOptions) -> Result<(LicensedView, Figures), Status> {
         if self.exact && call.caller().is_operator() {
             let detail =
@@ -122,8 +122,8 @@ impl Question {
         Ok((view, figures))
     }
 
-    /// Two exact counts with one change in between tell what changed, and for whom. So only those may choose the moment who may
-    /// read the same in the records.
+    /// Two exact counts on either side of a single change reveal what changed, and for whom. A caller may therefore choose an
+    /// arbitrary point in time only if it may also read the counted fields in the records.
     fn may_be_asked(&self, licence: &Licence) -> Result<(), Rejection> {
         if !self.exact {
             return Ok(());
@@ -143,15 +143,15 @@ impl Question {
     }
 }
 
-/// The month at whose first moment people and their ages are to be counted, if these are the same; the present month if no other
-/// is named.
+/// Returns the month at whose start the request counts both people and their ages, which defaults to the current month. Returns
+/// `None` if the request is not for the start of a month, or wants the ages for a different month.
 fn start_of_month(options: ReadOptions, ages_on: Option<PartialDate>) -> Option<Month> {
     let (_, start) = published_state(options, None).ok()?;
     let ages_on = ages_on.map(|date| month(Some(date), "ages_on")).transpose().ok()?;
     ages_on.is_none_or(|ages_on| ages_on == start).then_some(start)
 }
 
-/// The state at the first moment of a month.
+/// The read options for the state at the start of a month.
 fn state_at(month: Month) -> ReadOptions {
     ReadOptions {
         consistency: Consistency::AsOf.into(),
@@ -160,7 +160,7 @@ fn state_at(month: Month) -> ReadOptions {
     }
 }
 
-/// The state of published figures, and the month of the ages.
+/// Returns the read options for published statistics, and the month for which ages are computed.
 fn published_state(
     options: ReadOptions,
     ages_on: Option<PartialDate>,
@@ -181,7 +181,7 @@ fn published_state(
     Ok((published, month))
 }
 
-/// The state of exact figures, and the month of the ages.
+/// Returns the read options for exact statistics, and the month for which ages are computed.
 fn exact_state(
     options: ReadOptions,
     ages_on: Option<PartialDate>,
@@ -205,7 +205,7 @@ fn period(asked: &CountEventsRequest, present: Month) -> Result<(Month, Month), 
     Ok((first, last))
 }
 
-/// A month in a request.
+/// Validates a month in a request.
 fn month(date: Option<PartialDate>, field: &str) -> Result<Month, Rejection> {
     let is_month = |date: &PartialDate| {
         date::check(date).is_ok() && date.month > 0 && date.day <= 1 && YEARS.contains(&date.year)

@@ -1,4 +1,4 @@
-//! The reads of a count, page by page.
+//! Scans records and changes, page by page, to count the population or the events of a month.
 
 use std::panic::resume_unwind;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ use crate::raft::{ReadError, ScanLimit};
 use crate::service::read::LicensedView;
 use crate::service::status;
 
-/// A page takes some milliseconds.
+/// Reading a page of this size takes a few milliseconds.
 const PAGE: ScanLimit = ScanLimit { people: 1000, bytes: usize::MAX };
 
-/// A change is read from several places, which takes as long as reading this many people in order.
+/// Reading one change needs several random reads, and costs as much as reading this many people sequentially.
 const CHANGE: u64 = 10;
 
 /// Why a count ended early.
@@ -36,7 +36,7 @@ impl From<ReadError> for Interrupted {
 }
 
 impl Interrupted {
-    /// The status of the request; reports a failed disk.
+    /// Converts this to the request's status, and reports a disk failure to the node.
     pub fn status(&self, view: &LicensedView) -> Status {
         match self {
             Self::Read(error) => view.failed(error),
@@ -50,7 +50,7 @@ pub(super) fn fields() -> Fields {
     FIELDS.into_iter().fold(Fields::IDENTITY, Fields::with)
 }
 
-/// The population at a view, from the one at another revision if there are few changes in between.
+/// Counts the population in a view. Derives it from the count at another revision if there are few changes in between.
 pub(super) fn population(
     view: &LicensedView,
     nearest: Option<(u64, Arc<Population>)>,
@@ -70,7 +70,7 @@ pub(super) fn population(
     everybody(view, progress)
 }
 
-/// Reads all people, on every processor: each thread takes the next block of uids.
+/// Scans all people with one thread per CPU. Each thread repeatedly takes the next block of uids.
 fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Interrupted> {
     let block = PAGE.people as u64;
     let next = AtomicU64::new(1);
@@ -81,7 +81,7 @@ fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Int
             let first = next.fetch_add(block, Ordering::Relaxed);
             let (page, following) = pace.piece(|| view.people_as_of(view.revision(), first, PAGE))?;
             let found = || page.iter().filter_map(|row| row.person.as_ref());
-            // Where uids are missing, a page reaches into the next blocks.
+            // If there are gaps in the uids, a page extends into the following blocks.
             found().filter(|person| person.uid < first + block).for_each(|person| people.add(person));
             progress.add_among_all(page.len())?;
             if following.is_none() && found().all(|person| person.uid < first + block) {
@@ -89,11 +89,11 @@ fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Int
             }
         }
     };
-    // After an error the other threads continue past the last uid, and so end.
+    // After an error, move the shared position past the last uid, so that the other threads stop.
     let count = || count_blocks().inspect_err(|_| next.store(u64::MAX / 2, Ordering::Relaxed));
     thread::scope(|scope| {
         let others = thread::available_parallelism().map_or(0, |all| all.get() - 1);
-        // They have the low priority of this thread. If the system refuses one, the others do its work.
+        // The new threads inherit this thread's low priority. If one cannot be spawned, the others do its work.
         let start = |_| thread::Builder::new().name("statistics".to_owned()).spawn_scoped(scope, count).ok();
         let others: Vec<_> = (0..others).filter_map(start).collect();
         let mut people = count()?;

@@ -1,5 +1,5 @@
-//! Verify and BatchVerify: finds the people and compares the claims by `domain::matching`, a whole batch in one view. Receipts
-//! are prepared before the read, so that a node without a key refuses at once.
+//! Verify and BatchVerify, which look up people and compare the caller's claims with their records using `domain::matching`. A
+//! batch is read from a single view. A receipt is prepared before the read, so that a node without a signing key fails early.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::{matching, validate};
@@ -16,7 +16,7 @@ use crate::service::lookup::Lookup;
 use crate::service::read::{self, Found, LicensedView};
 use crate::service::status;
 
-/// The verdicts on one person.
+/// Verifies claims about one person.
 pub async fn verify(call: &Lookup, request: VerifyRequest) -> Result<Unsigned, Status> {
     call.identify_reader(request.context.as_ref())?;
     let draft = if request.receipt { Some(Box::new(receipts::begin(call, &request)?)) } else { None };
@@ -30,7 +30,7 @@ pub async fn verify(call: &Lookup, request: VerifyRequest) -> Result<Unsigned, S
     Ok(Unsigned { answer, draft, level: view.level() })
 }
 
-/// The response for one person, and the wrong claims.
+/// Returns the response for one person, and the failed attempts in it.
 fn answer(call: &Lookup, view: &LicensedView, subject: &Subject) -> Result<(VerifyResponse, Wrong), Status> {
     let key = status::required(subject.key.as_ref(), "subject.key")?;
     let Found { person, resolution } = view.only(key, "subject.key")?;
@@ -42,7 +42,7 @@ fn answer(call: &Lookup, view: &LicensedView, subject: &Subject) -> Result<(Veri
     Ok((VerifyResponse { meta, all_match, verdicts, resolution, receipt: None, guesses: None }, wrong))
 }
 
-/// The verdicts on several people, from one view.
+/// Verifies claims about several people, all read from the same view.
 pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<BatchVerifyResponse, Status> {
     validate::subjects(&request.subjects)?;
     let claims = || request.subjects.iter().flat_map(|subject| &subject.claims);
@@ -74,7 +74,7 @@ pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<
     call.sendable(answer, "subjects")
 }
 
-/// The result for one person of a batch, with the uid and the wrong claims.
+/// Returns the uid, the result and the failed attempts for one person in a batch.
 fn result(
     view: &LicensedView,
     access_record: &AccessRecordBuilder,
@@ -106,7 +106,8 @@ fn missing(position: usize, why: Rejection) -> SubjectResult {
     SubjectResult { missing: Some(Rejection { field, ..why }), ..SubjectResult::default() }
 }
 
-/// Counts the wrong claims before the verdicts may leave. Returns the remaining budget if there were any.
+/// Charges failed attempts to the guess budget, which must happen before the verdicts are sent. Returns the remaining budget if
+/// there were any failed attempts.
 ///
 /// # Errors
 /// `GUESS_BUDGET` when the budget is exceeded; see [`crate::service::call::Call::write`].
@@ -122,19 +123,19 @@ pub async fn charge_wrong_claims(
     }
 }
 
-/// The verdicts on a person, whether all are MATCH, and the wrong claims.
+/// The verdicts on a person, whether all of them are MATCH, and the failed attempts.
 type Judged = (Vec<AttributeVerdict>, bool, Wrong);
 
-/// Compares claims about a person, if the agency has budget left for wrong claims.
+/// Compares claims about a person, provided that the agency has guess budget left.
 ///
 /// # Errors
-/// `GUESS_BUDGET` when it has none; see [`LicensedView::failed`].
+/// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
 pub fn compare_within_budget(
     view: &LicensedView,
     person: &Person,
     claims: &[Claim],
 ) -> Result<Result<Judged, Rejection>, Status> {
-    // Before the comparison, whose duration would reveal something.
+    // Check before comparing, because the duration of the comparison would leak information.
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
@@ -149,8 +150,8 @@ pub fn compare_within_budget(
     Ok(Ok((verdicts, all_match, wrong)))
 }
 
-/// The verdicts in the order of the claims, and whether all are MATCH. Claims that the licence does not permit are left out of
-/// the comparison, because joined name parts could reveal something about them.
+/// Returns the verdicts in the order of the claims, and whether all are MATCH. Claims that the agency may not verify are excluded
+/// from the comparison, because name parts are compared jointly and could leak information about those claims.
 fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> (Vec<AttributeVerdict>, bool) {
     let (licence, level) = (view.licence(), view.level());
     let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! VerifyCredential: whether a credential is in force, and whether the claims about its holder are true.
+//! VerifyCredential, which checks whether a document is in force and whether the claims about its holder are true.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::{credential, validate};
@@ -12,7 +12,7 @@ use super::claims;
 use crate::service::lookup::Lookup;
 use crate::service::status;
 
-/// The verdict on a credential. An unknown credential is the verdict UNKNOWN, not an error.
+/// Verifies a credential. An unknown credential yields the verdict UNKNOWN, not an error.
 pub async fn verify(
     call: &Lookup,
     request: VerifyCredentialRequest,

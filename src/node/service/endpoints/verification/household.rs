@@ -1,4 +1,4 @@
-//! VerifyHousehold: whether two people belong to the same household, and their roles in it.
+//! VerifyHousehold, which checks whether two people belong to the same household and have the claimed roles in it.
 
 use dancu_domain::policy::{Licence, budget};
 use dancu_domain::validate;
@@ -12,7 +12,7 @@ use crate::service::budget::Wrong;
 use crate::service::lookup::Lookup;
 use crate::service::read::valid_key;
 
-/// The verdicts, with both people read from one view.
+/// Reads both people from the same view and returns the verdicts.
 pub async fn verify(
     call: &Lookup,
     request: VerifyHouseholdRequest,
@@ -28,7 +28,7 @@ pub async fn verify(
     let view = call.read(request.options.as_ref(), need).await?;
     let person = view.only(&person, "person")?.person;
     let other = view.only(&other, "other")?.person;
-    // Wrong claims count for both people; otherwise either could be tried with everyone else.
+    // A failed attempt counts against both people's budgets. Otherwise one of them could be tested against everyone else.
     let known_of = |one: &Person| view.known_of(one.uid)?.map_err(|refused| view.refusal(&refused));
     let known = [known_of(&person)?, known_of(&other)?];
     let same_household = together(&person, &other);

@@ -1,4 +1,5 @@
-//! VerifyIdentifierLink and ResolveIdentifier: whether numbers belong together, and the successors of a personal id.
+//! VerifyIdentifierLink, which checks whether two identity numbers belong to the same person, and ResolveIdentifier, which returns
+//! the numbers that replaced a personal id.
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::{Licence, budget};
@@ -17,7 +18,7 @@ use crate::service::budget::Wrong;
 use crate::service::lookup::Lookup;
 use crate::service::read::Found;
 
-/// Whether a CMND number and a personal id belong to the same person. An unassigned number gets the answer NOT_LINKED, not an
+/// Checks whether a CMND number and a personal id belong to the same person. An unassigned number yields NOT_LINKED, not an
 /// error.
 pub async fn link(
     call: &Lookup,
@@ -41,7 +42,7 @@ pub async fn link(
     let known = view.known_of(person.uid)?.map_err(|refused| view.refusal(&refused))?;
     let mut wrong = Wrong::default();
     let link = if person.old_id_numbers.contains(&request.old_id_number) {
-        // A number held by several people does not identify one.
+        // A number that several people hold does not identify any of them.
         let number = Alias::OldId(request.old_id_number);
         if view.is_of_one_person(&number)? { IdentifierLink::Linked } else { IdentifierLink::Ambiguous }
     } else {

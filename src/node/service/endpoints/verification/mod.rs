@@ -1,9 +1,9 @@
-//! Verification: compares claims with records and returns verdicts.
+//! The Verification service, which compares a caller's claims with the records and returns verdicts instead of the data.
 //!
 //! | file | methods |
 //! |---|---|
 //! | `claims` | Verify, BatchVerify |
-//! | `stream` | VerifyStream: the same as a stream of requests |
+//! | `stream` | VerifyStream, the streaming form of Verify |
 //! | `identifiers` | VerifyIdentifierLink, ResolveIdentifier |
 //! | `credential` | VerifyCredential |
 //! | `household` | VerifyHousehold |

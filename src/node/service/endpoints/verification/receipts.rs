@@ -1,7 +1,8 @@
-//! Receipts of verifications: prepared before the read, signed after the answer is recorded; and VerifyReceipt.
+//! Issues signed receipts for verifications, and implements VerifyReceipt. A receipt is prepared before the read, and signed once
+//! the response has an audit record, because it contains that record's position.
 //!
 //! ```text
-//! begin: is there a key? -> read, compare -> Unsigned -> the audit record has a position -> sealed: signed
+//! begin (check for a key) -> read, compare -> Unsigned -> append the audit record -> sign
 //! ```
 
 use dancu_proto::registry::{
@@ -19,7 +20,7 @@ use crate::service::status;
 pub struct Unsigned {
     pub answer: VerifyResponse,
     pub draft: Option<Box<Draft>>,
-    /// The level of the cluster in the state that was read.
+    /// The cluster version in the state that was read.
     pub level: u32,
 }
 
@@ -34,10 +35,10 @@ pub fn begin(call: &Lookup, request: &VerifyRequest) -> Result<Draft, Status> {
 }
 
 impl Unsigned {
-    /// The response, with its receipt if requested. `position` is the position of the audit record.
+    /// Returns the response, with a signed receipt if one was requested. `position` is the position of the audit record.
     ///
     /// # Errors
-    /// `RECEIPT_UNAVAILABLE` without an audit record, which the receipt must name.
+    /// `RECEIPT_UNAVAILABLE` if there is no audit record for the receipt to refer to.
     pub fn sealed(self, position: Option<u64>) -> Result<VerifyResponse, Status> {
         let Self { mut answer, draft, level } = self;
         let Some(draft) = draft else { return Ok(answer) };

@@ -1,17 +1,19 @@
-//! VerifyStream: a stream of verifications, processed concurrently.
+//! VerifyStream, which processes a stream of verifications concurrently.
 //!
 //! ```text
-//! request 1 ─┬─ read, compare ─────┬─> answer 1
-//! request 2 ─┼─ read, compare ─┬───┼─> answer 2      at most 64 at once, answers in the order of requests
-//! request 3 ─┼─ read, compare ─┼─┬─┼─> answer 3
+//! request 1 ─┬─ read, compare ─────┬─> response 1
+//! request 2 ─┼─ read, compare ─┬───┼─> response 2      at most 64 at once; responses keep the order of the requests
+//! request 3 ─┼─ read, compare ─┼─┬─┼─> response 3
 //! request 4  └─── in flight ───┘ │ │
 //! ```
 //!
-//! Each request is handled like a call of its own, with its own read, its own (default) deadline and its own permit. All share
-//! the stream's task, and linearizable reads that wait at the same time share a round trip to the leader. So throughput depends
-//! on the window of 64 requests and not on the round-trip time. A request is read from the stream only when there is room for
-//! its answer, so HTTP/2 flow control slows down a client that sends more than it reads. A request that fails gets an error as
-//! its answer, and the stream goes on. It ends early only when the node stops or the stream itself breaks.
+//! Each request is handled like a separate call, with its own read, its own (default) deadline and its own permit. All requests
+//! run in the stream's task, and concurrent linearizable reads share a ReadIndex round. Throughput therefore depends on the window
+//! of 64 requests and not on the round-trip time.
+//!
+//! The node reads a request from the stream only when it has buffer space for the response, so HTTP/2 flow control slows down a
+//! client that sends faster than it reads. A failed request gets an error message as its response, and the stream continues. The
+//! stream ends early only if the node stops or the stream itself breaks.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -29,13 +31,13 @@ use crate::service::dispatch::{self, ConnectionContext, Record, VERIFY_STREAM};
 use crate::service::lookup::Lookup;
 use crate::service::{Shared, status};
 
-/// Requests in flight on one stream.
+/// The maximum number of requests in flight on one stream.
 const IN_FLIGHT: usize = 64;
 
-/// An answer, or the error that ends the stream.
+/// A response, or the error that ends the stream.
 type Part = Result<VerifyStreamResponse, Status>;
 
-/// The answers to the requests of a stream, in order.
+/// Returns the responses to the requests of a stream, in order.
 pub fn answers(
     shared: Arc<Shared>,
     (connection, place): (Arc<ConnectionContext>, OwnedSemaphorePermit),
@@ -53,7 +55,7 @@ pub fn answers(
 async fn serve(shared: Arc<Shared>, connection: Arc<ConnectionContext>, reader: Reader, span: Span) {
     let received = stream::unfold(Some(reader), |reader| async {
         let mut reader = reader?;
-        // The client reads no more answers.
+        // This fails, and ends the stream, once the client has dropped the response stream.
         let room = reader.answers.clone().reserve_owned().await.ok()?;
         match reader.shared.next_part(&mut reader.requests).await {
             Ok(None) => None,
@@ -91,7 +93,7 @@ async fn answer(
 ) -> VerifyStreamResponse {
     let sequence = request.sequence;
     let answer = Record::of_part(&shared.metrics, VERIFY_STREAM, one(shared, connection, request)).await;
-    // Errors of a request travel as messages: a status would end the stream.
+    // A request's error is sent as a message, because a gRPC status would end the stream.
     let result = answer.map_or_else(|status| Answer::Error(status::within_stream(&status)), Answer::Response);
     VerifyStreamResponse { sequence, result: Some(result) }
 }

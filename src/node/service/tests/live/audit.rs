@@ -1,4 +1,4 @@
-//! Every read method leaves an audit record, whatever the outcome, and no answer leaves without one.
+//! Tests that every read method leaves an audit record, whatever the outcome, and that no response is sent without one.
 
 use dancu_proto::DESCRIPTORS;
 use dancu_proto::registry::audit_client::AuditClient;
@@ -17,7 +17,7 @@ use crate::audit::checkpoint::{is_signed, root};
 use crate::audit::verify::Check;
 use crate::audit::{self, merkle};
 
-/// The methods that read the register.
+/// The methods that read the registry.
 const LOOKUPS: [&str; 22] = [
     "Audit/DiscloseAccesses",
     "ChangeFeed/Follow",
@@ -43,8 +43,8 @@ const LOOKUPS: [&str; 22] = [
     "Verification/VerifyStream",
 ];
 
-/// The methods that read the audit trail, the one that checks receipts and the one that counts people. They are accesses too, and
-/// some of them succeed with an empty request.
+/// The methods that read the audit trail, verify receipts or count people. They are audited too, and some of them succeed with an
+/// empty request.
 const TRAIL: [&str; 8] = [
     "Statistics/CountPopulation",
     "Verification/VerifyReceipt",
@@ -56,7 +56,7 @@ const TRAIL: [&str; 8] = [
     "Audit/Query",
 ];
 
-/// The methods that write. The history of each record has their changes; see also `written.rs`.
+/// The methods that write. Their changes are in each record's history. See also `write_audit.rs`.
 const WRITES: [&str; 29] = [
     "ChangeFeed/DeleteFeed",
     "ChangeFeed/PutFeed",
@@ -167,7 +167,7 @@ async fn every_read_method_leaves_a_record_even_when_it_refuses() {
                 assert_ne!(record.reason(), ErrorReason::Unspecified, "{method}");
             }
         } else {
-            // Decisions of the cluster about policies are recorded, even for an unknown agency.
+            // Policy commands that reach the cluster are audited, even for an unknown agency.
             const DECIDED: [&str; 3] = ["Policy/ApplyPolicies", "Policy/SuspendAgency", "Policy/LiftGuesses"];
             let decided = usize::from(DECIDED.contains(&method.as_str()));
             assert_eq!(recorded.len(), decided, "{method} is no lookup and left a record");
@@ -277,7 +277,7 @@ async fn failed_audit_log_stops_reads_but_not_writes() {
     server.read(Key::PersonUid(uid), ReadOptions::default()).await.unwrap();
     let folder = server.audit_folder();
     std::fs::rename(&folder, folder.with_extension("aside")).unwrap();
-    // The answer was ready when the disk failed, so the connection closes without sending it.
+    // The response was ready when the disk failed, so the connection closes without sending it.
     let lost = server.read(Key::PersonUid(uid), ReadOptions::default()).await.unwrap_err();
     assert!(lost.get_details_error_info().is_none(), "{lost}");
     for _again in 0..2 {
@@ -350,7 +350,8 @@ async fn access_history_is_returned_with_proofs() {
     assert_eq!((checkpoint.node_id, checkpoint.size), (1, 8));
     assert!(is_signed(&checkpoint));
 
-    // The person's history: newest first, in pages, with only this person of a batch. The request itself is the next record.
+    // The person's history comes newest first, in pages, and omits the other people in a batch. The request itself is the next
+    // audit record.
     let mut history = AccessHistoryRequest { key: key(uid), limit: 5, ..AccessHistoryRequest::default() };
     let first = trail.access_history(history.clone()).await.unwrap().into_inner();
     let methods: Vec<_> = first.accesses.iter().map(|access| access.method.as_str()).collect();
@@ -431,7 +432,7 @@ async fn audit_log_behind_its_checkpoint_is_closed() {
     }
     let deadline = || tokio::time::Instant::now() + TIMEOUT;
     let agreed = server.node.audit_checkpoint(1, deadline()).await.unwrap().unwrap();
-    // As if the log had been restored from an earlier copy of its folder, mark included: the cluster's checkpoint is larger.
+    // Simulate a log that was restored from an older copy, watermark included: the cluster's checkpoint covers more records.
     let larger = dancu_proto::registry::Checkpoint { size: 9, ..agreed.clone() };
     let op = Some(dancu_proto::store::command::Op::AuditCheckpoint(larger));
     let command = dancu_proto::store::Command { op, ..Default::default() };

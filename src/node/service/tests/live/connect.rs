@@ -1,4 +1,4 @@
-//! The Connect protocol with a node: the JSON of requests and answers, and what is refused.
+//! Tests the Connect protocol with a node: the JSON of requests and responses, and invalid requests.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use crate::receipt::{KEYS_PATH, KeySet};
 use crate::service::tests::connect::{VERSIONS, ask, post, whole};
 
 impl Server {
-    /// Calls a method with JSON. Returns the HTTP status and the answer.
+    /// Calls a method with JSON. Returns the HTTP status and the response.
     async fn post(&self, version: Version, method: &str, request: impl Into<bytes::Bytes>) -> (u16, Value) {
         let (status, content_type, body) = self.send(version, method, "application/json", request).await;
         assert_eq!(content_type, "application/json");
@@ -50,7 +50,7 @@ async fn json_calls_write_read_and_verify() {
         } },
     });
     for version in VERSIONS {
-        // The second time repeats the write.
+        // The second iteration is a retry of the same write.
         let (status, written) =
             server.post(version, "PopulationRegistry/CreatePerson", create.to_string()).await;
         assert_eq!((status, &written["written"]["person_uid"]), (200, &json!(1)), "{written}");
@@ -127,7 +127,7 @@ async fn bad_json_is_refused_with_the_field_and_the_place() {
             "YYYY-MM-DD",
         ),
         (many.as_str(), 400, "TOO_LARGE", "", "split it"),
-        // The same errors as by gRPC.
+        // The errors are the same as over gRPC.
         ("{}", 400, "FIELD_INVALID", "subject", "is required"),
         (
             r#"{"subject":{"key":"uid=7","claims":[{"attribute":"gender"}]}}"#,
@@ -171,7 +171,7 @@ async fn descriptors_and_the_keys_of_receipts_are_read_by_get() {
     server.shutdown().await;
 }
 
-/// Every reference leads to a schema, and a request built from the description has the fields of the API.
+/// Every `$ref` resolves to a schema, and a request built from the OpenAPI description has the API's fields.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openapi_describes_every_method_without_streams() {
     let server = Server::waiting(LimitsConfig::default()).await;

@@ -1,11 +1,11 @@
-//! The limit of connections, and clients that do not read their answers.
+//! Tests the connection limit, clients that do not read their responses, and load shedding.
 
 use dancu_proto::registry::{VerifyStreamRequest, VerifyStreamResponse};
 use tonic::transport::Endpoint;
 
 use super::*;
 
-/// The limit for unread answers in these tests.
+/// The timeout for unread responses in these tests.
 const UNREAD: Duration = Duration::from_millis(400);
 
 fn request(sequence: u64) -> VerifyStreamRequest {
@@ -19,12 +19,12 @@ fn request(sequence: u64) -> VerifyStreamRequest {
     VerifyStreamRequest { sequence, request: Some(request) }
 }
 
-/// Opens a stream on its own connection: returns the sender of requests and the answers.
+/// Opens a stream on its own connection. Returns the request sender and the response stream.
 async fn open(
     server: &Server,
 ) -> (mpsc::Sender<VerifyStreamRequest>, tonic::Streaming<VerifyStreamResponse>) {
     let endpoint = Endpoint::from_shared(server.address.clone()).unwrap();
-    // The flow-control window limits the answers that the client accepts without reading.
+    // The flow-control window limits how many responses the client accepts without reading them.
     let channel = endpoint.initial_stream_window_size(16 << 10).connect().await.unwrap();
     let (sender, requests) = mpsc::channel(1);
     let answers = VerificationClient::new(channel).verify_stream(ReceiverStream::new(requests)).await;
@@ -49,7 +49,7 @@ async fn client_that_stops_reading_a_stream_is_disconnected() {
     let (reading, mut its_answers) = open(&server).await;
     let (unread, answers) = open(&server).await;
 
-    // It requests more than its window holds and reads nothing, so the server stops answering and then closes the connection.
+    // This client requests more than its window holds and reads nothing, so the server stalls and then closes the connection.
     let asked = 5_000;
     let cut_off = async {
         for sequence in 0..asked {
@@ -57,7 +57,7 @@ async fn client_that_stops_reading_a_stream_is_disconnected() {
         }
         unread.closed().await;
     };
-    // Meanwhile another client reads slowly, and pauses for longer while no answer waits.
+    // Meanwhile another client reads slowly, with long pauses during which no response is waiting.
     let reads = async {
         for sequence in 0..4 {
             reading.send(request(sequence)).await.unwrap();
@@ -72,8 +72,8 @@ async fn client_that_stops_reading_a_stream_is_disconnected() {
     let answered = server.answered_on_streams();
     println!("cut off within {:.1?}, when {answered} of {asked} requests were answered", begun.elapsed());
     assert_eq!(server.metrics.unread_total.get(), 1);
-    // Those in flight, those in the client's window, and those buffered for one message of the transport. The server never read
-    // the other requests.
+    // The server built only the responses that were in flight, fit into the client's window, or were buffered for one transport
+    // message. It never read the other requests.
     assert!((64..asked / 2).contains(&answered), "{answered} answers were made");
     drop(answers);
 
@@ -109,7 +109,7 @@ async fn excess_connection_is_closed_at_once_and_its_slot_is_reused() {
 async fn lagging_server_refuses_all_but_a_few_requests() {
     let server = Server::ready(LimitsConfig { max_lag_ms: 2, ..LimitsConfig::default() }).await;
     server.create("r1", person(1)).await.unwrap();
-    // Every other task waits for some of these first: eight per thread, each for a millisecond.
+    // These tasks delay all others: there are eight per thread, and each blocks for a millisecond.
     let busy: Vec<_> = (0..16)
         .map(|_| {
             tokio::spawn(async {
@@ -124,7 +124,7 @@ async fn lagging_server_refuses_all_but_a_few_requests() {
         server.read(id(1), ReadOptions::default()).await.expect("one at a time is no overload");
     }
 
-    // Many at a time are an overload, and get a retry delay.
+    // Many concurrent requests count as overload, and are rejected with a retry delay.
     let refusal = tokio::time::timeout(TIMEOUT, async {
         loop {
             let reads = (0..200).map(|_| server.read(id(1), ReadOptions::default()));

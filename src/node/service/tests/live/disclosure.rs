@@ -1,4 +1,4 @@
-//! What people learn about accesses to their data.
+//! Tests what DiscloseAccesses reveals to people about accesses to their data.
 
 use dancu_proto::registry::audit_client::AuditClient;
 use dancu_proto::registry::{
@@ -59,7 +59,7 @@ async fn withheld_accesses_leave_no_trace_in_what_people_learn() {
         assert_eq!(token[..8], last.time_ms.to_be_bytes(), "a token names an access that was shown");
     }
 
-    // An auditor sees all of them, and the person does after the time.
+    // An auditor sees all accesses. The person sees a withheld one once its period has ended.
     let history = AccessHistoryRequest { key: key(uid), limit: 500, ..AccessHistoryRequest::default() };
     let all = trail.access_history(history).await.unwrap().into_inner().accesses;
     assert_eq!(all.iter().filter(|access| access.withheld_until_ms == u64::MAX).count(), 3 * READS);

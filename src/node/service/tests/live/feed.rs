@@ -1,4 +1,4 @@
-//! Change feeds over TCP: the snapshot, the changes, the cursor and the access records.
+//! Tests change feeds over TCP: snapshots, changes, cursors and audit records.
 
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::consent_client::ConsentClient;
@@ -63,7 +63,7 @@ impl Server {
         ChangeFeedClient::new(self.channel.clone())
     }
 
-    /// Licenses the agency and creates its feed.
+    /// Authorizes the agency and creates its feed.
     async fn put_feed(&self, fields: &[PersonField]) {
         self.put_feed_by(LegalBasis::Law, fields).await;
     }
@@ -132,7 +132,7 @@ async fn feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor() {
     let listed = server.feeds().list_feeds(ListFeedsRequest {}).await.unwrap().into_inner().feeds;
     assert_eq!(listed[0].feed, Some(feed(&[PersonField::BirthName])));
     assert!(listed[0].followers.iter().any(|follower| follower.complete_revision == renamed));
-    // The audit trail names everyone in the messages, and has no records of empty ones.
+    // The audit trail lists everyone in the messages, and has no records for empty messages.
     let records = server.accesses();
     let sent: Vec<_> = records.iter().filter(|record| record.method == "ChangeFeed/Follow").collect();
     assert!(
@@ -187,7 +187,7 @@ async fn next_after(server: &Server, held: &Held) -> FollowResponse {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_snapshot_continues_unless_the_feed_was_narrowed() {
-    // Room for some people in a message.
+    // Only a few people fit into a message.
     let limits = LimitsConfig { max_message_bytes: 2_000, ..LimitsConfig::default() };
     let server = Server::ready(limits).await;
     server.put_feed(&[PersonField::BirthName]).await;
@@ -229,7 +229,7 @@ async fn snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor() 
     server.shutdown().await;
 }
 
-/// Consents end by withdrawal, and by the clock without any write.
+/// A consent ends when it is withdrawn, or when it expires, which involves no write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn feed_by_consent_drops_people_after_their_consents_end() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -258,7 +258,7 @@ async fn feed_by_consent_drops_people_after_their_consents_end() {
     );
     let withdraw = WithdrawConsentRequest { context: Some(context("w")), consent_id: "c2".to_owned() };
     consents.withdraw(withdraw).await.unwrap();
-    // A consumer with an old check of consents gets the next one at once.
+    // If a cursor's last consent check is old, the next check happens immediately.
     let deadline = Instant::now() + TIMEOUT;
     while held.people.keys().ne([&1]) {
         assert!(Instant::now() < deadline, "still there: {:?}", held.people.keys());

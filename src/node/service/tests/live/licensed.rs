@@ -1,4 +1,5 @@
-//! Answers to agencies with narrow licences. The methods come from the descriptors, so that a new one needs a question here.
+//! Tests what agencies with narrow permissions can learn. The list of methods comes from the API descriptors, so a new method fails
+//! these tests until it has a request in `licensed/questions.rs`.
 
 mod answers;
 mod questions;
@@ -42,7 +43,7 @@ struct Licensed {
 }
 
 impl Server {
-    /// Puts the policy of the agency, for every purpose.
+    /// Sets the agency's policy, for every purpose.
     async fn license(&self, operations: &[Operation], read: &[PersonField]) {
         let policy = AccessPolicy {
             read: read.iter().map(|field| (*field).into()).collect(),
@@ -62,7 +63,7 @@ impl Server {
         PolicyClient::new(self.channel.clone()).apply_policies(asked).await.unwrap();
     }
 
-    /// Serves the agency as if it had shown its certificate.
+    /// Serves a connection on which the caller is treated as the authenticated agency.
     async fn licensed(&self) -> Licensed {
         self.licensed_as(AGENCY).await
     }
@@ -141,7 +142,7 @@ async fn refused_write_counts_as_a_guess_and_is_recorded() {
     }
     assert_eq!(reasons[..2], ["EVENT_CONFLICT"; 2]);
     assert!(reasons[2..].iter().all(|reason| reason == "GUESS_BUDGET"), "{reasons:?}");
-    // Also what would be applied: otherwise that would be an answer.
+    // A write that would succeed is rejected too, because its success would reveal information.
     let possible = Marriage { one: by_uid(woman), other: by_uid(man), unregistered: None, on: Some(TODAY) };
     let event = Some(Event { event: Some(Life::Marriage(possible)), source: None });
     let refused = registry.commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap_err();
@@ -150,7 +151,7 @@ async fn refused_write_counts_as_a_guess_and_is_recorded() {
         ("GUESS_BUDGET".into(), "marriage.other".into(), Code::ResourceExhausted)
     );
 
-    // Whoever may read the fields gets the reason, and makes no guess.
+    // An agency that may read the fields gets the reason, and is not charged for a guess.
     use PersonField::{BirthDate, BirthName, Gender as Sex, PhysicalStatus as Status, Relations};
     server.license(&[Operation::Marriage], &[BirthName, BirthDate, Sex, Status, Relations]).await;
     let refused = registry.commit_event(marry(2017)).await.unwrap_err();
@@ -158,7 +159,7 @@ async fn refused_write_counts_as_a_guess_and_is_recorded() {
     server.shutdown().await;
 }
 
-/// An answer that is withheld for too many wrong claims told nothing, and its record must not say otherwise.
+/// A response that is withheld because the guess budget is exhausted revealed nothing, so its audit record must have no verdicts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn withheld_verdicts_are_not_recorded() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -193,7 +194,7 @@ async fn withheld_verdicts_are_not_recorded() {
     server.shutdown().await;
 }
 
-/// The days of papers and marriages, and numbers of telephones, of people whose record the agency may not read.
+/// Covers the dates of documents and marriages, and the phone numbers, of people whose records the agency may not read.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_tell_no_fields_beside_those_of_their_licence() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -226,11 +227,11 @@ async fn writes_tell_no_fields_beside_those_of_their_licence() {
     let context = Some(context("w-2"));
     let refused = registry.commit_event(CommitEventRequest { context, event }).await.unwrap_err();
     assert!(refused.message().contains("counts as a wrong claim"), "{refused:?}");
-    // It was a doubt. Whoever tells people about accesses sees the record.
+    // The real reason was a plausibility warning. The audit record must not show it, because agencies that disclose accesses see it.
     let recorded = server.accesses().pop().unwrap();
     assert_eq!(recorded.reason(), ErrorReason::EventConflict, "{recorded:?}");
 
-    // Another number than the present one is a wrong guess.
+    // A phone number that differs from the current one is a failed guess.
     let refused = call(&registry, "0902222222", seen_revision).await.unwrap_err();
     assert!(refused.message().contains("counts as a wrong claim"), "{refused:?}");
     let known = call(&registry, "0901111111", seen_revision).await.unwrap().into_inner();
@@ -240,7 +241,7 @@ async fn writes_tell_no_fields_beside_those_of_their_licence() {
     server.shutdown().await;
 }
 
-/// A paper names the wife, without a number: whether a marriage fits it tells a name.
+/// The record gives the wife's name but no id, so whether a marriage is consistent with the record reveals that name.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refused_marriage_that_tells_a_name_counts_as_a_guess() {
     let server = Server::ready(LimitsConfig::default()).await;

@@ -1,4 +1,4 @@
-//! A second node: adding it after an interrupted attempt, its permissions, and a cluster in which one of the two has stopped.
+//! Tests with a second node: adding it after an interrupted attempt, its permissions, and a cluster in which one node has stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ use super::{Server, TIMEOUT, eventually, key};
 use crate::raft::peer::auth;
 use crate::raft::{Error, Node, ReadMode};
 
-/// A provincial node that waits for a cluster, and its folder.
+/// A provincial node that is waiting for a cluster, and its data directory.
 async fn waiting(name: &str) -> (TempDir, Arc<Node>) {
     waiting_as(name, Role::Provincial).await
 }
@@ -66,7 +66,7 @@ async fn interrupted_add_node_completes_on_retry() {
     other.stop().await;
 }
 
-/// Otherwise the cluster would permanently need a majority of both groups of voters.
+/// Otherwise the cluster would stay in joint consensus, and permanently need a quorum of both voter sets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unfinished_change_of_voters_is_completed() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -92,7 +92,7 @@ async fn unfinished_change_of_voters_is_completed() {
         loop {
             match Node::start(config.clone(), Arc::new(Metrics::new())).await {
                 Ok(node) => break node,
-                // The stopped node's last task still holds the folder.
+                // The stopped node's last task still holds the data directory.
                 Err(_) => tokio::task::yield_now().await,
             }
         }
@@ -104,7 +104,7 @@ async fn unfinished_change_of_voters_is_completed() {
     server.shutdown().await;
 }
 
-/// Ends a node's service as soon as it has joined, so that it never votes.
+/// Injects a fault into a node as soon as it has joined, so that it never votes.
 async fn breaks_when_joining(node: &Node) {
     while node.replica().is_err() {
         tokio::task::yield_now().await;
@@ -132,8 +132,8 @@ async fn failed_init_names_the_missing_nodes() {
     server.shutdown().await;
 }
 
-/// Its read rounds used to continue after the node stopped, and passed commit positions to a Raft instance that had ended,
-/// which logs that as an error.
+/// ReadIndex rounds that continued after the node stopped would pass commit indexes to a terminated Raft instance, which logs that
+/// as an error.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopped_node_sends_no_more_read_rounds() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -210,13 +210,13 @@ async fn provincial_node_neither_leads_nor_votes() {
         ]
     };
     assert_eq!(answers(added.node_id).await, [Code::PermissionDenied; 6]);
-    // A node unknown here is not rejected: it may be a new leader.
+    // An unknown node is not rejected, because it may be a new leader.
     assert!(!answers(9).await.contains(&Code::PermissionDenied));
     node.stop().await;
     server.shutdown().await;
 }
 
-/// Entry 1001 of a leader of term 100, in a format unknown to this version.
+/// Sends entry 1001 from a leader of term 100, in a format that this release does not know.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unknown_entry_kind_stops_the_node_once_committed() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -258,8 +258,8 @@ async fn unknown_entry_kind_stops_the_node_once_committed() {
     server.shutdown().await;
 }
 
-/// Otherwise the log would sync for a few answers at a time, which only reduces throughput. On one thread, so that requests are
-/// served in order.
+/// Without announcements, the log would sync for only a few responses at a time. That merely reduces throughput, so other tests
+/// would not notice. Runs on one thread, so that requests are served in order.
 #[tokio::test]
 async fn running_lookup_is_announced_to_the_audit_log_and_a_batch_is_not() {
     let leader = Server::ready(LimitsConfig::default()).await;

@@ -1,4 +1,4 @@
-//! Nodes that restart at other addresses: one of them, and all at once.
+//! Tests nodes that restart at different addresses, either one node or all at once.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::eventually;
 use crate::raft::Node;
 
-/// Central nodes in one folder, each with a free port for peers.
+/// Central nodes under one directory, each with a free peer port.
 struct Site {
     configs: Vec<NodeConfig>,
     nodes: Vec<Arc<Node>>,
@@ -51,7 +51,7 @@ impl Site {
         self.configs.iter().map(|config| config.peer_listen.to_string()).collect()
     }
 
-    /// Starts a node once its folder is free: the stopped node may still be closing its databases.
+    /// Starts a node once its data directory is free. The stopped node may still be closing its databases.
     async fn start(&self, number: usize) -> Arc<Node> {
         let latest = Instant::now() + Duration::from_secs(30);
         loop {

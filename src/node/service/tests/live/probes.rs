@@ -1,4 +1,4 @@
-//! Health checks while a node cannot do its work.
+//! Tests health checks while a node is unable to serve.
 
 use dancu_proto::registry::ReadOptions;
 use dancu_proto::registry::person_key::Key;

@@ -1,4 +1,5 @@
-//! Statistics over TCP: exact figures equal a count over the records, at several revisions and in both editions.
+//! Tests statistics over TCP. Exact counts must equal a direct count of the records, at several revisions and in both editions of
+//! the administrative units.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -16,10 +17,10 @@ use dancu_testkit::events::Events;
 
 use super::*;
 
-/// More than a thread reads at once.
+/// More people than a scan thread reads in one page.
 const PEOPLE: u64 = 2_300;
 
-/// People in a message.
+/// The number of people in an import chunk.
 const CHUNK: u64 = 500;
 
 const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 1 };
@@ -66,7 +67,7 @@ impl Server {
 
     async fn happens(&self, request_id: &str, event: Life) -> u64 {
         let event = Some(Event { event: Some(event), source: None });
-        // One who moves may leave a household behind.
+        // Confirm plausibility warnings, because a person who moves may leave a household behind.
         let context = RequestContext { confirmed: Events::confirmed(), ..context(request_id) };
         let request = CommitEventRequest { context: Some(context), event };
         self.registry().commit_event(request).await.unwrap().into_inner().meta.unwrap().revision
@@ -106,7 +107,7 @@ fn province(address: &Address, edition: UnitEdition) -> Option<(UnitEdition, &'s
 
 type Cell = (Option<(UnitEdition, String)>, Gender, u32);
 
-/// A count without the code of statistics.
+/// A reference count that does not use the statistics code.
 fn plain_count(people: &[Person], edition: UnitEdition) -> BTreeMap<Cell, u64> {
     let mut counts = BTreeMap::new();
     let is_alive = |person: &&Person| {
@@ -167,7 +168,7 @@ async fn statistics_equal_a_count_over_the_records_at_any_revision() {
     let birth = Birth { child: Some(child), ..Birth::default() };
     let born = server.happens("birth", Life::Birth(birth)).await;
 
-    // The newest first, then back and forth.
+    // Count the newest revision first, then move backward and forward from the cached counts.
     let by = [StatisticsGroup::Province, StatisticsGroup::Gender, StatisticsGroup::YearOfAge];
     for revision in [born, imported, moved] {
         let people = server.everybody(revision).await;

@@ -1,4 +1,4 @@
-//! Calls in progress while a node stops.
+//! Tests calls that are in flight while a node stops.
 
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;

@@ -1,4 +1,4 @@
-//! Administrative units over TCP: the lists, and records converted to either edition without being rewritten.
+//! Tests administrative units over TCP: lookups, and reading records in either edition without changing what is stored.
 
 use dancu_proto::registry::admin_units_client::AdminUnitsClient;
 use dancu_proto::registry::data_access_client::DataAccessClient;
@@ -129,7 +129,7 @@ async fn record_is_shown_in_either_edition_and_stored_unchanged() {
     let refusal = server.read(id(1), unknown).await;
     refused(refusal, "FIELD_INVALID", "options.unit_edition", Code::InvalidArgument);
 
-    // Hà Nội of either edition, and the district and the commune that contain Phúc Xá. Not a part of it, nor a unit elsewhere.
+    // Hà Nội in either edition matches, as do the district and commune that contain Phúc Xá. Sub-units and units elsewhere do not.
     for (code, edition, hits) in [
         ("01", V63, 1),
         ("01", V34, 1),

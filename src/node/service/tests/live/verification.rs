@@ -1,4 +1,4 @@
-//! Verification over TCP: streams, claims about the past, and searches with all pages at one revision.
+//! Tests verification over TCP: streams, claims about the past, and searches whose pages all show one revision.
 
 use dancu_proto::registry::verify_stream_response::Result as Answer;
 use dancu_proto::registry::{FindPersonsRequest, VerifyStreamRequest};

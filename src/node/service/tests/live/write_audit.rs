@@ -1,4 +1,4 @@
-//! Audit records of writes.
+//! Tests the audit records of writes.
 
 use dancu_proto::registry::consent_client::ConsentClient;
 use dancu_proto::registry::policy_client::PolicyClient;
@@ -14,7 +14,7 @@ use super::*;
 async fn writes_without_a_history_are_recorded() {
     let server = Server::ready(LimitsConfig::default()).await;
     let (uid, _) = server.create("w-1", lan()).await.unwrap();
-    // A change of licences.
+    // A change of permissions.
     let mut policy = PolicyClient::new(server.channel.clone());
     let agency = || Agency { agency_id: "BANK".to_owned(), name: "A bank".to_owned(), ..Agency::default() };
     for _again in 0..2 {
@@ -31,7 +31,7 @@ async fn writes_without_a_history_are_recorded() {
     };
     let grant = GrantConsentRequest { context: Some(asked("w-2")), key: key(uid), consent: Some(consent) };
     ConsentClient::new(server.channel.clone()).grant(grant).await.unwrap();
-    // The refusal revealed to the caller that the person exists.
+    // The rejection reveals to the caller that the person exists.
     assert_eq!(server.create("w-3", lan()).await.unwrap_err().code(), Code::AlreadyExists);
     let write = |person| Write {
         write: Some(write::Write::Create(

@@ -1,4 +1,4 @@
-//! Answers in words that two registers must share, and the limits by which they may differ.
+//! Normalizes responses to text so that those of two registries can be compared, and classifies the differences that are allowed.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -9,7 +9,7 @@ use tonic_types::StatusExt as _;
 
 use super::types::Types;
 
-/// Values of answers that differ between any two registers: names, tokens, places in logs, and salted hashes.
+/// Response fields that differ between any two registries: names, tokens, log positions and salted hashes.
 const OWN: [&str; 13] = [
     "cluster_id",
     "iss",
@@ -26,7 +26,7 @@ const OWN: [&str; 13] = [
     "token",
 ];
 
-/// An answer without what differs between any two registers. Parts of batches and streams carry their refusals in it.
+/// Renders a response without the fields that always differ. Batches and streams carry their rejections inside the response.
 pub fn in_words(
     types: &Types,
     method: &str,
@@ -51,9 +51,9 @@ pub const REFUSED: &str = "a refused write";
 pub const UNCHANGED: &str = "a write that changes nothing";
 pub const WRITTEN: &str = "what a write did";
 
-/// The stated limit by which two answers may differ.
+/// Returns the documented exception that allows two responses to differ, if there is one.
 pub fn limit(one: &Result<String, String>, other: &Result<String, String>) -> Option<&'static str> {
-    // An agency that knows people by tokens gets an empty answer to a write that changes nothing. The last two are of imports.
+    // An agency that uses tokens gets an empty result for a write that changes nothing. The last two patterns match imports.
     let is_write = |text: &String| {
         let is_written = text.lines().any(|line| line.ends_with("/written"));
         is_written || ["/created=", "/existing="].iter().any(|it| text.contains(it))
@@ -61,7 +61,7 @@ pub fn limit(one: &Result<String, String>, other: &Result<String, String>) -> Op
     match (one, other) {
         (Err(refused), Ok(done)) | (Ok(done), Err(refused)) => {
             let is_counted = refused.contains("counts as a wrong claim")
-                // One more than allowed.
+                // The attempt that exceeds the guess budget.
                 || refused.contains("its allowance of wrong claims");
             (is_write(done) && is_counted).then_some(REFUSED)
         }
@@ -83,7 +83,7 @@ pub fn changed(text: &str) -> bool {
     text.contains("/changed=1") || text.contains("/created=")
 }
 
-/// A line of an answer as both registers must give it. Times differ; whether there is one must not.
+/// Normalizes one line of a response. The values of times may differ between the registries, but their presence must not.
 fn common(line: &str) -> Option<&str> {
     let (path, _) = line.split_once('=').unwrap_or((line, ""));
     let name = path.rsplit('/').next().unwrap_or_default();
@@ -91,7 +91,7 @@ fn common(line: &str) -> Option<&str> {
     (!OWN.contains(&name)).then_some(if is_time { path } else { line })
 }
 
-/// A line with the content of what is signed in it, instead of the signature.
+/// Replaces a signed value in a line with its decoded content.
 fn opened(line: &str) -> String {
     let json = |text: &str| {
         let bytes = URL_SAFE_NO_PAD.decode(text).unwrap();
@@ -110,7 +110,7 @@ fn opened(line: &str) -> String {
     }
 }
 
-/// JSON with one value a line.
+/// Flattens JSON to one value per line.
 fn flat(at: &str, json: &Value) -> String {
     let parts: Vec<_> = match json {
         Value::Object(parts) => {
@@ -122,7 +122,7 @@ fn flat(at: &str, json: &Value) -> String {
     parts.join("\n")
 }
 
-/// The lines of an answer that another one does not have.
+/// The lines of a response that are not in the other response.
 pub fn told(answer: &Result<String, String>, other: &Result<String, String>) -> String {
     let (Ok(text) | Err(text)) = answer;
     let (Ok(there) | Err(there)) = other;

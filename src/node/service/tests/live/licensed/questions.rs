@@ -1,4 +1,5 @@
-//! Questions about one person for every method that agencies call: those that rules answer by a record, and valid ones.
+//! Builds requests about one person for every method that agencies call. They include valid requests, and requests whose outcome
+//! depends on the person's record.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,14 +12,14 @@ use prost::Message;
 
 use super::super::{context, person};
 
-/// What is asked about a person.
+/// The inputs for the requests about a person.
 pub struct About {
     pub uid: u64,
-    /// A person whom events need besides.
+    /// A second person, for events that involve two.
     pub other: u64,
-    /// Somebody who may be the same: what writes say about people.
+    /// A possible duplicate of the person, whose values the writes use.
     pub like: Person,
-    /// A revision of the register.
+    /// A revision of the registry.
     pub revision: u64,
 }
 
@@ -27,7 +28,7 @@ pub type Question = (&'static str, Vec<u8>);
 
 pub const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
-/// A context with a request id of its own that confirms every doubt.
+/// A context with a unique request id that confirms every plausibility warning.
 pub fn fresh() -> Option<RequestContext> {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let request_id = format!("q-{}", NEXT.fetch_add(1, Ordering::Relaxed));
@@ -38,12 +39,12 @@ pub fn by_uid(uid: u64) -> Option<PersonKey> {
     Some(PersonKey { key: Some(Key::PersonUid(uid)) })
 }
 
-/// A person without numbers.
+/// A person without identity numbers.
 pub fn named() -> Person {
     Person { personal_id: String::new(), ..person(0) }
 }
 
-/// All questions. Those that may take the record out of use come last.
+/// All requests. Those that may deactivate the record come last.
 pub fn questions(of: &About) -> Vec<Question> {
     [reads(of), verifications(of), writes(of), papers(of), events(of), last(of)].concat()
 }
@@ -133,7 +134,7 @@ fn writes(of: &About) -> Vec<Question> {
 #[rustfmt::skip]
 fn papers(of: &About) -> Vec<Question> {
     let key = || by_uid(of.uid);
-    // Numbers of one length, which belong to the two people.
+    // Document numbers have a fixed length and are derived from the uids of the two people.
     let number = || format!("P{:06}", of.uid);
     let card = || Some(CredentialKey { r#type: CredentialType::Passport.into(), number: number() });
     let paper = || Some(Credential { r#type: CredentialType::Passport.into(), number: number(), issued_on: Some(TODAY), ..Credential::default() });
@@ -155,7 +156,7 @@ fn papers(of: &About) -> Vec<Question> {
     ]
 }
 
-/// Each life event in three ways: in a batch that is never applied, in one that may be, and by itself.
+/// Each life event in three forms: in a batch that is never applied, in a batch that may be applied, and on its own.
 #[rustfmt::skip]
 fn events(of: &About) -> Vec<Question> {
     let (key, other) = (|| by_uid(of.uid), || by_uid(of.other));
@@ -165,7 +166,7 @@ fn events(of: &About) -> Vec<Question> {
     let place = Some(NewPersonalId { place_code: "001".into() });
     let home = Some(Address { unit_code: "01".into(), unit_edition: UnitEdition::V34.into(), ..Address::default() });
     let movers = vec![Mover { person: key(), household_role: 0 }];
-    // Nobody dies in 1850.
+    // A death in 1850 is always rejected.
     let impossible = Life::Death(Death { person: other(), on: day(1850), missing: false });
     let events = [
         Life::Marriage(Marriage { one: key(), other: other(), unregistered: None, on: day(2000) }),

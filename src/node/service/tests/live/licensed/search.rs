@@ -1,17 +1,17 @@
-//! A seeded search for questions that tell one person's field.
+//! A seeded noninterference test, which searches for requests that leak a field that the agency may not read.
 //!
-//! Two registers are the same but for one field of one person. An agency whose licence does not name that field asks both the same
-//! questions; with every other seed it names people by tokens. While all answers are equal, so is whatever can be computed from them:
-//! differences between figures, counts of wrong claims, ids, revisions, what receipts say, and who is said to have asked. They may differ
-//! only by a limit that `cluster/access.md` states:
+//! Two registries are identical except for one field of one person. An agency without permission for that field sends the same
+//! requests to both. For every second seed, it identifies people by tokens. As long as all responses are equal, so is everything
+//! that can be computed from them: differences between statistics, counts of failed attempts, ids, revisions, the contents of
+//! receipts, and disclosed accesses. Responses may differ only in the ways that `cluster/access.md` documents:
 //!
-//! | one register | the other | what there must be |
+//! | one registry | the other | required evidence |
 //! |---|---|---|
-//! | refuses a write | applies it | a record of the access, and a wrong claim |
-//! | has already what a write says | changes the record | a record of the access |
-//! | changes other people by a write, or shows what a write did | does not | the history |
+//! | rejects a write | applies it | an audit record, and a failed attempt in the guess budget |
+//! | already has the written values | changes the record | an audit record |
+//! | changes other people in a write, or shows a write's effects | does not | the history |
 //!
-//! The registers differ from there on, so that the seed ends.
+//! After such a difference the registries have diverged, so the seed ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,39 +34,40 @@ use super::types::{Known, Types, with_field_of};
 use super::{raw, *};
 use crate::testing::defect::Defect;
 
-/// Seeds of a usual run, from 1.
+/// The number of seeds in a default run, starting at 1.
 const SEEDS: u64 = 300;
 
-/// Seeds that found a leak.
+/// Regression seeds, each of which once found a leak.
 const FOUND: [u64; 1] = [3_965_978_201];
 
-/// Questions of a seed.
+/// The number of requests per seed.
 const QUESTIONS: usize = 12;
 
-/// Each seed has this many people of its own, whole blocks of households: the registers differ in the people of earlier seeds.
+/// Each seed gets this many people of its own, in whole blocks of households, because earlier seeds' people differ between the
+/// registries.
 const OWN_PEOPLE: u64 = 21 * 50;
 
-/// Fields with numbers that lead to a person: who knows the number may ask whether it is in use.
+/// Fields with numbers that identify a person. Anyone who knows such a number may ask whether it is in use.
 const NUMBERS: [PersonField; 3] =
     [PersonField::PersonalId, PersonField::CancelledPersonalIds, PersonField::OldIdNumbers];
 
-/// An operator could change the field in one register only, so that there was nothing to ask.
+/// The outcome of a seed that has nothing to test, because the field could be changed in only one registry.
 const NONE: &str = "no case";
 
-/// What a seed came to: the stated limit by which two answers differed, or none.
+/// The outcome of a seed: the documented exception by which two responses differed, if any, or the description of a leak.
 type Found = Result<Option<&'static str>, String>;
 
-/// Two registers, and the agency at each.
+/// Two registries, and the agency's connection to each.
 struct Registers {
     servers: [Server; 2],
     agencies: [Licensed; 2],
     types: Types,
     asked: BTreeSet<&'static str>,
-    /// The number of answers to questions that name somebody by a token.
+    /// The number of successful requests that identified someone by a token.
     by_token: u64,
 }
 
-/// The case of a seed.
+/// The test case of a seed.
 struct Case {
     about: About,
     known: Known,
@@ -80,7 +81,7 @@ impl Registers {
         let servers: [Server; 2] = tokio::join!(ready(), ready()).into();
         let agencies = [servers[0].licensed().await, servers[1].licensed().await];
         let registers = Self { servers, agencies, types: Types::new(), asked: BTreeSet::new(), by_token: 0 };
-        // Figures about a few people are hidden.
+        // Statistics suppress small groups, so add enough people.
         for n in 0..CROWD.len() as u64 * 11 {
             let person = of_crowd(PEOPLE - 1 - n, CROWD[n as usize % CROWD.len()]);
             for server in &registers.servers {
@@ -103,11 +104,11 @@ impl Registers {
         let (mut spouse, whole) = (all.person(index), somebody(index + 1, random));
         let mut person = whole.clone();
         if random.random() {
-            // Its digits tell the year of birth and the gender.
+            // The digits of a personal id reveal the birth year and gender.
             person.personal_id.clear();
         }
         if random.random() {
-            // Papers name them as a couple.
+            // Their records list each other as spouses.
             marry(&mut spouse, &whole);
             marry(&mut person, &spouse);
         }
@@ -155,13 +156,13 @@ impl Registers {
         panic!("seed {seed}: no other value of any field is valid")
     }
 
-    /// Gives the agency a random licence that does not name the field, with tokens or without.
+    /// Gives the agency random permissions that exclude the hidden field, with or without tokens.
     async fn license(&self, hidden: PersonField, tokens: bool, random: &mut ChaCha8Rng) -> AccessPolicy {
         let share = *[0.1, 0.5, 0.95].choose(random).unwrap();
         let shown = |field: &PersonField| *field != hidden;
         let attributes = (1..40).filter_map(|number| Attribute::try_from(number).ok());
         let attributes = attributes.filter(|it| matching::held_in(*it).iter().all(shown));
-        // The verdict on a paper tells its status.
+        // The verdict on a document reveals its status.
         let tells = |it: &Operation| *it == Operation::VerifyCredential && hidden == PersonField::Credentials;
         let policy = AccessPolicy {
             read: fields().filter(shown).filter(|_| random.random_bool(share)).map(Into::into).collect(),
@@ -186,7 +187,7 @@ impl Registers {
         let everything: Vec<i32> = fields().map(Into::into).collect();
         for server in &self.servers {
             let agency = Agency { provinces: provinces.clone(), guesses_per_person, ..agency() };
-            // The feed was put when the agency might read more.
+            // The feed is created while the agency still has broader permissions.
             server.put(AccessPolicy { read: everything.clone(), ..policy.clone() }, agency.clone()).await;
             let feed = Feed {
                 name: "all".into(),
@@ -202,7 +203,7 @@ impl Registers {
         policy
     }
 
-    /// Asks the questions of a seed.
+    /// Sends the requests of one seed to both registries and compares the responses.
     async fn search(&mut self, seed: u64) -> Found {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let Some(Case { about, known, hidden }) = self.people(seed, &mut random).await else {
@@ -210,7 +211,8 @@ impl Registers {
         };
         let tokens = seed.is_multiple_of(2);
         let policy = self.license(hidden, tokens, &mut random).await;
-        // Who may read everything that is counted learns nothing from figures, and the people of earlier seeds differ.
+        // Skip statistics for an agency that may read all counted fields. It learns nothing new from them, and they differ
+        // because of earlier seeds' people.
         let counts = FIELDS.iter().all(|field| policy.read().any(|read| read == *field));
         let (one, other) = tokio::join!(self.followed(0, about.revision), self.followed(1, about.revision));
         if one != other {
@@ -238,7 +240,7 @@ impl Registers {
             let (one, other) =
                 tokio::join!(self.ask(0, method, &messages[0]), self.ask(1, method, &messages[1]));
             self.by_token += u64::from(messages[0] != message && one.is_ok());
-            // A feed records each message, and how many there are depends on time.
+            // Each feed message is audited, and the number of messages depends on timing.
             let is_repeated = method == "Audit/DiscloseAccesses"
                 && told(&one, &other).is_empty()
                 && told(&other, &one).is_empty();
@@ -252,7 +254,7 @@ impl Registers {
             let is_added = ["CreatePerson", "Import"].iter().any(|it| method.ends_with(it))
                 || ["/create/", "/birth/"].iter().any(|it| request.contains(it));
             let proven = |limit: &'static str| {
-                // An addition names nobody, and a wrong guess adds a person.
+                // A write that creates a person refers to nobody, and a wrong guess results in a new person.
                 let is_proven = is_added || self.is_proven(limit, [&one, &other], before);
                 is_proven.then_some(limit).ok_or("is not recorded and counted")
             };
@@ -268,7 +270,7 @@ impl Registers {
         Ok(None)
     }
 
-    /// A check of a receipt that this register signs for the agency; of none, if it may verify nothing.
+    /// Builds a VerifyReceipt request for a receipt from this registry. The receipt is empty if the agency may verify nothing.
     async fn receipt(&self, n: usize, about: &About, tokens: bool) -> Vec<u8> {
         let path = "/dancu.registry.v1.Verification/Verify";
         let mut message = with_receipt(about).encode_to_vec();
@@ -283,7 +285,7 @@ impl Registers {
         VerifyReceiptRequest { receipt }.encode_to_vec()
     }
 
-    /// The request with the agency's tokens at this register instead of uids.
+    /// Replaces the uids in a request with the agency's tokens at this registry.
     fn by_token(&self, n: usize, method: &str, message: &[u8]) -> Vec<u8> {
         let state = self.servers[n].node.replica().unwrap().state.view();
         let context = RequestContext::default();
@@ -291,7 +293,7 @@ impl Registers {
         self.types.by_token(method, message, &|uid| state.policies().token(uid, &licence))
     }
 
-    /// The person, and the changes since then, in the agency's feed.
+    /// Reads the person, and the changes since `revision`, from the agency's feed.
     async fn followed(&self, n: usize, revision: u64) -> Result<String, String> {
         let ask =
             |cursor| FollowRequest { context: fresh(), feed: "all".into(), cursor }.encode_to_vec().into();
@@ -318,7 +320,7 @@ impl Registers {
         answer.is_some_and(|answer| self.types.answer(method, answer).contains("/still_counting="))
     }
 
-    /// Whether a limit left the traces that it must.
+    /// Whether an allowed difference left the required evidence.
     fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [u64; 2]) -> bool {
         let quiet = match limit {
             REFUSED => usize::from(answers[1].is_err()),
@@ -333,7 +335,7 @@ impl Registers {
         people.any(|person| limit != REFUSED || state.guesses(AGENCY, person.uid).unwrap().is_some())
     }
 
-    /// Makes the next uid and the revision of both registers equal.
+    /// Makes the next uid and the revision equal in both registries.
     async fn level(&self) {
         let somebody = || of_crowd(0, CROWD[0]);
         let mut at = [(0, 0); 2];
@@ -357,7 +359,7 @@ fn fields() -> impl Iterator<Item = PersonField> {
     (1..64).filter_map(|number| PersonField::try_from(number).ok())
 }
 
-/// Has a paper name somebody as the spouse, by name alone.
+/// Records someone as the person's spouse, by name only.
 fn marry(person: &mut Person, spouse: &Person) {
     let name = spouse.full_name();
     person.relations.retain(|relation| relation.kind() != RelationKind::Spouse);
@@ -368,11 +370,11 @@ fn audited(server: &Server) -> Arc<crate::audit::Segments> {
     server.node.audit().unwrap().log().unwrap().segments().clone()
 }
 
-/// Genders and years of birth of people of whom there are many.
+/// The genders and birth years of the groups that are large enough to appear in statistics.
 const CROWD: [(Gender, u32); 4] =
     [(Gender::Female, 1990), (Gender::Female, 1991), (Gender::Male, 1990), (Gender::Male, 1991)];
 
-/// One of them, with a name of their own.
+/// A member of such a group, with a distinct name.
 fn of_crowd(index: u64, (gender, year): (Gender, u32)) -> Person {
     let (unit_code, unit_edition) = ("01".to_owned(), UnitEdition::V34.into());
     Person {
@@ -384,12 +386,12 @@ fn of_crowd(index: u64, (gender, year): (Gender, u32)) -> Person {
     }
 }
 
-/// The context of somebody else's write: the agency may compare records with its own ones.
+/// The context for a write by another agency, since the tested agency may compare records with its own writes.
 fn by_another() -> Option<RequestContext> {
     fresh().map(|context| RequestContext { agency_id: "G01".into(), ..context })
 }
 
-/// Adds a person as an operator does. Returns the uid and the revision.
+/// Adds a person without any permission checks. Returns the uid and the revision.
 async fn add(server: &Server, person: Person) -> Result<(u64, u64), String> {
     let request = CreatePersonRequest { context: by_another(), create: Some(create(person)) };
     let added = server.registry().create_person(request).await.map_err(|why| why.to_string())?;
@@ -397,7 +399,7 @@ async fn add(server: &Server, person: Person) -> Result<(u64, u64), String> {
     Ok((written.person_uid, written.record_revision))
 }
 
-/// Changes a field as an operator does. Returns the revision.
+/// Changes a field without any permission checks. Returns the revision.
 async fn change(server: &Server, uid: u64, person: Person, path: &str) -> Result<u64, String> {
     let update_mask = Some(prost_types::FieldMask { paths: vec![path.to_owned()] });
     let (key, person) = (by_uid(uid), Some(person));
@@ -407,7 +409,7 @@ async fn change(server: &Server, uid: u64, person: Person, path: &str) -> Result
     Ok(changed.into_inner().written.unwrap().record_revision)
 }
 
-/// `DANCU_SEED` runs one seed, `DANCU_SEEDS` this many, from a random one on. Without either, the seeds are always the same.
+/// `DANCU_SEED` runs one seed. `DANCU_SEEDS` runs that many, starting at a random one. Without either, the seeds are fixed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn licence_tells_no_field_that_it_does_not_name() {
     let given = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
@@ -453,7 +455,7 @@ async fn licence_tells_no_field_that_it_does_not_name() {
     }
 }
 
-/// Each defect in a process of its own, because a process has one at most.
+/// Runs each injected bug in a separate process, because a process can have only one.
 #[test]
 fn search_finds_seeded_defects() {
     for defect in [Defect::ReasonsForAll, Defect::FiguresOfAnyMoment] {

@@ -1,4 +1,4 @@
-//! Agencies that know people by tokens: what they get, and what names nobody.
+//! Tests agencies that identify people by tokens: what they receive, and how invalid tokens are handled.
 
 use dancu_proto::registry::consent_client::ConsentClient;
 use dancu_proto::registry::data_access_client::DataAccessClient;
@@ -11,7 +11,7 @@ use super::*;
 
 const OTHER: &str = "A2";
 
-/// A policy that verifies names and gives tokens.
+/// A policy that permits verifying names and receiving tokens.
 fn shop() -> AccessPolicy {
     AccessPolicy {
         verify: vec![VerifyPermission { attribute: Attribute::FullName.into(), weakest: 0 }],
@@ -32,7 +32,7 @@ async fn verify(agency: &Licensed, whose: Key, name: &str) -> Result<VerifyRespo
     Ok(VerificationClient::new(agency.channel.clone()).verify(request).await?.into_inner())
 }
 
-/// The token in the answer to a right claim.
+/// Returns the token from the response to a correct claim.
 async fn token(agency: &Licensed, whose: Key) -> Result<String, Status> {
     let answer = verify(agency, whose, "Nguyễn Thị Thúy").await?;
     let KeyResolution { token, merged_from, superseded_by, .. } = answer.resolution.unwrap();
@@ -41,7 +41,7 @@ async fn token(agency: &Licensed, whose: Key) -> Result<String, Status> {
     Ok(token)
 }
 
-/// The reason, the field and the words of a refusal.
+/// The reason, field and message of a rejection.
 async fn why(agency: &Licensed, whose: Key) -> (String, String, String) {
     let refused = token(agency, whose).await.unwrap_err();
     let (reason, field, _) = reported_as(&refused);
@@ -65,7 +65,7 @@ async fn token_names_a_person_for_one_agency_alone() {
     let theirs = token(&other, id(1)).await.unwrap();
     assert!(theirs != mine && token(&one, id(2)).await.unwrap() != mine);
 
-    // Whatever is wrong with a token, the answer is the same, and costs no guess.
+    // Every kind of invalid token gets the same response, and none counts against the guess budget.
     let unknown = why(&one, by_token(&theirs)).await;
     assert_eq!((unknown.0.as_str(), unknown.1.as_str()), ("PERSON_NOT_FOUND", "subject.key"));
     let mistyped = mine.replace(&mine[10..12], if &mine[10..12] == "zz" { "yy" } else { "zz" });
@@ -75,7 +75,7 @@ async fn token_names_a_person_for_one_agency_alone() {
     let state = server.node.replica().unwrap().state.view();
     assert_eq!(state.guesses(AGENCY, uid).unwrap(), None);
 
-    // An operator takes the token that the agency names in its complaint.
+    // An operator can reset the budget using the token that the agency quotes in its complaint.
     assert!(!verify(&one, by_token(&mine), "Trần Thị Mai").await.unwrap().all_match);
     let lift = |token: &str| LiftGuessesRequest {
         agency_id: AGENCY.into(),
@@ -127,7 +127,7 @@ async fn token_follows_merges_and_ends_with_the_licence() {
     server.shutdown().await;
 }
 
-/// Uids and revisions of records are the same for all agencies.
+/// Uids and record revisions are the same for all agencies, so they could be used to link people across agencies.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn agency_that_knows_people_by_tokens_alone_learns_no_uids() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -181,7 +181,7 @@ async fn agency_that_knows_people_by_tokens_alone_learns_no_uids() {
     let checked = consents.check(check).await.unwrap().into_inner().consent.unwrap();
     assert_eq!((granted.person_uid, checked.person_uid), (0, 0));
 
-    // Who may read personal ids has other means to know people.
+    // An agency that may read personal ids can identify people anyway, so nothing is hidden from it.
     let read = [PersonField::BirthName, PersonField::PersonalId].map(Into::into).into();
     server.put(AccessPolicy { read, ..policy }, agency()).await;
     let answer = verify(&one, Key::PersonUid(uid), "Nguyễn Thị Thúy").await.unwrap();

@@ -1,4 +1,4 @@
-//! Messages of any type, by the descriptors of the API: in words, and with random values.
+//! Uses the API descriptors to render any message as text and to mutate it with random values.
 
 use std::collections::HashMap;
 
@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 pub struct Types {
     messages: HashMap<String, DescriptorProto>,
     enums: HashMap<String, Vec<i32>>,
-    /// The types of a request and its answer, by "Service/Method".
+    /// The request and response types, by "Service/Method".
     methods: HashMap<String, (String, String)>,
 }
 
@@ -33,7 +33,7 @@ pub struct Known {
 struct Part {
     number: u32,
     wire: WireType,
-    /// Without its length.
+    /// The value, without its length prefix.
     value: Bytes,
 }
 
@@ -60,12 +60,12 @@ impl Types {
         Self { messages, enums, methods }
     }
 
-    /// A request in words, one value a line.
+    /// Renders a request as text, one value per line.
     pub fn request(&self, method: &str, message: &[u8]) -> String {
         self.words(&self.methods[method].0, message)
     }
 
-    /// An answer in words.
+    /// Renders a response as text.
     pub fn answer(&self, method: &str, message: &[u8]) -> String {
         self.words(&self.methods[method].1, message)
     }
@@ -98,7 +98,7 @@ impl Types {
         self.messages.get(message)?.field.iter().find(|field| field.number() as u32 == number)
     }
 
-    /// A request that names people by tokens instead of uids.
+    /// Rewrites a request to identify people by tokens instead of uids.
     pub fn by_token(&self, method: &str, message: &[u8], token: &dyn Fn(u64) -> String) -> Vec<u8> {
         self.renamed(&self.methods[method].0, message, token)
     }
@@ -135,7 +135,7 @@ impl Types {
         let Some(described) = self.messages.get(name) else { return message.to_vec() };
         let mut parts = parts(message);
         if name.ends_with(".RequestContext") {
-            // The rest of it says who asks.
+            // Vary only these two fields, because the others identify the caller.
             let named = if random.random() { "confirmed" } else { "seen_revision" };
             let field = described.field.iter().find(|field| field.name() == named).unwrap();
             parts.retain(|part| part.number != field.number() as u32);
@@ -153,7 +153,7 @@ impl Types {
             return joined(parts);
         }
         let Some(field) = described.field.choose(random) else { return message.to_vec() };
-        // A choice has one value.
+        // A oneof can have only one value.
         let is_rival = |part: &Part| {
             let other = self.field(name, part.number);
             part.number == field.number() as u32
@@ -179,7 +179,7 @@ impl Types {
             Type::Enum => {
                 let one = *self.enums[field.type_name()].choose(random).unwrap() as u64;
                 let value = varint(one);
-                // Repeated ones are packed.
+                // Repeated enum fields are packed.
                 if field.label() == Label::Repeated { text(value.value.to_vec()) } else { value }
             }
             Type::Message => {
@@ -205,7 +205,7 @@ impl Types {
         }
     }
 
-    /// All texts in a message, without those of one field.
+    /// All strings in a message, except those in the field `without`.
     pub fn texts(message: &[u8], without: u32) -> Vec<String> {
         let is_text = |part: &Part| part.wire == WireType::LengthDelimited && part.number != without;
         let mut found = Vec::new();
@@ -221,7 +221,7 @@ impl Types {
     }
 }
 
-/// The first message with this field as in the second one.
+/// Copies `message`, taking the field `number` from `other`.
 pub fn with_field_of(message: &[u8], other: &[u8], number: u32) -> Vec<u8> {
     let mut all = parts(message);
     all.retain(|part| part.number != number);
@@ -229,7 +229,7 @@ pub fn with_field_of(message: &[u8], other: &[u8], number: u32) -> Vec<u8> {
     joined(all)
 }
 
-/// The fields of a message; those before the first that is none.
+/// Splits a message into its encoded fields. Stops at the first bytes that are not a valid field.
 fn parts(message: &[u8]) -> Vec<Part> {
     let mut bytes = Bytes::copy_from_slice(message);
     let mut parts = Vec::new();
