@@ -1,12 +1,12 @@
-//! Marks disk operations while they are in progress, so that a monitor can tell when one hangs. A histogram of durations cannot: it
-//! learns of an operation only at its end.
+//! Tracks disk operations while they are in progress, so that a monitor can detect one that hangs. A latency histogram cannot do
+//! this, because it records an operation only when it ends.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-/// The table reads of each thread of this process.
+/// The table read activity of each thread in this process.
 static READERS: Mutex<Vec<Weak<Activity>>> = Mutex::new(Vec::new());
 
 thread_local! {
@@ -19,7 +19,7 @@ thread_local! {
     };
 }
 
-/// Marks a read of a table, on any thread. Calls must not be nested.
+/// Runs a table read and tracks it while it is in progress. Works on any thread. Calls must not be nested.
 pub fn reading<T>(read: impl FnOnce() -> T) -> T {
     READER.with(|reader| {
         let _reading = reader.begin();
@@ -44,12 +44,12 @@ pub struct DiskActivity {
     pub audit: Activity,
 }
 
-/// Operations that run one at a time. The counter is odd while one is in progress.
+/// Tracks a sequence of operations that run one at a time. The counter is odd while an operation is in progress.
 #[derive(Debug, Default)]
 pub struct Activity(AtomicU64);
 
 impl Activity {
-    /// Marks an operation until the result is dropped.
+    /// Marks an operation as in progress until the returned guard is dropped.
     pub fn begin(&self) -> Operation<'_> {
         self.0.fetch_add(1, Ordering::Relaxed);
         Operation(self)

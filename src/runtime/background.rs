@@ -1,12 +1,12 @@
-//! Work for which no caller waits: snapshots, backups, feeds, statistics. One rule holds for all of it: callers come first.
+//! Runs background work, such as snapshots, backups, feeds and statistics, so that client calls always take priority.
 //!
-//! - It runs on threads of its own, after those that answer calls.
-//! - It proceeds in short pieces. While calls are in flight it pauses after each, for up to nine times the CPU time of the piece. Waiting
-//!   for a disk or for a CPU is not work. No lock may be held during a pause. See [`Pace`].
-//! - Only optional work pauses. Log segments of the backup have a deadline, and writes may depend on a voter's snapshot: see
+//! - Background work runs on its own threads, at a lower priority than the threads that serve calls.
+//! - It proceeds in short steps. While calls are in flight, it pauses after each step for up to nine times the step's CPU time.
+//!   Time spent waiting for a disk or a CPU does not count. No lock may be held during a pause. See [`Pace`].
+//! - Only work that can wait pauses. The backup's log segments have a deadline, and writes may depend on a voter's snapshot. See
 //!   [`Pace::urgent`].
-//! - Of what it writes to a file it syncs each megabyte, because a disk makes the syncs of calls wait for all that was written before:
-//!   see [`SYNC_EVERY`].
+//! - It syncs files after every megabyte, because the fsync of a call has to wait for all data written to the disk before it. See
+//!   [`SYNC_EVERY`].
 
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,26 +21,26 @@ use tokio::time::{Instant, sleep};
 
 use crate::machine::blocking;
 
-/// The "nice" value of the threads for background work. While threads that answer calls also want to run, Linux gives such a thread
-/// a tenth of their processor time.
+/// The nice value of background threads. When they compete with threads that serve calls, Linux gives them a tenth as much CPU
+/// time.
 const PRIORITY: i32 = 10;
 
-/// How long the end of the process waits for background work, which may be writing to a folder of another machine that never answers.
+/// How long process exit waits for background work, which may be stuck writing to an unresponsive network file system.
 const END: Duration = Duration::from_secs(1);
 
-/// The most bytes that background work writes to a file between two syncs.
+/// The maximum number of bytes that background work writes to a file between two syncs.
 pub const SYNC_EVERY: usize = 1 << 20;
 
-/// The longest rest after a piece of work, in multiples of the time that it took.
+/// The length of the pause after a step, as a multiple of the time that the step took.
 const REST: u32 = 9;
 
 /// The longest pause. Streams that share a [`Pace`] must still send a message every second.
 const LONGEST: Duration = Duration::from_millis(750);
 
-/// Pieces that took less time together earn no rest: it would be shorter than the timers of the system are exact.
+/// The minimum accumulated work before a pause. A shorter pause would be below the resolution of the system's timers.
 const SHORT: Duration = Duration::from_millis(2);
 
-/// How often resting work checks whether calls still wait.
+/// How often paused work checks whether calls are still in flight.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 static THREADS: Mutex<Option<Runtime>> = Mutex::new(None);
@@ -48,8 +48,8 @@ static THREADS: Mutex<Option<Runtime>> = Mutex::new(None);
 /// The number of [`Caller`]s.
 static CALLERS: AtomicUsize = AtomicUsize::new(0);
 
-/// The runtime for background work. Its tasks, their connections and their [`blocking`] work run on its threads. A caller on a
-/// single-threaded runtime gets its own runtime, so that a paused or simulated clock also applies to background work.
+/// Returns the runtime for background work. Its tasks, their connections and their [`blocking`] work run on the background threads.
+/// On a single-threaded runtime this returns that runtime instead, so that a paused or simulated clock applies to background work.
 pub fn handle() -> Handle {
     if let Ok(current) = Handle::try_current()
         && current.runtime_flavor() == RuntimeFlavor::CurrentThread
@@ -58,7 +58,7 @@ pub fn handle() -> Handle {
     }
     let mut runtime = THREADS.lock();
     if runtime.is_none() {
-        // On Linux this concerns the calling thread only. Should the system refuse it, the work is merely less polite.
+        // On Linux this affects only the calling thread. If it fails, the work simply runs at normal priority.
         let give_way = || {
             let _ = setpriority_process(None, PRIORITY);
         };
@@ -71,7 +71,7 @@ pub fn handle() -> Handle {
     runtime.as_ref().map_or_else(Handle::current, |threads| threads.handle().clone())
 }
 
-/// Ends the threads for background work. The process does so last.
+/// Stops the background threads. Call it last, just before the process exits.
 pub fn end() {
     let threads = THREADS.lock().take();
     if let Some(threads) = threads {
@@ -79,7 +79,7 @@ pub fn end() {
     }
 }
 
-/// Runs blocking `work` in the background. It begins at once, and continues after the returned future is dropped.
+/// Runs blocking `work` in the background. The work starts immediately and continues even if the returned future is dropped.
 ///
 /// # Errors
 /// Those of [`blocking`].
@@ -90,12 +90,12 @@ pub fn run<T: Send + 'static>(
     async { running.await? }
 }
 
-/// A caller who waits for an answer of this node. Background work pauses while there is one.
+/// A guard for a caller that is waiting for a response from this node. Background work pauses while any such guard exists.
 #[derive(Debug)]
 pub struct Caller(());
 
 impl Caller {
-    /// Until it is dropped.
+    /// Registers a waiting caller until the guard is dropped.
     pub fn waits() -> Self {
         CALLERS.fetch_add(1, Ordering::Relaxed);
         Self(())
@@ -108,13 +108,13 @@ impl Drop for Caller {
     }
 }
 
-/// The pace of one background task, which rests before each piece of its work.
+/// Throttles one background task. The task calls [`Pace::rest`] before each step and runs the step in [`Pace::piece`].
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     is_urgent: bool,
-    /// The time of the pieces that earned no rest yet.
+    /// The work time accumulated since the last pause was scheduled.
     worked: Duration,
-    /// The end of the last rest, if callers wait so long.
+    /// When the current pause ends. It ends earlier if no calls are in flight.
     rests_until: Option<Instant>,
 }
 
@@ -129,16 +129,16 @@ impl Pace {
         self.is_urgent
     }
 
-    /// Does a piece of work: some milliseconds, because a caller may have to wait for its end.
+    /// Runs and times one step. A step should take a few milliseconds, because a caller may have to wait for it to finish.
     pub fn piece<T>(&mut self, work: impl FnOnce() -> T) -> T {
         let (begun, cpu_before) = (Instant::now(), thread_cpu_time());
         let done = work();
-        // No time passes on a simulated clock, so a simulation does not depend on the CPU.
+        // Capped by the elapsed time, which is zero on a simulated clock, so that simulations do not depend on the CPU.
         self.add(thread_cpu_time().saturating_sub(cpu_before).min(begun.elapsed()));
         done
     }
 
-    /// Adds the time of a piece. Tasks that share a pace may work before its pause is over, which extends the pause.
+    /// Accounts for the time of a step. A task that shares this pace may work during a pause, which extends the pause.
     fn add(&mut self, took: Duration) {
         self.worked += took;
         if self.worked >= SHORT && !self.is_urgent {
@@ -148,14 +148,14 @@ impl Pace {
         }
     }
 
-    /// Rests while callers wait, if the last pieces earned it.
+    /// Waits until the pause that is due for earlier steps has ended, or until no calls are in flight.
     pub async fn rest(&self) {
         while self.rests() {
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// The same on a thread that may block.
+    /// Like [`Pace::rest`], but blocks the thread.
     pub fn rest_blocking(&self) {
         while self.rests() {
             thread::sleep(POLL_INTERVAL);
@@ -175,7 +175,7 @@ fn thread_cpu_time() -> Duration {
 mod tests {
     use super::*;
 
-    /// How long a task rests after a piece that took so long.
+    /// Measures how long a task pauses after a step of this duration.
     async fn rest_after(took: Duration) -> Duration {
         let (mut pace, begun) = (Pace::default(), Instant::now());
         pace.add(took);
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn waiting_is_not_work() {
         let mut pace = Pace::default();
-        // Stands for a slow disk.
+        // Simulates a slow disk.
         pace.piece(|| thread::park_timeout(10 * SHORT));
         assert!(pace.rests_until.is_none());
     }

@@ -1,18 +1,18 @@
-//! A corked connection (like TCP_CORK): answers that several tasks write at about the same time are sent in one write.
+//! Coalesces writes to a connection, like TCP_CORK. Responses that several tasks write at about the same time go out in one write.
 //!
 //! ```text
-//! task 1 answers -> transport: buffer, flush ─ yields once to tasks that are ready
-//! task 2 answers -> transport: buffer
-//! task 3 answers -> transport: buffer
-//!                   transport: flush ─ one write for all three
+//! task 1 responds -> transport: buffer, flush ─ yields once to tasks that are ready
+//! task 2 responds -> transport: buffer
+//! task 3 responds -> transport: buffer
+//!                    transport: flush ─ one write for all three
 //! ```
 //!
-//! Each call on an HTTP/2 connection is a separate task, and so is the connection. The runtime runs the task that was
-//! woken last first, so the connection would write each answer separately: one system call, one packet and one wake-up
-//! of the receiver for each. Here the first flush yields once to the tasks that are ready. There is no timer, and
-//! without other ready tasks there is no delay.
+//! Each call on an HTTP/2 connection is a separate task, and so is the connection. Tokio runs the most recently woken task
+//! first, so the connection would write each response separately, at the cost of one system call, one packet and one wake-up
+//! of the receiver each. To avoid this, the first flush yields once to the tasks that are ready. There is no timer, so nothing
+//! is delayed when no other task is ready.
 //!
-//! A [`Gate`] can hold written data back until another operation completes.
+//! A [`Gate`] can hold buffered data back until another operation completes.
 
 use std::io;
 use std::pin::Pin;
@@ -25,17 +25,17 @@ use tonic::transport::server::Connected;
 
 /// Maximum size of the buffer, in bytes. Further writes wait until the receiver has read some data.
 const ROOM: usize = 64 << 10;
-/// A larger buffer is freed when it is empty, because there may be thousands of mostly idle connections.
+/// An empty buffer is shrunk to this capacity, because there may be thousands of mostly idle connections.
 const KEPT: usize = 16 << 10;
 
 /// A condition for sending the buffered data of a connection.
 pub trait Gate: Send + Sync {
-    /// A future that completes when all data written so far may be sent, with an error if it never may; `None` if it
-    /// may be sent at once.
+    /// Returns a future that completes when all data written so far may be sent, or fails if the data must never be sent.
+    /// Returns `None` if the data may be sent immediately.
     fn opens(&self) -> Option<Opening>;
 }
 
-/// The future of a gate.
+/// A future that completes when a [`Gate`] opens.
 pub type Opening = BoxFuture<'static, io::Result<()>>;
 
 /// A connection that buffers writes until it is flushed.
@@ -47,7 +47,7 @@ pub struct Corked<I> {
     sent: usize,
     /// The number of buffered bytes that may be sent.
     free: usize,
-    /// The pending gate, and the number of bytes that it releases. Later bytes need another one.
+    /// The pending gate future, and the end of the bytes that it releases. Bytes written later need another future.
     opening: Option<(Opening, usize)>,
     /// Whether the flush has yielded to other tasks since the last write.
     gave_way: bool,
@@ -59,12 +59,12 @@ impl<I: AsyncWrite + Unpin> Corked<I> {
         Self { io, gate: None, buffer: Vec::new(), sent: 0, free: 0, opening: None, gave_way: false }
     }
 
-    /// The same, with a gate that must open before data is sent.
+    /// Buffers writes to `io`, and sends them only after `gate` has opened for them.
     pub fn behind(gate: Arc<dyn Gate>, io: I) -> Self {
         Self { gate: Some(gate), ..Self::new(io) }
     }
 
-    /// Sends all released data.
+    /// Sends the whole buffer, waiting for the gate where necessary.
     fn send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.sent < self.buffer.len() {
             if self.sent == self.free {
@@ -210,7 +210,7 @@ mod tests {
         assert!(corked.buffer.capacity() <= KEPT);
     }
 
-    /// Opens on request, for data that was written before.
+    /// A gate that the test opens manually. Each opening releases only the data written before it was requested.
     #[derive(Default)]
     struct Turnstile(Mutex<Vec<oneshot::Sender<()>>>);
 

@@ -1,7 +1,7 @@
-//! Load shedding by queue delay: estimates how long new work would wait, so that a queue can be limited by time.
+//! Load shedding by queuing delay. Estimates how long new work would wait, so that a queue can be bounded by time.
 //!
-//! The estimate is the amount of outstanding work, times the recent time per unit. Measuring the delay of work that
-//! leaves the queue would react too late: when that delay is long, an equally long queue has already formed.
+//! The estimate is the number of outstanding units of work multiplied by the recent time per unit. Measuring the delay of work as
+//! it leaves the queue would react too late: by the time that delay is long, an equally long queue has already formed.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -10,29 +10,29 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The weight of earlier measurements after new work is done.
+/// The factor by which earlier measurements decay each time a job completes.
 const KEPT: f64 = 0.75;
 
-/// Estimates the delay from the recent pace of work. Every piece of work takes a [`QueueDelay::ticket`] before and
-/// calls [`QueueDelay::done`] after.
+/// Estimates the queuing delay from recent throughput. Every job takes a [`QueueDelay::ticket`] before it is queued and
+/// calls [`QueueDelay::done`] when it completes.
 pub struct QueueDelay {
     /// This many units may always wait, regardless of the delay.
     always: usize,
-    /// Waiting and running units. Pieces of work may have several units.
+    /// The number of units that are queued or running. A job may consist of several units.
     outstanding: AtomicUsize,
     measured: Mutex<Measured>,
 }
 
 #[derive(Default)]
 struct Measured {
-    /// The start of the current busy period, or the end of the last piece of work.
+    /// The start of the current busy period or the end of the last job, whichever is later.
     since: Option<Instant>,
-    /// Recent measurements: seconds, and the units done in them.
+    /// Exponentially decaying sums of the busy time and of the units completed in it.
     seconds: f64,
     units: f64,
 }
 
-/// The share of a piece of work in the outstanding units.
+/// Counts a job's units as outstanding until it is dropped.
 pub struct Ticket {
     delay: Arc<QueueDelay>,
     units: usize,
@@ -44,7 +44,7 @@ impl QueueDelay {
         Arc::new(Self { always, outstanding: AtomicUsize::new(0), measured: Mutex::default() })
     }
 
-    /// Whether a new piece of work would take longer than `max`, or the delay is unknown.
+    /// Whether a new job would wait longer than `max`, or the delay is still unknown. False while few units are outstanding.
     pub fn is_too_slow(&self, max: Duration) -> bool {
         let before = self.outstanding.load(Ordering::Relaxed);
         if before < self.always {

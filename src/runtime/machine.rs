@@ -1,5 +1,5 @@
-//! Access to the machine: its clocks, and the blocking threads and the network, which a simulation (see [`Simulation`])
-//! replaces.
+//! Access to the machine's clocks, blocking threads and network. Tests can replace all of them with a deterministic simulation
+//! (see [`Simulation`]).
 
 use std::error::Error;
 use std::io;
@@ -19,7 +19,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 
 use crate::cork::Corked;
 
-/// What a simulation replaces. Only tests install one; each function answers for the calling thread.
+/// The hooks through which a simulation replaces the machine. Only tests install them. Each hook applies to the calling thread.
 #[derive(Clone, Copy)]
 pub struct Simulation {
     /// Whether the caller runs on a simulated host.
@@ -37,7 +37,7 @@ pub struct Simulation {
 static SIMULATION: OnceLock<Simulation> = OnceLock::new();
 
 impl Simulation {
-    /// Installs it for the rest of the process. Only the first call has an effect.
+    /// Installs the hooks for the lifetime of the process. Only the first call has an effect.
     pub fn install(self) {
         SIMULATION.get_or_init(|| self);
     }
@@ -47,11 +47,11 @@ fn simulation() -> Option<&'static Simulation> {
     SIMULATION.get()
 }
 
-/// Runs `work` on a thread for blocking operations, and returns its result. A simulation runs it at once, because
-/// nothing there may depend on the machine's threads.
+/// Runs `work` on a blocking thread and returns its result. A simulation runs it inline, because nothing in a simulation may
+/// depend on thread scheduling.
 ///
 /// # Errors
-/// If `work` panicked, or the runtime ended before it began.
+/// If `work` panicked, or the runtime shut down before it started.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
     if simulation().is_some_and(|simulation| (simulation.blocks)()) {
         return Ok(work());
@@ -72,10 +72,10 @@ pub fn now_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Space on the disk of a folder, in bytes.
+/// The disk space of a file system, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DiskSpace {
-    /// The free space for an ordinary user.
+    /// The space available to an unprivileged user.
     pub free: u64,
     /// The total size.
     pub size: u64,
@@ -88,18 +88,18 @@ impl DiskSpace {
     }
 }
 
-/// The space on the disk of a folder.
+/// Returns the disk space of the file system that contains a directory.
 ///
 /// # Errors
-/// Those of the system.
+/// When `statvfs` fails.
 pub fn disk_space(folder: &Path) -> io::Result<DiskSpace> {
     let found = rustix::fs::statvfs(folder)?;
     Ok(DiskSpace { free: found.f_bavail * found.f_frsize, size: found.f_blocks * found.f_frsize })
 }
 
-/// A point in time by a clock that never goes back and continues while this machine is suspended (`CLOCK_BOOTTIME`). It
-/// measures the age of messages from other nodes, which were not suspended. `Instant` stops during a suspension
-/// (`CLOCK_MONOTONIC`).
+/// A reading of a monotonic clock that keeps running while this machine is suspended (`CLOCK_BOOTTIME`). Use it to measure the
+/// age of messages from other nodes, which keep running during the suspension. `Instant` is unsuitable because its clock
+/// (`CLOCK_MONOTONIC`) stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment(Duration);
 
@@ -113,7 +113,7 @@ impl Moment {
         Self(Duration::try_from(since_boot).unwrap_or_default())
     }
 
-    /// The time since then.
+    /// The time elapsed since this moment.
     pub fn elapsed(self) -> Duration {
         Self::now().0.saturating_sub(self.0)
     }
@@ -127,7 +127,7 @@ impl Add<Duration> for Moment {
     }
 }
 
-/// A channel that connects at its first call, and again after its connection was lost.
+/// Creates a channel that connects on its first call and reconnects after the connection is lost.
 pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
     if let Some(simulation) = simulation().filter(|simulation| (simulation.active)()) {
         return (simulation.connect_lazy)(endpoint);
@@ -144,7 +144,7 @@ pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
 #[error("no host is called {0}: correct the name, or make it known to this machine (DNS, /etc/hosts)")]
 pub struct UnknownHost(String);
 
-/// An [`UnknownHost`], or the system's error.
+/// An [`UnknownHost`] or an I/O error.
 pub type DialError = Box<dyn Error + Send + Sync>;
 
 /// Opens a TCP connection to the host and port of a URI.
@@ -155,7 +155,7 @@ pub async fn dial(uri: &Uri) -> Result<TcpStream, DialError> {
     let address = uri.authority().map(ToString::to_string).unwrap_or_default();
     let found: Vec<_> = match lookup_host(&address).await {
         Ok(found) => found.collect(),
-        // The message of the resolver: the standard library has no error kind for it.
+        // Match on the resolver's message, because the standard library has no error kind for it.
         Err(error) if error.to_string().contains("Temporary failure") => {
             return Err(io::Error::new(io::ErrorKind::HostUnreachable, error).into());
         }
@@ -174,11 +174,11 @@ pub enum Spoken {
     Http1,
 }
 
-/// Time limit for detecting the protocol of a listener.
+/// The timeout for detecting a listener's protocol.
 const PROBE: Duration = Duration::from_millis(500);
 
-/// Detects the protocol of a listener that closed a plaintext HTTP/2 connection: a request in HTTP/1 gets an HTTP
-/// response, or a TLS alert. `None` for any other protocol, or without a response.
+/// Detects the protocol of a listener that closed a plaintext HTTP/2 connection. Sends an HTTP/1 request, which gets either an
+/// HTTP response or a TLS alert. Returns `None` for any other protocol, or if there is no response.
 pub async fn spoken_at(address: &str) -> Option<Spoken> {
     if simulation().is_some_and(|simulation| (simulation.active)()) {
         return None;
@@ -198,7 +198,7 @@ pub async fn spoken_at(address: &str) -> Option<Spoken> {
     }
 }
 
-/// A connection for a server: over TCP, or over the network of a simulation.
+/// A server-side connection, over TCP or a simulated network.
 pub trait Connection: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static> Connection for T {}
@@ -209,11 +209,11 @@ mod tests {
 
     use super::*;
 
-    /// Names a moment to a process that runs after the suspension, in milliseconds.
+    /// Passes a time from before the simulated suspension to the child process, in milliseconds.
     const BEFORE: &str = "DANCU_BEFORE_SUSPENSION_MS";
 
-    /// A namespace stands in for the suspension: like one, it moves the clock since boot ahead, and not the monotonic one.
-    /// It needs Linux with user namespaces.
+    /// A time namespace simulates the suspension: it advances the boot clock but not the monotonic clock. Requires Linux with user
+    /// namespaces.
     #[test]
     fn moments_age_while_the_machine_is_suspended() {
         let ms = |clock| Duration::try_from(clock_gettime(clock)).unwrap().as_millis();

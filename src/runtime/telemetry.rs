@@ -1,13 +1,13 @@
-//! The log and the panic hook of the process.
+//! Sets up logging and the panic hook for the process.
 //!
-//! Log lines go to standard error, as text or JSON, with the fields of their spans. So a client's request id is on
-//! every line about the request, on every node. ERROR means that an operator must act.
+//! Log lines go to standard error as text or JSON, and include the fields of their spans. A client's request id therefore
+//! appears on every line about that request, on every node. ERROR means that an operator must act.
 //!
-//! A separate thread writes them. If the reader of standard error stops reading, up to 16,384 lines are queued, and
-//! further ones are dropped and counted: a blocked log must not stop a node (etcd issue 22214).
+//! A dedicated thread writes the lines. If the reader of standard error stalls, up to 16,384 lines are queued, and further
+//! lines are dropped and counted, because a blocked log must not stop a node (etcd issue 22214).
 //!
-//! A panic ends the process. Otherwise a panic in a request handler would reach the client as CANCELLED, and leave a
-//! node half working. The hook prints the location of a panic but not its message, which may contain personal data.
+//! A panic aborts the process. Otherwise a panic in a request handler would reach the client as CANCELLED and leave the node
+//! partly working. The hook prints the location of a panic but not its message, which may contain personal data.
 
 use parking_lot::Mutex;
 use std::io::{self, IsTerminal, Write};
@@ -43,7 +43,7 @@ pub fn init(log: &LogConfig) -> Result<(), Problem> {
     let (lines, writer) = builder.thread_name("log").finish(io::stderr());
     let dropped = lines.error_counter();
     let subscriber = Registry::default().with(layer(log.format, filter, colours, lines));
-    // Fails only if a log exists already, which then stays.
+    // This fails only if a subscriber is already installed, which then stays.
     if tracing::subscriber::set_global_default(subscriber).is_ok() {
         let _ = DROPPED.set(dropped);
         *WRITER.lock() = Some(writer);
@@ -52,7 +52,7 @@ pub fn init(log: &LogConfig) -> Result<(), Problem> {
     Ok(())
 }
 
-/// How long the end of the process waits for the last log lines.
+/// How long process exit waits for the remaining log lines to be written.
 const LAST_LINES: Duration = Duration::from_secs(2);
 
 /// Waits at most two seconds until all log lines are written, and ends the writing thread. Called at the end of the
@@ -61,7 +61,7 @@ pub fn flush() {
     // Another thread that holds the lock is doing the same.
     let Some(writer) = WRITER.try_lock().map(|mut writer| writer.take()) else { return };
     let (done, flushed) = mpsc::channel::<()>();
-    // Dropped on another thread: after a time-out, dropping writes to standard output, which may be blocked too.
+    // Drop it on another thread, because after a timeout the drop writes to standard output, which may be blocked too.
     thread::spawn(move || {
         drop(writer);
         drop(done);
@@ -118,7 +118,7 @@ mod tests {
 
     use super::*;
 
-    /// Keeps the written text.
+    /// Captures the log output.
     #[derive(Clone, Default)]
     struct Page(Arc<Mutex<Vec<u8>>>);
 

@@ -1,8 +1,8 @@
-//! Errors of the configuration.
+//! Errors in a node's configuration file.
 
 use std::path::{Path, PathBuf};
 
-/// A configuration that cannot be used. The node does not start and touches nothing.
+/// A configuration that cannot be used. The node does not start and changes nothing.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
@@ -10,7 +10,7 @@ pub enum ConfigError {
     Read {
         /// The requested file.
         file: PathBuf,
-        /// The error of the system.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// The file is not valid TOML, or a key is unknown, missing or of the wrong type.
@@ -18,7 +18,7 @@ pub enum ConfigError {
     Parse {
         /// The file read.
         file: PathBuf,
-        /// Counted from 1. For a missing key: the line of the table it should be in.
+        /// The line number, starting at 1. For a missing key, this is the line of the table that should contain it.
         line: usize,
         /// The error, with the key.
         problem: String,
@@ -37,7 +37,7 @@ pub enum ConfigError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key} {what}")]
 pub struct Problem {
-    /// The key with its table: `raft.heartbeat_interval_ms`.
+    /// The key, qualified by its table, such as `raft.heartbeat_interval_ms`.
     pub key: String,
     /// The error and its remedy.
     pub what: String,
@@ -54,7 +54,7 @@ impl ConfigError {
         let start = error.span().map_or(0, |span| span.start.min(text.len()));
         let line = 1 + text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count();
         let here = text.lines().nth(line - 1).unwrap_or_default().trim();
-        // For a value of the wrong type, toml does not name the key, but the line shows it.
+        // toml's message for a value of the wrong type omits the key, so quote the line.
         let problem = match error.message().lines().next().unwrap_or_default() {
             message if here.is_empty() || message.contains("missing field") => message.to_string(),
             message => format!("{message}, in `{here}`"),

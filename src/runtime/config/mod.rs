@@ -1,16 +1,16 @@
-//! The configuration of a node: one TOML file, read once at the start.
+//! The configuration of a node: one TOML file, read once at startup.
 //!
 //! ```text
 //! file -> NodeConfig::load -> validate -> the node
 //! struct docs -> sample.rs -> cluster/*.toml   (a test compares them)
 //! ```
 //!
-//! The doc comment of a field is its only description: [`sample`] renders it into the sample files. Names end with
-//! their unit (`_ms`, `_bytes`; `_mb` means MiB). An unknown key is an error: otherwise a misspelt time-out would
-//! silently keep its default, and be noticed only during an incident.
+//! A field's doc comment is its only description, and [`sample`] renders it into the sample files. Names end with their
+//! unit (`_ms`, `_bytes`, or `_mb` for MiB). An unknown key is an error, because a misspelled timeout would otherwise
+//! silently keep its default and be noticed only during an incident.
 //!
-//! Deliberately absent: the cluster's members and the node's id. They are replicated state, which a node gets from
-//! `dancu cluster init` or `dancu cluster add`, so that no file can contradict the cluster.
+//! Deliberately absent: the cluster's membership and the node's id. These are replicated state, which a node receives
+//! through `dancu cluster init` or `dancu cluster add`, so no file can contradict the cluster.
 
 mod error;
 pub mod sample;
@@ -29,7 +29,7 @@ pub use validate::is_node_name;
 /// The keys of a table in order, each with the lines of its doc comment.
 pub type Fields = &'static [(&'static str, &'static [&'static str])];
 
-/// Declares settings structs, and keeps the docs of their fields as `FIELDS`, in order, for the samples.
+/// Declares settings structs, and exposes the doc comments of their fields as `FIELDS` for generating the samples.
 macro_rules! documented {
     ($(
         $(#[doc = $about:literal])+
@@ -52,7 +52,7 @@ macro_rules! documented {
     )+};
 }
 
-/// Declares the tables of the file: each setting with its default, and its range if that does not depend on others.
+/// Declares the file's tables. Each setting has a default, and a valid range unless that depends on other settings.
 macro_rules! sections {
     ($(
         $(#[doc = $about:literal])+
@@ -96,47 +96,47 @@ documented! {
     /// The configuration of a node.
     #[serde(deny_unknown_fields)]
     pub struct NodeConfig {
-        /// The node's name: unique in the cluster, 1 to 63 of a-z, 0-9, '-' and '.', first and last a letter or digit.
-        /// It appears in logs, metrics and answers. Required.
+        /// The node's name, which appears in logs, metrics and responses. It must be unique in the cluster, consist of
+        /// 1 to 63 characters from a-z, 0-9, '-' and '.', and begin and end with a letter or digit. Required.
         pub name: String,
-        /// The node's role: "central" nodes vote and may lead, "provincial" nodes have a full replica and never vote.
-        /// Required.
+        /// The node's role. A "central" node is a voter and can become the leader. A "provincial" node is a learner: it
+        /// has a full replica but never votes. Required.
         pub role: Role,
-        /// Folder of the node's data; created at the first start, never shared by two nodes. Relative paths start at
-        /// the working directory. Required.
+        /// The data directory. It is created at the first start and must never be shared between nodes. A relative path
+        /// is resolved against the working directory. Required.
         pub data_dir: PathBuf,
         /// IP address and port of the gRPC listener for clients. Port 0 selects any free port. Required.
         pub client_listen: SocketAddr,
-        /// host:port at which clients reach `client_listen`. Default: the listening address; required if that is a
+        /// The host:port that clients use to reach `client_listen`. Default: the listening address; required if that is a
         /// wildcard such as 0.0.0.0.
         #[serde(default)]
         pub client_advertise: Option<String>,
         /// IP address and port of the listener for other nodes. Port 0 selects any free port. Required.
         pub peer_listen: SocketAddr,
-        /// host:port at which the other nodes reach `peer_listen`. Default: the listening address; required if that is
+        /// The host:port that other nodes use to reach `peer_listen`. Default: the listening address; required if that is
         /// a wildcard such as 0.0.0.0.
         #[serde(default)]
         pub peer_advertise: Option<String>,
-        /// Peer addresses (host:port) of one or more other nodes, separated by commas. The node contacts them while it
-        /// finds no leader: for a start after most central nodes have changed their addresses at once. The setting may
-        /// stay. Default: none.
+        /// Comma-separated peer addresses (host:port) of one or more other nodes, which this node contacts while it
+        /// cannot find a leader. Use it to restart a cluster after most central nodes have changed their addresses at
+        /// once. It is safe to leave set. Default: none.
         #[serde(default)]
         pub known_peers: Option<String>,
-        /// Folder with authority.pem, holder.pem and holder.key, made by `dancu certs issue node` under "clients", and
-        /// revoked.pem if certificates were revoked. With it, clients and this node authenticate each other by mutual
-        /// TLS 1.3. Changed files are used within seconds. Required, unless plaintext is true.
+        /// Directory with the certificates for mutual TLS 1.3 between clients and this node: authority.pem (the CA),
+        /// holder.pem, holder.key and, if certificates were revoked, revoked.pem. `dancu certs issue node` creates it
+        /// under "clients". Changed files take effect within seconds. Required, unless plaintext is true.
         #[serde(default)]
         pub client_tls: Option<PathBuf>,
-        /// The same for connections to other nodes, made under "peers". Either all nodes of a cluster have it, or none.
-        /// Required, unless plaintext is true.
+        /// Like client_tls, but for connections between nodes, and created under "peers". Set it on all nodes of a
+        /// cluster or on none. Required, unless plaintext is true.
         #[serde(default)]
         pub peer_tls: Option<PathBuf>,
-        /// Serve without TLS if no folder is set: then any client may call any method in the name of any agency. For
-        /// tests on one machine. Default: false.
+        /// Serve without TLS where no certificate directory is set. Any client can then call any method on behalf of any
+        /// agency, so use this only for tests on one machine. Default: false.
         #[serde(default)]
         pub plaintext: bool,
-        /// IP address and port of /metrics, /healthz, /readyz and /status (HTTP). Port 0 selects any free port.
-        /// Default: no HTTP.
+        /// IP address and port of the HTTP listener for /metrics, /healthz, /readyz and /status. Port 0 selects any free
+        /// port. Default: no HTTP.
         #[serde(default)]
         pub http_listen: Option<SocketAddr>,
         /// Consensus and writes.
@@ -145,7 +145,7 @@ documented! {
         /// Memory and disk space for the databases.
         #[serde(default)]
         pub storage: StorageConfig,
-        /// Encryption of this node's disk. Without a key, values are stored unencrypted.
+        /// Encryption at rest. Without a key, values are stored unencrypted.
         #[serde(default)]
         pub encryption: EncryptionConfig,
         /// Retention of earlier versions of records.
@@ -160,7 +160,7 @@ documented! {
         /// Limits for clients.
         #[serde(default)]
         pub limits: LimitsConfig,
-        /// The log on standard error.
+        /// Logging to standard error.
         #[serde(default)]
         pub log: LogConfig,
     }
@@ -171,106 +171,107 @@ sections! {
     raft: RaftConfig {
         /// Interval between heartbeats of the leader, in milliseconds. Default: 100.
         heartbeat_interval_ms: u64 = 100 => 10..=60_000,
-        /// Minimum election timeout, in milliseconds: a voter that has not heard from a leader for this time starts an
-        /// election. The actual value is random, between this one and election_timeout_max_ms. Nodes measure the round
-        /// trips between central nodes and wait at least eight of them, so that no setting is needed for a round trip
-        /// of up to 250 ms. Beyond that, set at least four round trips. At least three heartbeats. Default: 600.
+        /// Minimum election timeout, in milliseconds. A voter that has not heard from a leader within the timeout starts
+        /// an election. The actual timeout is chosen at random between this value and election_timeout_max_ms. Nodes
+        /// measure the round-trip time between central nodes and wait at least eight round trips, so no tuning is
+        /// needed up to a round-trip time of 250 ms. Above that, set it to at least four round trips. It must be at
+        /// least three heartbeat intervals. Default: 600.
         election_timeout_min_ms: u64 = 600,
         /// Maximum election timeout, in milliseconds. Default: 1200.
         election_timeout_max_ms: u64 = 1200 => 1..=600_000,
-        /// Make a snapshot after this many log entries. Default: 100000.
+        /// Take a snapshot after this many log entries. Default: 100000.
         snapshot_every_entries: u64 = 100_000 => 1..=1 << 40,
-        /// Also make a snapshot after this much log, in MiB, because entries of an import are large. Afterwards the log
-        /// is purged to half of that before the snapshot, regardless of keep_entries. Default: 1024.
+        /// Also take a snapshot after this much log, in MiB, because import entries are large. The log before the
+        /// snapshot is then purged down to half this size, regardless of keep_entries. Default: 1024.
         snapshot_every_mb: u64 = 1024 => 1..=1 << 20,
-        /// Log entries to keep before a snapshot, so that a node that was down can catch up from the log instead of a
-        /// snapshot. Default: 50000.
+        /// Number of log entries to retain before the latest snapshot, so that a node that was down can catch up from
+        /// the log instead of installing a snapshot. Default: 50000.
         keep_entries: u64 = 50_000,
-        /// Disk space that the leader keeps for lagging nodes, in MiB: for the log that they lack, and for the snapshot
-        /// that they are receiving if there is a newer one. Limited by the free space. A node that would need more gets
-        /// another snapshot, with a warning. Default: 16384.
+        /// Disk space that the leader may use for lagging nodes, in MiB, limited by the free space. It holds the log
+        /// entries that they still need, and the snapshot that they are receiving if a newer one exists. A node that
+        /// needs more is sent another snapshot, and a warning is logged. Default: 16384.
         catch_up_mb: u64 = 16_384 => 0..=1 << 30,
-        /// Maximum number of log entries in flight at the leader. Later writes wait and share the next entry. Entries
-        /// that take longer than 10 ms, as between distant data centres, do not count. Default: 2.
+        /// Maximum number of log entries in flight at the leader. Further writes wait and are batched into the next
+        /// entry. Entries in flight for more than 10 ms, as between distant data centers, do not count. Default: 2.
         max_entries_in_flight: usize = 2 => 1..=64,
         /// Maximum number of writes in one log entry. Default: 256.
         max_commands_per_entry: usize = 256 => 1..=4096,
-        /// Size at which a log entry accepts no further write, in bytes. A larger write gets its own entry. Default:
-        /// 1048576.
+        /// Size at which a log entry stops accepting further writes, in bytes. A larger write gets an entry of its own.
+        /// Default: 1048576.
         max_entry_bytes: usize = 1 << 20 => 1 << 10..=16 << 20,
-        /// One of this many log entries contains the inputs of the leader's decision. Every node of the same version
-        /// repeats the decision, and reports a difference as an error. Default: 1000.
+        /// One in this many log entries also carries the inputs of the leader's decision. Every node that runs the same
+        /// version repeats the decision and reports any difference as an error. Default: 1000.
         check_every_entries: u64 = 1000 => 1..=1 << 40,
-        /// Time for which the reply to a write is kept, in milliseconds. A retry with the same request id within it
-        /// gets this reply, instead of writing twice. Default: 3600000.
+        /// How long the reply to a write is retained, in milliseconds. A retry with the same request id within this
+        /// window gets the stored reply and is not applied again. Default: 3600000.
         request_window_ms: u64 = 3_600_000 => 60_000..=7 * 86_400_000,
-        /// Maximum number of waiting writes on this node. Further ones are refused with RESOURCE_EXHAUSTED. Default:
-        /// 4096.
+        /// Maximum number of writes queued on this node. Further writes are rejected with RESOURCE_EXHAUSTED.
+        /// Default: 4096.
         write_queue_commands: usize = 4096 => 1..=1 << 20,
-        /// The same limit by size, in bytes. Default: 67108864.
+        /// Maximum total size of the queued writes, in bytes. Default: 67108864.
         write_queue_bytes: usize = 64 << 20,
-        /// The same limit by time: the estimated waiting time of the next write, in milliseconds. Up to 256 writes may
-        /// always wait. Default: 100.
+        /// Maximum estimated queuing delay for a new write, in milliseconds. Up to 256 writes may be queued regardless
+        /// of the delay. Default: 100.
         write_queue_ms: u64 = 100 => 1..=3_600_000,
-        /// After an upgrade, all nodes must have supported a higher level of the cluster for this time before it rises,
-        /// in milliseconds. Until then each node can return to its former version: see `dancu cluster upgrade`.
+        /// After an upgrade, how long all nodes must have supported a higher cluster version before it is raised, in
+        /// milliseconds. Until then, any node can be rolled back to its previous release. See `dancu cluster upgrade`.
         /// Default: 3600000.
         raise_level_after_ms: u64 = 3_600_000 => 0..=365 * 86_400_000,
     }
 
     /// Memory and disk space for the databases.
     storage: StorageConfig {
-        /// Cache of blocks read from disk, in MiB. A quarter of the memory is a good value for a dedicated machine.
+        /// Size of the block cache, in MiB. A quarter of the memory is a good value for a dedicated machine.
         /// Default: 256.
         block_cache_mb: usize = 256 => 1..=1 << 20,
-        /// Size of a table's write buffer in memory, which is then written to a file, in MiB. A smaller one uses less
-        /// memory, but more time for merging files. Default: 32.
+        /// Size of each table's in-memory write buffer (memtable), in MiB. A smaller buffer uses less memory but causes
+        /// more compaction. Default: 32.
         memtable_mb: usize = 32 => 1..=1 << 10,
         /// Cache of the newest log entries, for replication, in MiB. Default: 16.
         log_cache_mb: usize = 16 => 1..=1 << 16,
-        /// Rate at which all table files are read in the background to find damage, in MiB per second; 0 turns that off.
-        /// The default covers 100 GiB in seven hours. Default: 4.
+        /// Rate at which the background scrub reads all table files to detect corruption, in MiB per second. 0 disables
+        /// it. The default covers 100 GiB in seven hours. Default: 4.
         scrub_mb_per_second: u32 = 4 => 0..=1 << 16,
         /// The log, `dancu cluster status` and the console report low disk space when less than this percentage of the data
         /// directory's disk is free; 0 turns the warning off. Default: 10.
         low_disk_percent: u32 = 10 => 0..=99,
     }
 
-    /// Encryption of this node's disk. Without a key, values are stored unencrypted.
+    /// Encryption at rest. Without a key, values are stored unencrypted.
     encryption: EncryptionConfig {
-        /// File with this node's master key: 64 hexadecimal digits, as printed by `openssl rand -hex 32`. Only its
-        /// owner may read it, and it must not be on the encrypted disk. The master key encrypts the data keys, which
-        /// encrypt values in the log, the tables and snapshots. If the master key is lost, the node must be emptied and
-        /// added again. Default: none.
+        /// File with this node's master key: 64 hexadecimal digits, as printed by `openssl rand -hex 32`. It must be
+        /// readable only by its owner, and must not be on the disk that it protects. The master key encrypts the data
+        /// keys, which encrypt values in the log, the tables and snapshots. If the master key is lost, the node must be
+        /// wiped and added to the cluster again. Default: none.
         key_file: Option<PathBuf> = None,
-        /// Name of an environment variable with the master key, instead of a file. Default: none.
+        /// Name of an environment variable that holds the master key, as an alternative to key_file. Default: none.
         key_env: Option<String> = None,
-        /// File with the previous master key. Needed for one start together with the new one, which then encrypts the
-        /// data keys. Default: none.
+        /// File with the previous master key. To rotate the master key, start the node once with both keys, so that it
+        /// re-encrypts the data keys with the new one. Default: none.
         previous_key_file: Option<PathBuf> = None,
-        /// Age at which a new data key replaces the current one at the next start, in days. Old keys are kept for
-        /// existing data. Default: 90.
+        /// Age at which the data key is rotated at the next start, in days. Old keys are kept for existing data.
+        /// Default: 90.
         data_key_days: u64 = 90 => 1..=36_500,
     }
 
     /// Retention of earlier versions of records. All nodes of a cluster should have the same values.
     history: HistoryConfig {
-        /// Time for which a replaced version is kept, in milliseconds: the registry can be read as of any instant in
-        /// it. Afterwards the version is removed permanently, by the voters' clocks. 0 keeps everything for ever;
-        /// 315576000000 is ten years. Not less than limits.max_deadline_ms, so that running reads keep their versions.
-        /// Default: 0.
+        /// How long a superseded version of a record is retained, in milliseconds. The registry can be read as of any
+        /// point in this period. After that, as measured by the voters' clocks, the version is deleted permanently.
+        /// 0 retains everything forever, and 315576000000 is ten years. Any value other than 0 must be at least
+        /// limits.max_deadline_ms, so that reads in progress do not lose their versions. Default: 0.
         retention_ms: u64 = 0,
     }
 
-    /// The audit log, which records every access before the answer is sent.
+    /// The audit log, which records every access before the response is sent.
     audit: AuditConfig {
-        /// Record accesses. false is only for measurements with synthetic people, because unrecorded accesses cannot be
-        /// traced. Default: true.
+        /// Record accesses in the audit log. Disable this only for benchmarks with synthetic data, because unrecorded
+        /// accesses cannot be traced. Default: true.
         enabled: bool = true,
-        /// Maximum size of a file of the log, in MiB. Default: 64.
+        /// Maximum size of a segment file of the audit log, in MiB. Default: 64.
         segment_mb: u64 = 64 => 1..=4096,
-        /// Retention of records, in days. Whole files are deleted, once every central node has fetched them. 0 keeps
-        /// them for ever. Default: 0.
+        /// How long records are retained, in days. Only whole segments are deleted, and only after every central node
+        /// has fetched them. 0 retains records forever. Default: 0.
         retention_days: u64 = 0 => 0..=36_500,
         /// Interval at which a node signs and replicates a checkpoint of new records, in milliseconds. Default: 10000.
         checkpoint_interval_ms: u64 = 10_000 => 100..=3_600_000,
@@ -278,19 +279,19 @@ sections! {
 
     /// The backup that this node writes. Set it on one node, preferably a provincial one.
     backup: BackupConfig {
-        /// Location of the backup: an existing folder, or "s3://BUCKET/FOLDER". Several clusters may share it. Default:
-        /// none.
+        /// Destination of the backup: an existing directory, or "s3://BUCKET/FOLDER". Several clusters may share it.
+        /// Default: none.
         to: Option<String> = None,
-        /// Public half of the backup key, as printed by `dancu backup key`. Default: none.
+        /// The public key that encrypts the backup, as printed by `dancu backup key`. Default: none.
         key: Option<String> = None,
-        /// Interval at which new log entries are written to the backup, in milliseconds: the most that is lost if all
+        /// Interval at which new log entries are archived, in milliseconds. This is the most that can be lost if all
         /// disks fail. Default: 10000.
         log_every_ms: u64 = 10_000 => 100..=3_600_000,
-        /// Interval at which the whole state is written to the backup, in days. A restore applies the log since then.
-        /// Default: 7.
+        /// Interval between base backups, which contain the whole state, in days. A restore replays the log from the
+        /// base backup onward. Default: 7.
         base_every_days: u64 = 7 => 1..=365,
-        /// How far back the register can be restored, in days. 0 keeps everything for ever. In a bucket that keeps old
-        /// versions this frees no space. Default: 0.
+        /// How far back point-in-time recovery can go, in days. 0 retains everything forever. In a versioned bucket,
+        /// deleting older backups frees no space. Default: 0.
         keep_days: u64 = 0 => 0..=36_500,
     }
 
@@ -298,31 +299,32 @@ sections! {
     limits: LimitsConfig {
         /// Maximum size of a request, in bytes. Default: 4194304.
         max_message_bytes: usize = 4 << 20 => 64 << 10..=64 << 20,
-        /// Maximum number of client connections; further ones are closed at once. Each uses a file descriptor. Default:
-        /// 4096.
+        /// Maximum number of client connections. Further connections are closed immediately. Each one uses a file
+        /// descriptor. Default: 4096.
         max_connections: usize = 4096 => 1..=1 << 20,
-        /// Time for which a client may leave an answer, or a part of a stream, unread before its connection is closed,
-        /// in milliseconds. Default: 30000.
+        /// How long a client may leave a response or a stream message unread before its connection is closed, in
+        /// milliseconds. Default: 30000.
         max_unread_ms: u64 = 30_000 => 100..=3_600_000,
-        /// Maximum number of concurrent requests; further ones are refused with RESOURCE_EXHAUSTED. Default: 4096.
+        /// Maximum number of concurrent requests. Further requests are rejected with RESOURCE_EXHAUSTED. Default: 4096.
         max_requests_in_flight: usize = 4096 => 1..=1 << 20,
-        /// The same limit for one agency, so that none can use the whole node. Default: 2048.
+        /// Maximum number of concurrent requests per agency, so that one agency cannot exhaust the node. Default: 2048.
         max_requests_of_an_agency: usize = 2048 => 1..=1 << 20,
-        /// Maximum scheduling delay of requests, caused by a lack of processor time, in milliseconds. Beyond it,
-        /// further requests are refused with RESOURCE_EXHAUSTED. Default: 100.
+        /// Maximum time that requests may wait for a CPU, in milliseconds. While the delay is higher, new requests are
+        /// rejected with RESOURCE_EXHAUSTED. Default: 100.
         max_lag_ms: u64 = 100 => 1..=3_600_000,
-        /// Deadline of requests that set none, in milliseconds. Default: 5000.
+        /// Deadline for requests that do not set one, in milliseconds. Default: 5000.
         default_deadline_ms: u64 = 5000,
-        /// Maximum deadline of a request, in milliseconds. Longer ones are reduced to it. Default: 60000.
+        /// Maximum deadline of a request, in milliseconds. Longer deadlines are capped to this value. Default: 60000.
         max_deadline_ms: u64 = 60_000 => 1..=3_600_000,
     }
 
-    /// The log on standard error.
+    /// Logging to standard error.
     log: LogConfig {
-        /// "error", "warn", "info", "debug" or "trace": the level of dancu's own messages, together with warnings of
-        /// its libraries. Or levels by module, for example "info,dancu::raft=debug". Default: "info".
+        /// The log level: "error", "warn", "info", "debug" or "trace". It applies to dancu's own messages, while
+        /// libraries log only warnings and errors. Levels can also be set per module, as in "info,dancu::raft=debug".
+        /// Default: "info".
         level: String = "info".to_owned(),
-        /// "text" for people, "json" for programs: one object per line. Default: "text".
+        /// The log format: "text" for human-readable lines, or "json" for one object per line. Default: "text".
         format: LogFormat = LogFormat::Text,
     }
 }
@@ -331,9 +333,9 @@ sections! {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Votes and may lead. A cluster has 3 or 5, in different data centres.
+    /// A voter, which can become the leader. A cluster has 3 or 5, in different data centers.
     Central,
-    /// Has a full replica and serves reads from it; never votes.
+    /// A learner, which has a full replica and serves reads from it, but never votes.
     Provincial,
 }
 
@@ -348,8 +350,8 @@ pub enum LogFormat {
 }
 
 impl NodeConfig {
-    /// A node with default settings that listens without TLS on free ports of loopback, without HTTP: for tests and
-    /// `dancu dev`.
+    /// A configuration with default settings, plaintext listeners on free loopback ports, and no HTTP listener. Used by
+    /// tests and `dancu dev`.
     pub fn loopback(name: &str, role: Role, data_dir: &Path) -> Self {
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         Self {
@@ -379,14 +381,14 @@ impl NodeConfig {
     /// Reads and validates a configuration file.
     ///
     /// # Errors
-    /// One [`ConfigError`] that names the file, the invalid line or key, and the remedy.
+    /// A [`ConfigError`] that states the file, the invalid line or key, and the remedy.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = std::fs::read_to_string(path)
             .map_err(|source| ConfigError::Read { file: path.to_path_buf(), source })?;
         Self::parse(path, &text)
     }
 
-    /// Reads and validates the text of a configuration file; `path` is its name in errors.
+    /// Parses and validates the contents of a configuration file. `path` is used only in error messages.
     ///
     /// # Errors
     /// As [`NodeConfig::load`].
@@ -396,7 +398,7 @@ impl NodeConfig {
         Ok(config)
     }
 
-    /// The text of a configuration file. Settings with their default value are left out, so earlier versions can read it too.
+    /// Serializes the configuration. Settings that have their default value are omitted, so that older releases can read it too.
     ///
     /// # Errors
     /// When a value cannot be written as TOML.

@@ -1,8 +1,7 @@
-//! The sample configurations of `cluster/`, rendered from the docs of the structs in `config`.
+//! Generates the sample configurations in `cluster/` from the doc comments of the structs in `config`.
 //!
-//! `reference.toml` explains every key; `central.toml` and `provincial.toml` contain only the settings that differ from
-//! the defaults. A test compares the files on disk with the rendered ones;
-//! `scripts/fix` rewrites them.
+//! `reference.toml` explains every key. `central.toml` and `provincial.toml` contain only the settings that differ from the
+//! defaults. A test compares the files on disk with the generated ones, and `scripts/fix` rewrites them.
 
 use std::path::Path;
 
@@ -16,7 +15,7 @@ const INTRO: &str = "\
 # Keys that are commented out show their default. Generated from src/runtime/config/mod.rs.
 ";
 
-/// The generated files of `cluster/`: name and text, the reference first.
+/// Returns the name and contents of each generated file in `cluster/`, starting with the reference.
 pub fn samples() -> Vec<(String, String)> {
     let sample = |about, name, role| {
         let head =
@@ -38,8 +37,8 @@ pub fn samples() -> Vec<(String, String)> {
     .into()
 }
 
-/// The configuration as TOML. With `documented`: every key with its comment above it, and defaults commented out.
-/// Without: only the settings that differ from the defaults.
+/// Renders a configuration as TOML. With `documented`, every key appears below its description, and defaults are commented out.
+/// Otherwise only the settings that differ from the defaults appear.
 pub fn render(config: &NodeConfig, documented: bool) -> String {
     let values = table(config);
     let sections = sections();
@@ -85,7 +84,7 @@ fn render_section(fields: Fields, given: &Table, defaults: &Table, documented: b
     text
 }
 
-/// The doc of a key or table. An empty line comes before it, unless it is at the start of a table or of the file.
+/// Appends the description of a key or table, preceded by a blank line unless it starts a table or the file.
 fn comment(text: &mut String, documented: bool, lines: &[&str]) {
     if documented {
         if !text.is_empty() && !text.ends_with("\n\n") {

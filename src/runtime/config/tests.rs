@@ -1,4 +1,4 @@
-//! Tests of `config`: accepted and rejected files, error texts, and the agreement of docs, defaults and samples.
+//! Tests accepted and rejected configuration files, error messages, and that docs, defaults and samples agree.
 
 use std::path::Path;
 
@@ -110,7 +110,7 @@ fn config_reference_names_every_key_and_all_samples_load() {
             "{name} changes when it is rendered again"
         );
     }
-    // After the comment signs before keys are removed, each key must still exist in the structs.
+    // The reference must have exactly one line for each key of the structs, whether commented out or not.
     let keys = samples[0].1.lines().filter(|line| line.contains(" = ")).count();
     let sections = sections();
     let expected = NodeConfig::FIELDS.len() - sections.len()

@@ -1,4 +1,4 @@
-//! Validates values, and rules between values. Called by `NodeConfig::load`.
+//! Validates a node's settings, individually and against each other. Called by `NodeConfig::load`.
 
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -38,9 +38,9 @@ impl NodeConfig {
     }
 }
 
-/// Modules of the consensus library that log nothing unless `log.level` names them. They log a line for every heartbeat
-/// and vote that a dead node does not answer, and repeat errors of the stores. dancu logs each of these once itself: in
-/// `raft::presence` and `raft::fault`.
+/// Modules of the Raft library that are silenced unless `log.level` lists them. They log a line for every heartbeat and
+/// vote request that a dead node does not answer, and they repeat storage errors. dancu logs each of these events once
+/// itself, in `raft::presence` and `raft::fault`.
 const REPETITIVE: [&str; 7] = [
     "openraft::core::heartbeat",
     "openraft::core::raft_core",
@@ -68,7 +68,7 @@ impl LogConfig {
                 .with_targets(silent));
         }
         let filter: Targets = self.level.parse().map_err(|_| Problem::new("log.level", wrong))?;
-        // A misspelt level is parsed as the name of a module, so that there is no default level.
+        // A misspelled level parses as a module name, which leaves the filter without a default level.
         match filter.default_level() {
             Some(_) => {
                 let aliases = filter
@@ -226,7 +226,7 @@ fn check_advertise(
     Err(Problem::new(key, format!("is {address:?}: give the host:port that others reach, without a scheme")))
 }
 
-/// Whether the address has the form host:port and may name a machine.
+/// Whether the address has the form host:port, with a specific host and port.
 fn is_reachable(address: &str) -> bool {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
     let bare = host.trim_start_matches('[').trim_end_matches(']');
@@ -257,7 +257,7 @@ fn check_tls(config: &NodeConfig) -> Result<(), Problem> {
     }
 }
 
-/// Two listeners with the same port would fail at the start, with a less clear message.
+/// Rejects two listeners on the same address, which would otherwise fail at startup with a less clear message.
 fn check_ports(config: &NodeConfig) -> Result<(), Problem> {
     let mut seen: Vec<(&str, SocketAddr)> = Vec::new();
     let http = config.http_listen.map(|address| ("http_listen", address));

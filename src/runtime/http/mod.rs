@@ -1,19 +1,20 @@
-//! The HTTP listener of a node, for operators and their tools: metrics, health, status.
+//! A node's HTTP listener, which serves metrics, health checks and status to operators and their tools.
 //!
-//! | path | answer |
+//! | path | response |
 //! |---|---|
-//! | /metrics | all metrics, OpenMetrics text |
-//! | /healthz | 200 as long as the process answers; a liveness probe |
-//! | /readyz | 200 if the node answers linearizable calls, or 503 with the reason; an election does not count, see `raft::readiness` |
-//! | /readyz/stale | the same for BOUNDED_STALE reads, which a disconnected node still answers |
-//! | /status | the node's status, JSON |
+//! | /metrics | all metrics, in the OpenMetrics text format |
+//! | /healthz | the liveness probe: 200, or 503 with the reason if the node needs a restart |
+//! | /readyz | 200 if the node serves linearizable calls, or 503 with the reason. Elections are tolerated (`raft::readiness`). |
+//! | /readyz/stale | the same for BOUNDED_STALE reads, which a partitioned node still serves |
+//! | /readyz/writes | the same for writes |
+//! | /status | the node's status, as JSON |
 //! | /.well-known/jwks.json | the public keys for all receipts of the cluster, as a JSON Web Key Set |
-//! | / | this table |
+//! | / | a list of these paths |
 //!
-//! Handlers do not write to the log: a blocked log sink must neither hang a health check nor be hidden by one (etcd
-//! #22214 was both). They use no lock that requests use, and no answer contains personal data.
+//! Handlers do not log, because a blocked log sink must neither hang a health check nor be hidden by one (etcd #22214 had
+//! both problems). They take no lock that requests use, and no response contains personal data.
 //!
-//! Deliberately absent: operations that change the node, and TLS.
+//! Deliberately absent: TLS, and operations that change the node.
 
 use std::future::Future;
 use std::pin::pin;
@@ -50,16 +51,16 @@ dancu node
 /.well-known/jwks.json  the public keys of all receipts of the cluster
 ";
 
-/// The source of a node's HTTP responses. Implemented by the node. All methods but `receipt_keys` answer from memory,
+/// The source of a node's HTTP responses, implemented by the node. All methods except `receipt_keys` return from memory
 /// without waiting.
 pub trait StatusSource: Send + Sync + 'static {
-    /// Whether the node answers linearizable calls.
+    /// Whether the node serves linearizable calls.
     ///
     /// # Errors
     /// The reason, in one line, without personal data.
     fn ready(&self) -> Result<(), String>;
 
-    /// Whether it answers BOUNDED_STALE reads.
+    /// Whether the node serves BOUNDED_STALE reads.
     ///
     /// # Errors
     /// As [`StatusSource::ready`].
@@ -98,14 +99,14 @@ struct Shared {
 /// descriptors that the databases need.
 const CONNECTIONS: usize = 128;
 
-/// Limits of a connection: its idle time, and its total lifetime. Clients can reconnect.
+/// The idle timeout and the maximum lifetime of a connection. Clients can reconnect.
 const SILENCE: Duration = Duration::from_secs(10);
 const LIFE: Duration = Duration::from_secs(60);
 
-/// Pause of the listener after the system failed to accept a connection.
+/// How long the listener pauses after a failed accept.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 
-/// Serves until `shutdown` completes and running responses are sent.
+/// Serves until `shutdown` completes and the responses in progress have been sent.
 pub async fn serve(
     listener: TcpListener,
     source: Arc<dyn StatusSource>,
@@ -131,8 +132,8 @@ pub async fn serve(
     serve_routes(listener, routes, shutdown).await;
 }
 
-/// Serves any routes without TLS, with a bounded number of connections of bounded length, until `shutdown` completes and
-/// running responses are sent.
+/// Serves arbitrary routes without TLS, limiting the number and lifetime of connections. Returns after `shutdown` completes and
+/// the responses in progress have been sent.
 pub async fn serve_routes(
     listener: TcpListener,
     routes: Router,
@@ -165,7 +166,7 @@ pub async fn serve_routes(
     while open.join_next().await.is_some() {}
 }
 
-/// Answers the requests of one connection.
+/// Serves the requests of one connection.
 async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

@@ -1,4 +1,4 @@
-//! Totals of a node's calls, for its status. Monitoring gets the same calls by method and status code.
+//! Call totals for a node's status. The metrics count the same calls by method and status code.
 
 use prometheus_client::metrics::counter::Counter;
 
@@ -7,13 +7,13 @@ use crate::machine::now_ms;
 /// What a call does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallKind {
-    /// It verifies claims.
+    /// Verifies claims.
     Verification,
-    /// It reads about people in another way.
+    /// Any other read of personal data.
     Read,
-    /// It writes about people.
+    /// Writes personal data.
     Write,
-    /// It concerns the cluster, or no person.
+    /// Concerns the cluster, or no particular person.
     Other,
 }
 
@@ -22,15 +22,15 @@ pub enum CallKind {
 pub struct CallTotals {
     /// Start of the node, in milliseconds since 1970.
     pub since_ms: u64,
-    /// Answered verifications.
+    /// Verifications served.
     pub verifications: Counter,
-    /// Other answered reads.
+    /// Other reads served.
     pub reads: Counter,
-    /// Answered writes.
+    /// Writes served.
     pub writes: Counter,
-    /// Calls without the permission for them.
+    /// Calls denied for lack of permission.
     pub refused: Counter,
-    /// Calls that the node could not answer.
+    /// Calls that the node could not serve.
     pub failed: Counter,
 }
 
@@ -40,10 +40,10 @@ impl CallTotals {
         Self { since_ms: now_ms(), ..Self::default() }
     }
 
-    /// Adds a call that ended with `code`. An error of the caller, such as an unknown person, is an answer.
+    /// Counts a call that ended with `code`. A client error, such as an unknown person, counts as served.
     pub(super) fn count(&self, kind: CallKind, code: &str) {
         let total = match (code, kind) {
-            // The caller has left.
+            // The caller disconnected.
             ("CANCELLED", _) => return,
             ("PERMISSION_DENIED" | "UNAUTHENTICATED", _) => &self.refused,
             (

@@ -5,10 +5,10 @@
 //!                            process.rs (read at the scrape) ----^
 //! ```
 //!
-//! The doc comment of a field is also its HELP text, so each metric is described once. Names get the prefix `dancu_`;
-//! counters end in `_total`, as the exposition format requires. Labels have few values: modes, method names, status
-//! codes, node ids and names of feeds, never personal data. Fields are counters, gauges and histograms of atomics:
-//! cheap to clone, and without locks on hot paths.
+//! A field's doc comment is also its HELP text, so each metric is described only once. Names get the prefix `dancu_`, and
+//! counters end in `_total` as the exposition format requires. Labels have low cardinality (modes, method names, status
+//! codes, node ids and feed names) and never contain personal data. The fields are atomic counters, gauges and histograms,
+//! which are cheap to clone and take no locks on hot paths.
 
 mod calls;
 mod process;
@@ -55,7 +55,7 @@ pub struct NodeLabels {
 /// A listener: "peers" or "clients".
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct ListenerLabels {
-    /// Its clients: other nodes, or clients of the API.
+    /// Who connects to it: other nodes, or API clients.
     pub listener: &'static str,
 }
 
@@ -66,7 +66,7 @@ pub struct BuildLabels {
     pub version: &'static str,
 }
 
-/// A gRPC method: "Verification/Verify". Only names of the API, never text from a client.
+/// A gRPC method, such as "Verification/Verify". The name always comes from the API definition, never from a client.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct MethodLabels {
     /// The method.
@@ -89,7 +89,7 @@ pub struct FeedLabels {
     pub feed: String,
 }
 
-/// Long work in the background: one of [`BACKGROUND`].
+/// A long-running background task: one of [`BACKGROUND`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct TaskLabels {
     /// Its name.
@@ -103,7 +103,7 @@ pub struct StallLabels {
     pub cause: &'static str,
 }
 
-/// The long work that reports its progress.
+/// The long-running background tasks that report their progress.
 pub const BACKGROUND: [&str; 3] = ["backup", "snapshot", "statistics"];
 
 type SecondsByMethod = Family<MethodLabels, Histogram, fn() -> Histogram>;
@@ -130,7 +130,7 @@ macro_rules! metrics {
                 let mut registry = Registry::with_prefix("dancu");
                 $(
                     let $field: $type = $new;
-                    // The encoder appends a full stop to the help text.
+                    // The encoder appends a period to the help text.
                     let help = concat!($($doc),+).trim().trim_end_matches('.');
                     registry.register($name, help, $field.clone());
                 )+
@@ -144,13 +144,13 @@ macro_rules! metrics {
 metrics! {
     /// 1, with the version of this node as a label.
     build_info ("build_info"): Family<BuildLabels, Gauge> = build_info();
-    /// 1 while this node answers linearizable calls, as reported by /readyz.
+    /// 1 while this node serves linearizable calls, as reported by /readyz.
     ready ("ready"): Gauge = Gauge::default();
-    /// Size of the data folder on disk, in bytes.
+    /// Size of the data directory on disk, in bytes.
     data_bytes ("data_bytes"): Gauge = Gauge::default();
-    /// Free space on the disk of the data folder, in bytes. A node with a full disk goes out of service.
+    /// Free space on the data directory's file system, in bytes. A node stops serving when its disk is full.
     disk_free_bytes ("disk_free_bytes"): Gauge = Gauge::default();
-    /// Size of the disk of the data folder, in bytes.
+    /// Size of the data directory's file system, in bytes.
     disk_size_bytes ("disk_size_bytes"): Gauge = Gauge::default();
 
     /// Seconds that one fsync of the log took, with the write before it.
@@ -161,9 +161,9 @@ metrics! {
     log_bytes_total ("log_bytes"): Counter = Counter::default();
     /// Operations waiting for the log's I/O thread.
     log_queue_depth ("log_queue_depth"): Gauge = Gauge::default();
-    /// 1 after this node went out of service permanently: it serves nothing until it is repaired.
+    /// 1 after this node has stopped serving permanently because of a fault. It serves nothing until it is repaired.
     storage_failed ("storage_failed"): Gauge = Gauge::default();
-    /// Seconds for applying one batch of committed entries, including the wait for the log.
+    /// Time to apply one batch of committed entries, including the wait for the log, in seconds.
     apply_seconds ("apply_seconds"): Histogram = seconds();
     /// Log entries applied in one batch.
     apply_batch_entries ("apply_batch_entries"): Histogram = sizes();
@@ -175,32 +175,32 @@ metrics! {
     persons ("persons"): Gauge = Gauge::default();
     /// Versions of records that compaction removed from the history on this node since it started.
     history_compacted_versions_total ("history_compacted_versions"): Counter = Counter::default();
-    /// Log entries for which this node's decision differs from the leader's under the same rules: any such entry is an
+    /// Log entries for which this node's decision differed from the leader's under the same rules. Any such entry is an
     /// error.
     decisions_differ_total ("decisions_differ"): Counter = Counter::default();
-    /// 1 while agencies are refused because no operator has confirmed a recovery or a restore.
+    /// 1 while agencies' calls are rejected because no operator has confirmed a recovery or a restore.
     recovery_unconfirmed ("recovery_unconfirmed"): Gauge = Gauge::default();
-    /// First revision that can be read as of on this node; 0 when nothing was compacted.
+    /// Oldest revision that AS_OF reads can use on this node; 0 if nothing has been compacted.
     history_first_revision ("history_first_revision"): Gauge = Gauge::default();
 
     /// Raft term of this node.
     term ("term"): Gauge = Gauge::default();
-    /// 1 while this node leads.
+    /// 1 while this node is the leader.
     is_leader ("is_leader"): Gauge = Gauge::default();
     /// Times that this node saw the leader change.
     leader_changes_total ("leader_changes"): Counter = Counter::default();
-    /// Seconds for which this node has been stalled, by cause; 0 while it is not. "log_disk", "state_disk", "audit_disk": a disk
-    /// operation does not end. "commit": the leader commits nothing. "leader": no leader answers this node. "inbound": other nodes
-    /// cannot connect to it.
+    /// Seconds for which this node has been stalled, by cause; 0 if it is not stalled. "log_disk", "state_disk", "audit_disk": a
+    /// disk operation hangs. "commit": the leader is committing nothing. "leader": no leader responds to this node. "inbound":
+    /// other nodes cannot connect to this node.
     stalled_seconds ("stalled_seconds"): Family<StallLabels, SecondsGauge> = Family::default();
-    /// Times that this node, as a stalled leader, let the other voters elect another one.
+    /// Times that this node gave up leadership because it was stalled.
     leadership_yields_total ("leadership_yields"): Counter = Counter::default();
-    /// On the leader: log entries that each other node lacks.
+    /// On the leader, the number of log entries by which each other node is behind.
     lag ("replication_lag_entries"): Family<NodeLabels, Gauge> = Family::default();
 
-    /// Level of the cluster, as far as this node has applied it.
+    /// Cluster version that this node has applied.
     level ("level"): Gauge = Gauge::default();
-    /// Highest level that this node's version supports. Above `level`, an upgrade is unfinished.
+    /// Highest cluster version that this node supports. If it exceeds `level`, an upgrade is unfinished.
     highest_level ("highest_level"): Gauge = Gauge::default();
 
     /// Log entries proposed on this node as leader.
@@ -209,61 +209,60 @@ metrics! {
     commands_per_entry ("commands_per_entry"): Histogram = sizes();
     /// Writes on this node that wait to be proposed.
     write_queue_depth ("write_queue_depth"): Gauge = Gauge::default();
-    /// Writes and requests refused because too many were waiting.
+    /// Writes and other requests rejected because of overload.
     overloaded_total ("overloaded"): Counter = Counter::default();
     /// Writes forwarded to the leader.
     forwards_total ("forwards"): Counter = Counter::default();
 
     /// Reads served, by mode.
     reads_total ("reads"): Family<ReadLabels, Counter> = Family::default();
-    /// Read-index rounds started by this node: the leader contacts a majority, other nodes contact the leader.
+    /// ReadIndex rounds started by this node. The leader contacts a quorum, and other nodes contact the leader.
     read_rounds_total ("read_rounds"): Counter = Counter::default();
-    /// Rounds of this node in which the leader named a read index and the voters confirmed the leader, in one round trip.
+    /// ReadIndex rounds in which the leader returned its commit index and the voters confirmed its leadership in one round trip.
     read_rounds_by_votes_total ("read_rounds_by_votes"): Counter = Counter::default();
-    /// Rounds of this node that needed no leader, because the voters' logs ended at or before its own state.
+    /// ReadIndex rounds that needed no leader, because this node had already applied everything in the voters' logs.
     read_rounds_by_logs_total ("read_rounds_by_logs"): Counter = Counter::default();
-    /// Read-index requests of other nodes that this node answered as the leader.
+    /// ReadIndex requests from other nodes that this node served as the leader.
     read_index_served_total ("read_index_served"): Counter = Counter::default();
-    /// Linearizable reads that shared one round.
+    /// Linearizable reads that shared one ReadIndex round.
     reads_per_round ("reads_per_round"): Histogram = sizes();
-    /// Seconds by which this node's data may be behind, as of its last round; +Inf before the first one.
+    /// Upper bound on the staleness of this node's data, in seconds, based on its last ReadIndex round; +Inf before the first.
     staleness_bound_seconds ("staleness_bound_seconds"): SecondsGauge = SecondsGauge::default();
     /// Deprecated: staleness_bound_seconds in milliseconds, 4294967295 before the first round.
     staleness_bound_ms ("staleness_bound_ms"): Gauge = Gauge::default();
 
     /// Expiry of this node's certificate at a listener, in seconds since 1970. Absent without TLS.
     certificate_expires_seconds ("certificate_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
-    /// Expiry of the authority of that certificate, in seconds since 1970. No certificate is valid longer than its
-    /// authority.
+    /// Expiry of the CA that issued this node's certificate at a listener, in seconds since 1970. No certificate outlives
+    /// its CA.
     authority_expires_seconds ("authority_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
-    /// Authorities that a listener trusts: 2 while one replaces the other.
+    /// CAs that a listener trusts; 2 during a CA rotation.
     authorities ("authorities"): Family<ListenerLabels, Gauge> = Family::default();
-    /// Connections with a failed handshake, by listener: without a trusted certificate, or too slow.
+    /// Failed TLS handshakes, by listener. The other end had no trusted certificate or was too slow.
     handshakes_refused_total ("handshakes_refused"): Family<ListenerLabels, Counter> = Family::default();
 
     /// Open client connections.
     connections ("connections"): Gauge = Gauge::default();
-    /// Client connections that were closed at once because there were too many.
+    /// Client connections that were closed immediately because of the connection limit.
     connections_refused_total ("connections_refused"): Counter = Counter::default();
-    /// Client connections that were closed because an answer was not read.
+    /// Client connections that were closed because the client did not read a response.
     unread_total ("unread"): Counter = Counter::default();
     /// Calls of the client API, by method and status.
     grpc_requests_total ("grpc_requests"): Family<CallLabels, Counter> = Family::default();
-    /// Seconds until calls of the client API were answered, by method; an answer is sent once its audit records are on
-    /// disk.
+    /// Latency of client API calls in seconds, by method. The response is then sent once its audit records are on disk.
     grpc_seconds ("grpc_seconds"): SecondsByMethod = Family::new_with_constructor(seconds as fn() -> Histogram);
 
-    /// Revisions by which the last message to a consumer was behind the register, by feed. Absent without a consumer at
-    /// this node.
+    /// Revisions by which the last message to a consumer lagged the registry, by feed. Absent if the feed has no consumer
+    /// at this node.
     feed_behind ("feed_behind_revisions"): Family<FeedLabels, Gauge> = Family::default();
-    /// Streams of change feeds at this node.
+    /// Change feed streams open at this node.
     feed_followers ("feed_followers"): Gauge = Gauge::default();
     /// People and changes sent over change feeds.
     feed_items_total ("feed_items"): Counter = Counter::default();
 
     /// Accesses recorded in this node's audit log since it started.
     audit_records_total ("audit_records"): Counter = Counter::default();
-    /// Bytes of those records.
+    /// Bytes of records written to this node's audit log since it started.
     audit_bytes_total ("audit_bytes"): Counter = Counter::default();
     /// Accesses that shared one fsync of the audit log.
     audit_batch_records ("audit_batch_records"): Histogram = sizes();
@@ -271,7 +270,7 @@ metrics! {
     audit_fsync_seconds ("audit_fsync_seconds"): Histogram = seconds();
     /// Records in this node's audit log.
     audit_position ("audit_position"): Gauge = Gauge::default();
-    /// 1 while this node cannot record accesses and therefore answers no reads.
+    /// 1 while this node cannot record accesses and therefore serves no reads.
     audit_closed ("audit_closed"): Gauge = Gauge::default();
     /// Records of each other node's audit log that are stored on this node.
     audit_carried ("audit_carried_position"): Family<NodeLabels, Gauge> = Family::default();
@@ -279,37 +278,37 @@ metrics! {
     /// Last time at which the voters confirmed that everything is archived, in seconds since 1970; 0 if this node writes no
     /// backup.
     backup_newest_seconds ("backup_newest_seconds"): Gauge = Gauge::default();
-    /// Times that log entries were purged before they were archived: no instant in such a gap can be restored.
+    /// Times that log entries were purged before they were archived. No point in time within such a gap can be restored.
     backup_gaps_total ("backup_gaps"): Counter = Counter::default();
-    /// Failed attempts to archive the log, which are repeated.
+    /// Failed attempts to archive the log. They are retried.
     backup_failures_total ("backup_failures"): Counter = Counter::default();
-    /// 1 while the newest changes in the backup cannot be restored, because no complete base covers them.
+    /// 1 while the newest changes in the backup cannot be restored, because there is no complete base backup for them.
     backup_incomplete ("backup_incomplete"): Gauge = Gauge::default();
-    /// 1 while the last drill of the backup that this node writes has failed.
+    /// 1 if the last restore drill of the backup that this node writes failed.
     backup_drill_failed ("backup_drill_failed"): Gauge = Gauge::default();
-    /// Bases written to the backup.
+    /// Base backups written.
     backup_bases_total ("backup_bases"): Counter = Counter::default();
 
-    /// Long work in the background, by task: the part that is done, in people for "statistics" and in bytes otherwise. Absent
-    /// without such work.
+    /// Progress of a long-running background task, in people for "statistics" and in bytes otherwise. Absent while the task
+    /// is not running.
     background_done ("background_done"): Family<TaskLabels, Gauge> = Family::default();
-    /// All of that work, in the same unit.
+    /// Total size of a long-running background task, in the unit of background_done.
     background_size ("background_size"): Family<TaskLabels, Gauge> = Family::default();
 
     /// Bytes of table files that the scrub has verified.
     scrubbed_bytes_total ("scrubbed_bytes"): Counter = Counter::default();
     /// End of the last scrub that verified all table files, in seconds since 1970; 0 before the first one.
     scrub_completed_seconds ("scrub_completed_seconds"): Gauge = Gauge::default();
-    /// Snapshots made on this node.
+    /// Snapshots built on this node.
     snapshots_built_total ("snapshots_built"): Counter = Counter::default();
-    /// Seconds for making a snapshot.
+    /// Time to build a snapshot, in seconds.
     snapshot_build_seconds ("snapshot_build_seconds"): Histogram = seconds();
     /// Snapshots installed from the leader.
     snapshots_installed_total ("snapshots_installed"): Counter = Counter::default();
     /// Bytes of snapshots sent to other nodes.
     snapshot_sent_bytes_total ("snapshot_sent_bytes"): Counter = Counter::default();
-    /// Times that this node, as the leader, purged log entries that a lagging node needed: that node needs another
-    /// snapshot.
+    /// Times that this node, as the leader, purged log entries that a lagging node still needed, so that the node needs
+    /// another snapshot.
     left_behind_total ("nodes_left_behind"): Counter = Counter::default();
     /// Size in bytes of the snapshot that this node is receiving; 0 if there is none.
     snapshot_size_bytes ("snapshot_size_bytes"): Gauge = Gauge::default();
@@ -355,7 +354,7 @@ impl Metrics {
         self.commands_per_entry.observe(commands as f64);
     }
 
-    /// Records one read-index round, shared by `reads` reads.
+    /// Records one ReadIndex round, shared by `reads` reads.
     pub fn observe_read_round(&self, reads: usize) {
         self.read_rounds_total.inc();
         self.reads_per_round.observe(reads as f64);
@@ -373,8 +372,8 @@ impl Metrics {
         self.grpc_seconds.get_or_create(&MethodLabels { method }).observe(elapsed.as_secs_f64());
     }
 
-    /// Sets the Raft state of this node. `lags` has the id and the number of missing entries of each other node; it is
-    /// empty unless this node leads.
+    /// Sets the Raft state of this node. `lags` has the id and the number of missing entries of each other node. It is
+    /// empty unless this node is the leader.
     pub fn set_raft(&self, term: u64, leads: bool, lags: &[(u64, u64)]) {
         self.term.set(term);
         self.is_leader.set(u64::from(leads));
@@ -385,7 +384,7 @@ impl Metrics {
         }
     }
 
-    /// Sets how much of a task in [`BACKGROUND`] is done, and its size; `None` when it has ended.
+    /// Sets the completed amount and total size of a task in [`BACKGROUND`]. Pass `None` when the task has ended.
     pub fn set_background(&self, task: &'static str, progress: Option<(u64, u64)>) {
         let labels = TaskLabels { task };
         if let Some((done, size)) = progress {
@@ -397,7 +396,7 @@ impl Metrics {
         }
     }
 
-    /// The tasks under way, each with the part that is done and its size.
+    /// Returns the running tasks, each with its completed amount and total size.
     pub fn background(&self) -> Vec<(&'static str, u64, u64)> {
         let found = |task| {
             let labels = TaskLabels { task };

@@ -1,7 +1,7 @@
 //! Process metrics, read from the system at each scrape.
 //!
-//! Names follow Prometheus' convention for processes, after the prefix of dancu's metrics. Unreadable values are
-//! omitted, so that a scrape never fails.
+//! Names follow the Prometheus convention for process metrics, with dancu's prefix. Unreadable values are omitted, so
+//! that a scrape never fails.
 
 use std::fmt::Error;
 use std::fs;
@@ -63,7 +63,7 @@ fn number_behind(file: &str, name: &str) -> Option<u64> {
     line.split_whitespace().next()?.parse().ok()
 }
 
-/// Processor time of this process so far: user and system time of all threads.
+/// The CPU time that this process has used: user and system time of all threads.
 pub fn cpu_seconds() -> f64 {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9

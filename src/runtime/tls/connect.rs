@@ -16,15 +16,15 @@ use crate::cork::Corked;
 use crate::machine::{self, DialError};
 
 impl Tls {
-    /// A channel to the node `name`, or to any peer while the name is unknown. Connects at the first call, and reconnects when
-    /// necessary.
+    /// Creates a channel to the node `name`, or to any peer while the name is unknown. It connects on the first call and
+    /// reconnects when necessary.
     pub fn connect_to_peer(self: &Arc<Self>, endpoint: &Endpoint, name: Option<&str>) -> Channel {
         let name = files::dns_name(name);
         self.connect(endpoint, Circle::Peers, move |_| name.clone())
     }
 
-    /// A channel to a server with a certificate for the endpoint's host. Changed files are read before each connection. If
-    /// retrying is useless, the causes of the error include a [`Refusal`].
+    /// Creates a channel to a server whose certificate must be valid for the endpoint's host. Changed files are reloaded before each
+    /// connection. If a failure is permanent, the error's source chain includes a [`Refusal`].
     pub fn connect_to_host(self: &Arc<Self>, endpoint: &Endpoint) -> Channel {
         let host = |uri: &Uri| uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
         self.connect(endpoint, Circle::Clients, host)
@@ -43,8 +43,8 @@ impl Tls {
                 let stream = machine::dial(&uri).await?;
                 tls.refresh().await;
                 let secured = tls.secure(stream, circle, name).await?;
-                // Connections to peers are registered, so that their certificates are verified again like those of incoming
-                // ones. Servers for clients have other certificates.
+                // Register peer connections, so that their certificates are verified again later, like those of incoming
+                // connections. Connections to API servers are not registered, because those have a different kind of certificate.
                 if circle == Circle::Peers {
                     tls.keep(&secured);
                 }
@@ -54,7 +54,7 @@ impl Tls {
         endpoint.connect_with_connector_lazy(tower::service_fn(connect))
     }
 
-    /// The TLS handshake with a listener of this circle, with this name.
+    /// Performs the TLS handshake with a listener of this trust domain, whose certificate must be valid for `name`.
     async fn secure(
         &self,
         stream: TcpStream,
@@ -68,9 +68,9 @@ impl Tls {
         let connector = TlsConnector::from(self.current().client.clone());
         let shaking = async {
             let mut stream = connector.connect(name, stream).await?;
-            // In TLS 1.3 the client finishes before the server has verified its certificate. The server's first bytes show that
-            // it was accepted; a node sends its HTTP/2 settings at once. The outcome of a request sent earlier would be
-            // unknown.
+            // In TLS 1.3 the client completes the handshake before the server has verified the client's certificate. Wait for
+            // the server's first bytes as proof of acceptance; a node sends its HTTP/2 SETTINGS immediately. A request sent
+            // before that could fail with an unknown outcome.
             if circle == Circle::Clients && stream.fill_buf().await?.is_empty() {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it closed the connection"));
             }

@@ -1,10 +1,10 @@
-//! Errors of certificate files. The text names the file, the reason and the remedy.
+//! Errors in certificate files. Each message states the file, the problem and the remedy.
 
 use std::path::PathBuf;
 
 use super::Principal;
 
-/// The reason why the files of a folder are unusable.
+/// Why the files in a certificate directory are unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is unreadable.
@@ -12,7 +12,7 @@ pub enum TlsError {
     Read {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// A file has invalid content.
@@ -30,9 +30,9 @@ pub enum TlsError {
     OtherHolder {
         /// The file.
         path: PathBuf,
-        /// The principal that it names.
+        /// The certificate's actual subject.
         found: Principal,
-        /// The principal that it must name.
+        /// The expected subject.
         wanted: Principal,
     },
     /// The certificate has expired.
@@ -42,7 +42,7 @@ pub enum TlsError {
         path: PathBuf,
         /// Its expiry.
         ended: String,
-        /// The principal that it names.
+        /// The certificate's subject.
         holder: Principal,
     },
 }

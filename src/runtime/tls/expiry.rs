@@ -1,4 +1,4 @@
-//! Expiry of certificates, and daily reminders in the log.
+//! Tracks when a listener's certificate and CA expire, and logs daily reminders as the time approaches.
 
 use std::fmt;
 
@@ -6,16 +6,16 @@ use super::{Circle, Tls, files};
 use crate::metrics::{ListenerLabels, Metrics};
 
 const DAY: u64 = 86_400;
-/// How long before its expiry a certificate is mentioned in the log, in seconds.
+/// How long before a certificate expires the reminders begin, in seconds.
 const SOON: u64 = 30 * DAY;
-/// The same for an authority. Longer, because all its certificates have to be replaced with it.
+/// How long before a CA expires the reminders begin. This is longer, because all its certificates must be replaced with it.
 const AUTHORITY_SOON: u64 = 180 * DAY;
 
 /// The expiry of a listener's certificates, in seconds since 1970-01-01T00:00:00Z.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ends {
     pub certificate: u64,
-    /// The authority that signed it. Clients that verify the authority refuse the certificate after this time.
+    /// The expiry of the issuing CA. Clients that verify the CA reject the certificate after this time.
     pub authority: u64,
 }
 
@@ -39,12 +39,12 @@ impl fmt::Display for Notice {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expiring {
     Certificate,
-    /// The authority of that certificate.
+    /// The CA that issued the certificate.
     Authority,
 }
 
 impl Ends {
-    /// What has expired at the time `now`, or will soon, and when, in seconds since 1970-01-01T00:00:00Z.
+    /// Returns what has expired at `now` or will expire soon, with its expiry in seconds since 1970-01-01T00:00:00Z.
     pub fn due(self, now: u64) -> impl Iterator<Item = (Expiring, u64)> {
         let all = [
             (Expiring::Certificate, self.certificate, SOON),
@@ -82,7 +82,7 @@ impl Ends {
     }
 }
 
-/// The remaining time in a suitable unit.
+/// Formats a remaining time in a suitable unit.
 pub fn left(seconds: u64) -> String {
     match seconds {
         0..60 => format!("in {seconds} s"),
@@ -115,7 +115,7 @@ impl Reminder {
 }
 
 impl Tls {
-    /// The expiry of the certificate and of its authority.
+    /// The expiry times of the certificate and of its CA.
     pub fn ends(&self) -> Ends {
         self.current().ends
     }

@@ -1,4 +1,4 @@
-//! The files of a certificate folder, and the rustls configuration made from them.
+//! Reads the files in a certificate directory and builds the rustls configuration from them.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,16 +17,16 @@ use super::error::TlsError;
 use super::verifier::{Unusable, Verifier};
 use super::{Ends, Loaded, Principal, principal};
 
-/// The trusted authorities. Two of them during a replacement.
+/// The trusted CAs. There are two during a rotation.
 pub(super) const AUTHORITY: &str = "authority.pem";
-/// The certificate of the holder.
+/// The subject's certificate.
 pub(super) const CERTIFICATE: &str = "holder.pem";
 /// Its private key.
 pub(super) const KEY: &str = "holder.key";
-/// Revocation lists of the authorities; optional.
+/// The CAs' revocation lists. This file is optional.
 pub(super) const REVOKED: &str = "revoked.pem";
-/// The suffix of DNS names in peers' certificates, and the name common to all peers. The connecting node uses it to demand a
-/// particular peer; the names of machines are not used.
+/// The suffix of the DNS names in peer certificates, and also the name that all peers share. A connecting node uses these names to
+/// require a particular peer. Actual host names play no part.
 const DOMAIN: &str = "peers.dancu";
 
 /// The ALPN protocols of listeners: HTTP/2 is preferred.
@@ -34,11 +34,11 @@ const LISTENERS: [&[u8]; 2] = [HTTP_2, b"http/1.1"];
 /// The ALPN protocol of clients.
 pub(super) const HTTP_2: &[u8] = b"h2";
 
-/// The name that the certificates of all nodes for clients have in common, for clients that cannot expect another name of each
-/// node. No address has it.
+/// A DNS name that is in every node's client-facing certificate, for clients that can be configured with only one server name for
+/// all nodes. It does not resolve to any address.
 pub(super) const ANY_NODE: &str = "nodes.dancu";
 
-/// The DNS name of a node in its certificate; without a name, the one common to all nodes.
+/// The DNS name in a node's peer certificate or, for `None`, the name that all peers share.
 pub(super) fn dns_name(node: Option<&str>) -> String {
     node.map_or_else(|| DOMAIN.to_owned(), |node| format!("{node}.{DOMAIN}"))
 }
@@ -48,7 +48,7 @@ pub(super) fn is_for_peers(certificate: &CertificateDer<'_>) -> bool {
     principal::hosts(certificate).iter().any(|host| host == DOMAIN)
 }
 
-/// The byte order mark that editors write before UTF-8. PEM must begin with its dashes.
+/// The byte order mark that some editors put at the start of UTF-8 files. It must be removed, because PEM must begin with dashes.
 const BYTE_ORDER_MARK: &[u8] = "\u{FEFF}".as_bytes();
 
 /// The content of a PEM file, without a byte order mark.
@@ -79,7 +79,7 @@ impl Content {
         Ok(Self { authority: read(AUTHORITY)?, certificate: read(CERTIFICATE)?, key: read(KEY)?, revoked })
     }
 
-    /// `wanted` is the principal that the certificate must name, if known.
+    /// Parses and validates the files. `wanted` is the expected subject of the certificate, if known.
     pub fn load(&self, folder: &Path, wanted: Option<&Principal>) -> Result<Loaded, TlsError> {
         let unusable = |file: &str, why: String| TlsError::Unusable { path: folder.join(file), why };
         let certificates = certificates(&self.certificate).map_err(|why| unusable(CERTIFICATE, why))?;
@@ -108,8 +108,8 @@ impl Content {
             .with_single_cert(certificates.clone(), key.clone_key())
             .map_err(not_a_pair)?;
         server.alpn_protocols = LISTENERS.map(<[u8]>::to_vec).to_vec();
-        // No session tickets, so that each connection shows a certificate. A resumed session would be accepted even after the
-        // certificate has expired.
+        // Disable session tickets, so that every connection presents a certificate. A resumed session would be accepted even after
+        // the certificate has expired.
         server.send_tls13_tickets = 0;
         server.session_storage = Arc::new(NoServerSessionStorage {});
         let mut client = ClientConfig::builder_with_provider(provider)
@@ -124,7 +124,7 @@ impl Content {
     }
 }
 
-/// Checks that the certificate names the wanted principal and has not expired. Returns the principal and the expiry.
+/// Checks that the certificate has the expected subject and has not expired. Returns the subject and the expiry.
 fn check(
     certificate: &CertificateDer<'_>,
     path: &Path,
@@ -154,15 +154,15 @@ pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, S
     Ok(certificates)
 }
 
-/// The expiry of a certificate's authority: of the one that signed it, or the earliest one if there are intermediate
-/// certificates.
+/// The expiry of the CA that signed a certificate. If no trusted CA signed it directly, as with intermediate certificates, returns
+/// the earliest expiry among the trusted CAs.
 fn authority_ends(certificate: &CertificateDer<'_>, authorities: &[CertificateDer<'_>]) -> u64 {
     let ends = |authority: &CertificateDer<'_>| ends(authority).ok();
     let signer = authorities.iter().find(|authority| is_signed_by(certificate, authority));
     signer.and_then(ends).or_else(|| authorities.iter().filter_map(ends).min()).unwrap_or(u64::MAX)
 }
 
-/// True if the certificate was signed with the authority's key.
+/// True if the certificate was signed with the CA's key.
 pub(super) fn is_signed_by(certificate: &CertificateDer<'_>, authority: &CertificateDer<'_>) -> bool {
     let (Ok((_, certificate)), Ok((_, authority))) =
         (parse_x509_certificate(certificate), parse_x509_certificate(authority))
@@ -173,7 +173,7 @@ pub(super) fn is_signed_by(certificate: &CertificateDer<'_>, authority: &Certifi
         && certificate.verify_signature(Some(authority.public_key())).is_ok()
 }
 
-/// A time in seconds since 1970-01-01T00:00:00Z in readable form: `2027-01-31T10:00:00Z`.
+/// Formats a time in seconds since 1970-01-01T00:00:00Z, such as `2027-01-31T10:00:00Z`.
 pub fn date(seconds: u64) -> String {
     let time = i64::try_from(seconds).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
     time.map_or_else(|| "a day in the far future".to_owned(), |time| time.to_string())

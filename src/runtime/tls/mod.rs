@@ -1,19 +1,21 @@
-//! Mutual TLS: certificates of both ends of a connection, and their verification.
+//! Mutual TLS: loads the certificates for both ends of a connection and verifies them. Only TLS 1.3 is supported.
 //!
 //! ```text
-//! dancu certs issue -> folder {authority.pem, holder.pem, holder.key, revoked.pem} -> Tls -> accept  (listeners)
-//!                                          reread when they change ---------------^    \-> connect (channels)
+//! dancu certs issue -> directory {authority.pem, holder.pem, holder.key, revoked.pem} -> Tls -> accept  (listeners)
+//!                                           reloaded when they change ---------------^      \-> connect (channels)
 //! ```
 //!
-//! There are two circles, each with its own authority and listener: nodes among themselves ([`Circle::Peers`]), and agencies
-//! and operators with the nodes as their servers ([`Circle::Clients`]). A certificate names its [`Principal`] by a URN, which
-//! the accepting node compares with the claims in the calls. A node that connects to another one expects that node's
-//! certificate, whatever its address. A client expects a certificate for the host that it connects to. Only TLS 1.3 is
-//! supported.
+//! There are two trust domains, each with its own CA and listener. [`Circle::Peers`] covers connections between nodes, and
+//! [`Circle::Clients`] covers connections from agencies and operators to nodes. In names, `circle` means trust domain,
+//! `authority` means CA, and `holder` means the subject of a certificate.
 //!
-//! A listener rereads the files every few seconds, a client before each new connection. Unusable files are reported and change
-//! nothing; the previous ones stay in use. A connection is closed when the certificate that opened it is revoked, expires, or
-//! was signed by an authority that is no longer trusted.
+//! A certificate identifies its [`Principal`] by a URN, which the accepting node compares with the identity claimed in each call.
+//! A node that connects to another node expects that node's certificate, whatever its address. A client expects a certificate for
+//! the host that it connects to.
+//!
+//! A listener reloads the files every few seconds, and a client reloads them before each new connection. If the new files are
+//! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when its certificate is revoked
+//! or expires, or when the CA that signed it is no longer trusted.
 
 pub mod authority;
 mod connect;
@@ -63,16 +65,16 @@ pub use secured::{Secured, Shown};
 pub use signature::Signature;
 use verifier::Verifier;
 
-/// Time limit for a handshake.
+/// The timeout for a handshake.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-/// Maximum number of concurrent handshakes; a new one replaces the oldest.
+/// The maximum number of concurrent handshakes. At the limit, a new one evicts the oldest.
 const HANDSHAKES: usize = 1024;
-/// Maximum number of further connections that were replaced, or are complete but not accepted yet.
+/// Extra capacity for handshakes that have been evicted, or have completed but have not been picked up yet.
 const ENDING: usize = 64;
 /// The interval at which the files are checked.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Logs that a listener has no TLS, and the consequences. Not on loopback, which only this machine can reach.
+/// Logs a warning that a listener has no TLS, unless it is bound to loopback and therefore reachable only from this machine.
 pub fn warn_of_plaintext(who: &str, what: &str, key: &str, bound: SocketAddr) {
     if !bound.ip().is_loopback() {
         tracing::warn!(
@@ -82,26 +84,26 @@ pub fn warn_of_plaintext(who: &str, what: &str, key: &str, bound: SocketAddr) {
     }
 }
 
-/// The certificate of one end for a circle, and the authorities that it trusts.
+/// One party's TLS identity in a trust domain: its certificate and key, and the CAs that it trusts.
 pub struct Tls {
     folder: PathBuf,
     holder: Principal,
     current: RwLock<Arc<Loaded>>,
-    /// The files' content at the last reading, usable or not.
+    /// The contents of the files when they were last read, whether usable or not.
     seen: Mutex<files::Content>,
-    /// The connections of a listener, and those to other nodes.
+    /// The open connections: those accepted by a listener, and outgoing ones to other nodes.
     open: Mutex<Vec<Weak<Accepted>>>,
 }
 
-/// The configuration from one reading of the files.
+/// The configuration built from one version of the files.
 struct Loaded {
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
-    /// Verifies the certificates of connecting ends, as `server` does.
+    /// The verifier that `server` uses for client certificates.
     verifier: Arc<Verifier>,
     holder: Principal,
     ends: Ends,
-    /// Number of trusted authorities.
+    /// The number of trusted CAs.
     authorities: u64,
 }
 
@@ -115,10 +117,10 @@ impl std::fmt::Debug for Tls {
 }
 
 impl Tls {
-    /// Reads the files of `folder`. The certificate must name `wanted`, if given.
+    /// Loads the files in `folder`. If `wanted` is given, it must be the certificate's subject.
     ///
     /// # Errors
-    /// The unusable file, the reason, and the remedy.
+    /// When a file is unusable. The error states the file, the problem and the remedy.
     pub fn load(folder: &Path, wanted: Option<&Principal>) -> Result<Self, TlsError> {
         let content = files::Content::read(folder)?;
         let loaded = content.load(folder, wanted)?;
@@ -147,10 +149,10 @@ impl Tls {
         self.current().ends.certificate
     }
 
-    /// Rereads the files. True if they had changed.
+    /// Reloads the files. Returns true if they had changed.
     ///
     /// # Errors
-    /// As [`Tls::load`]; the previous content stays in use. Each content is reported only once.
+    /// As for [`Tls::load`]. The previous files stay in use, and the same unusable contents are reported only once.
     pub fn reload(&self) -> Result<bool, TlsError> {
         let content = files::Content::read(&self.folder)?;
         {
@@ -215,13 +217,13 @@ impl Tls {
         });
     }
 
-    /// Rereads a listener's files whenever they change, and logs reminders of their expiry, until `end`.
+    /// Spawns a task that reloads a listener's files when they change and logs expiry reminders, until `end` is canceled.
     pub fn watch(self: &Arc<Self>, circle: Circle, metrics: Arc<Metrics>, end: CancellationToken) {
         let (tls, mut reminder) = (self.clone(), Reminder::default());
         tokio::spawn(end.run_until_cancelled_owned(async move {
             loop {
                 tls.remind(&mut reminder, circle, &metrics);
-                // At the latest when the certificate expires.
+                // Wake up no later than when the certificate expires.
                 let left = Duration::from_secs(tls.expires().saturating_sub(files::now()).max(1));
                 tokio::time::sleep(POLL_INTERVAL.min(left)).await;
                 tls.refresh().await;
@@ -230,8 +232,8 @@ impl Tls {
         }));
     }
 
-    /// Performs the TLS handshakes of a listener. Connections with a failed handshake, or with a principal of the other circle,
-    /// are dropped, counted, and reported to `refused`.
+    /// Performs the TLS handshakes for a listener. A connection whose handshake fails, or whose principal belongs to the other
+    /// trust domain, is dropped, counted, and reported to `refused`.
     pub fn accept<I, S, F>(
         self: &Arc<Self>,
         circle: Circle,
@@ -254,7 +256,7 @@ impl Tls {
                 let stream = verifier::naming(place.hold(shaking)).await?;
                 let secured = Secured::of(stream, circle)?;
                 tls.keep(&secured);
-                // The handshake did not use a revocation that was read meanwhile.
+                // The files were reloaded during the handshake, which may therefore have missed a revocation.
                 if !Arc::ptr_eq(&before, &tls.current()) {
                     tls.end_revoked_connections();
                 }

@@ -1,8 +1,8 @@
-//! Concurrent handshakes: limited in number, and a new one replaces the oldest.
+//! Limits the number of concurrent TLS handshakes. At the limit, a new handshake evicts the oldest.
 //!
-//! A client that connects and stays silent occupies a slot until the handshake times out. If new connections had to wait for a
-//! free slot, a few hundred silent ones could block everyone for seconds. A real client finishes within milliseconds, long
-//! before it is the oldest of that many.
+//! A client that connects and stays silent occupies a slot until its handshake times out. If new connections had to wait for a free
+//! slot, a few hundred silent clients could block everyone for seconds. A legitimate client finishes within milliseconds, long
+//! before its handshake becomes the oldest.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-/// The handshakes of a listener.
+/// The handshakes in progress at a listener.
 pub(super) struct Pending {
     most: usize,
     places: Mutex<Places>,
@@ -24,7 +24,7 @@ struct Places {
     taken: BTreeMap<u64, CancellationToken>,
 }
 
-/// The slot of one handshake, until dropped.
+/// The slot of one handshake. Dropping it frees the slot.
 pub(super) struct Place {
     number: u64,
     gives_way: CancellationToken,
@@ -32,12 +32,12 @@ pub(super) struct Place {
 }
 
 impl Pending {
-    /// With this maximum number of slots.
+    /// Creates a table with this many slots.
     pub fn new(most: usize) -> Arc<Self> {
         Arc::new(Self { most, places: Mutex::default() })
     }
 
-    /// A slot for a new handshake.
+    /// Takes a slot for a new handshake, evicting the oldest if necessary.
     pub fn begin(self: &Arc<Self>) -> Place {
         let mut places = self.places.lock();
         while places.taken.len() >= self.most
@@ -54,10 +54,10 @@ impl Pending {
 }
 
 impl Place {
-    /// Waits for the handshake until it is complete or replaced.
+    /// Runs the handshake until it completes or is evicted.
     ///
     /// # Errors
-    /// The handshake's error, or that it was replaced.
+    /// When the handshake fails or is evicted.
     pub async fn hold<T>(self, handshake: impl Future<Output = io::Result<T>>) -> io::Result<T> {
         tokio::select! {
             biased;

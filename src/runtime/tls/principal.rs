@@ -1,4 +1,4 @@
-//! Principals named in certificates, and the two circles of principals, each with its own authority.
+//! Principals, which are the identities in certificates, and the two trust domains that they belong to.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ const URN: &str = "urn:dancu:";
 /// Maximum length of an agency's id (QD 20/2020/QD-TTg), and of an operator's name.
 const MAX_NAME: usize = 35;
 
-/// A group of principals that communicate. Each circle has its own authority and listener, so that a certificate of one is
-/// useless in the other.
+/// A trust domain: a group of principals that connect to each other. Each has its own CA and listener, so a certificate from one
+/// is useless in the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Circle {
-    /// Nodes among themselves.
+    /// Connections between nodes.
     Peers,
-    /// Agencies and operators, and the nodes as their servers.
+    /// Connections from agencies and operators to nodes.
     Clients,
 }
 
 impl Circle {
-    /// Its name in folders and metrics.
+    /// Its name in directory paths and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Peers => "peers",
@@ -32,7 +32,7 @@ impl Circle {
         }
     }
 
-    /// True if this principal may connect to a listener of the circle.
+    /// True if this principal may connect to a listener of the trust domain.
     pub(super) fn admits(self, holder: &Principal) -> bool {
         matches!((self, holder), (Self::Peers, Principal::Node(_)))
             || matches!((self, holder), (Self::Clients, Principal::Agency(_) | Principal::Operator { .. }))
@@ -60,7 +60,7 @@ impl Right {
     }
 }
 
-/// The principal named in a certificate. Part of the extensions of each call over such a connection.
+/// The identity in a certificate. It is attached to the extensions of every call on a connection that uses the certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Principal {
     /// The node of this name.
@@ -99,8 +99,8 @@ impl Principal {
         Self::Operator { name: name.into(), right }
     }
 
-    /// True if the name is allowed in a certificate and as a folder: 1 to 35 characters A-Z, a-z, 0-9, '.', '-' and '_',
-    /// starting with a letter or digit; up to 63 for a node.
+    /// True if the name is valid in a certificate and as a directory name. It must have 1 to 35 characters (63 for a node) from A-Z,
+    /// a-z, 0-9, '.', '-' and '_', and start with a letter or digit.
     pub fn is_well_named(&self) -> bool {
         let (name, longest) = match self {
             Self::Node(name) => (name, 63),
@@ -113,7 +113,7 @@ impl Principal {
             && bytes.iter().all(|byte| plain(*byte) || matches!(byte, b'.' | b'-' | b'_'))
     }
 
-    /// The folder of its files within the authority's folder.
+    /// The name of the principal's directory within the CA's directory.
     pub(super) fn folder(&self) -> String {
         match self {
             Self::Node(name) => format!("node-{name}"),
@@ -148,7 +148,7 @@ impl Principal {
         holder.is_well_named().then_some(holder)
     }
 
-    /// The principal in a certificate, or an error if it does not name exactly one.
+    /// Extracts the principal from a certificate, which must contain exactly one.
     pub(super) fn of(certificate: &CertificateDer<'_>) -> Result<Self, String> {
         let (_, parsed) = parse_x509_certificate(certificate).map_err(|error| error.to_string())?;
         let names = parsed.subject_alternative_name().map_err(|error| error.to_string())?;
@@ -166,14 +166,14 @@ impl Principal {
     }
 }
 
-/// The names and IP addresses in a certificate.
+/// The DNS names and IP addresses in a certificate.
 pub(super) fn hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
     let Ok((_, parsed)) = parse_x509_certificate(certificate) else { return Vec::new() };
     let names = parsed.subject_alternative_name().ok().flatten();
     names.iter().flat_map(|names| &names.value.general_names).filter_map(host).collect()
 }
 
-/// The host in a name of a certificate.
+/// The host in a subject alternative name, if it is one.
 fn host(name: &GeneralName<'_>) -> Option<String> {
     match name {
         GeneralName::DNSName(name) => Some((*name).to_owned()),

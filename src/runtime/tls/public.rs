@@ -1,5 +1,5 @@
-//! TLS to servers outside of the cluster, such as object stores. Their certificates are verified with the authorities that this
-//! machine trusts, or with given ones.
+//! TLS for connections to servers outside the cluster, such as object stores. Their certificates are verified against the system's
+//! trusted CAs, or against a given CA bundle.
 
 use std::io;
 use std::path::Path;
@@ -15,29 +15,29 @@ use tokio_rustls::rustls::{CertificateError, ClientConfig, Error, InvalidMessage
 
 use super::{HANDSHAKE, Tls, files};
 
-/// The authorities trusted by this machine, or given ones.
+/// A TLS connector that trusts the system's CAs or a given CA bundle.
 #[derive(Clone)]
 pub struct PublicTls {
     connector: TlsConnector,
-    /// What to do about a server whose authority is unknown.
+    /// The advice to give when a server's CA is unknown.
     remedy: &'static str,
 }
 
 impl PublicTls {
-    /// Reads the system's authorities, or those in the file named by `SSL_CERT_FILE`.
+    /// Loads the system's CAs, or those in the file that `SSL_CERT_FILE` specifies.
     ///
     /// # Errors
-    /// When there are none.
+    /// When there are no CAs.
     pub fn load() -> io::Result<Self> {
         let machine = Self::for_servers_of(None, None)?;
         Ok(Self { remedy: "set SSL_CERT_FILE to a file with that authority (PEM)", ..machine })
     }
 
-    /// The same with the authorities in a file (PEM), if given. Servers that request a certificate get that of `shown`, as it is
-    /// now.
+    /// Loads the CAs from a PEM file if one is given, and otherwise the system's. If a server requests a client certificate, it gets
+    /// the one that `shown` has at the time of this call.
     ///
     /// # Errors
-    /// When there are none, or a file is unusable.
+    /// When there are no CAs, or a file is unusable.
     pub fn for_servers_of(authorities: Option<&Path>, shown: Option<&Tls>) -> io::Result<Self> {
         let found = match authorities {
             Some(path) => {
@@ -70,10 +70,10 @@ impl PublicTls {
         Ok(Self { connector: TlsConnector::from(Arc::new(config)), remedy })
     }
 
-    /// The TLS handshake with the server `host`.
+    /// Performs the TLS handshake with the server `host`.
     ///
     /// # Errors
-    /// When its certificate is for another name, or signed by another authority.
+    /// When the server's certificate is for another name or was signed by an untrusted CA.
     pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name =
             ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)?;
@@ -84,7 +84,8 @@ impl PublicTls {
         })
     }
 
-    /// Why a handshake always fails, and the remedy. In the texts "it" is the server. `None` for other errors, which say enough.
+    /// Explains a permanent handshake failure and its remedy. In the messages, "it" is the server. Returns `None` for other errors,
+    /// whose own messages are sufficient.
     fn words(&self, error: &Error) -> Option<String> {
         use CertificateError as Why;
         let why = match error {
@@ -95,7 +96,7 @@ impl PublicTls {
             _ => return None,
         };
         Some(match why {
-            // A replaced authority may have the name of the old one.
+            // A rotated CA may have the same name as the old one, which shows up as a bad signature.
             Why::UnknownIssuer | Why::BadSignature => {
                 format!("its certificate was signed by an authority that is unknown here: {}", self.remedy)
             }
@@ -146,7 +147,7 @@ mod tests {
     use crate::tls::authority::Authority;
     use crate::tls::{Circle, Principal};
 
-    /// For localhost, and of version 1, which the library that issues certificates cannot make.
+    /// An X.509 version 1 certificate for localhost. It is embedded because the certificate library cannot generate that version.
     const VERSION_1: &[u8] = b"-----BEGIN CERTIFICATE-----
 MIIBJDCBywIULo7tFEMRZA3VYNipgxwbrwIQtKMwCgYIKoZIzj0EAwIwFDESMBAG
 A1UEAwwJbG9jYWxob3N0MCAXDTI2MTIyMjAxNDYwMFoYDzIxMjYxMTI4MDE0NjAw
@@ -165,7 +166,7 @@ YhUfn7iooKQ=
         (folder, authority, file)
     }
 
-    /// What a user reads about a server with this certificate, who trusts these authorities.
+    /// Returns the message that a user who trusts these CAs gets for a server with this certificate.
     fn judged(shown: &CertificateDer<'_>, trusted: &[CertificateDer<'static>], host: &str) -> Option<String> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(trusted.to_vec());

@@ -1,5 +1,5 @@
-//! Limits the logging of refused connections to once a minute per reason: a node with an expired certificate retries ten times
-//! a second.
+//! Rate-limits the logging of rejected connections to once a minute per reason, because a node with an expired certificate retries
+//! ten times a second.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

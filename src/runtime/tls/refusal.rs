@@ -1,4 +1,4 @@
-//! Permanent connection failures: the reason and the remedy. In the texts "it" is the address of the connection.
+//! Permanent connection failures, each with its cause and remedy. In the messages, "it" is the address being connected to.
 
 use std::io;
 
@@ -7,7 +7,7 @@ use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMes
 
 use super::{Circle, Principal, files, principal};
 
-/// The reason why a connection always fails, however often it is retried.
+/// Why a connection will keep failing, however often it is retried.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The listener requires a certificate, and this client has none.
@@ -34,13 +34,13 @@ pub enum Refusal {
     /// The HTTP listener of a node, called by a client without TLS.
     #[error("it is the HTTP listener of a node: use its address for clients (client_listen)")]
     HttpListener,
-    /// The listener of the other circle.
+    /// The listener belongs to the other trust domain.
     #[error("{}", match .0 {
         Circle::Peers => "it is the address for other nodes (peer_listen): use the one for clients (client_listen)",
         Circle::Clients => "it is the address for clients (client_listen): use the one for other nodes (peer_listen)",
     })]
     OtherCircle(Circle),
-    /// The listener's certificate was signed by an authority that is not in `authority.pem`.
+    /// The listener's certificate was signed by a CA that is not in `authority.pem`.
     #[error(
         "its certificate was signed by an authority that is not in your authority.pem: use a certificate of the same cluster, \
          or copy the present authority.pem if the authority was replaced"
@@ -54,14 +54,14 @@ pub enum Refusal {
     /// The listener's certificate has expired or is not valid yet.
     #[error("its certificate {0}")]
     ItsCertificate(&'static str),
-    /// The listener refused this client's certificate.
+    /// The listener rejected this client's certificate.
     #[error("it refused the certificate of {0}: {1}")]
     Refused(Principal, &'static str),
 }
 
 impl Refusal {
-    /// The cause of a failed handshake of `me` with a listener of `circle`; `refused` is the listener's certificate, if `me`
-    /// refused it. `None` for temporary failures.
+    /// Diagnoses a failed handshake between `me` and a listener of `circle`. `refused` is the listener's certificate, if this end
+    /// rejected it. Returns `None` for transient failures.
     pub(super) fn of(
         error: &io::Error,
         (me, circle): (&Principal, Circle),
@@ -100,7 +100,7 @@ impl Refusal {
     }
 }
 
-/// The listener's reason for refusing a certificate.
+/// Translates a TLS alert into the listener's reason for rejecting this end's certificate.
 fn of_alert(alert: AlertDescription) -> Option<&'static str> {
     Some(match alert {
         AlertDescription::CertificateRevoked => "it was revoked. Use another one, or have a new one issued",

@@ -1,4 +1,4 @@
-//! A connection after its handshake, with the principal at the other end.
+//! An established TLS connection, together with the principal at the other end.
 
 use std::future::Future as _;
 use std::io;
@@ -14,7 +14,7 @@ use tonic::transport::server::Connected;
 
 use super::{Circle, Principal, files};
 
-/// Attached to the extensions of each call over a secure connection.
+/// Connection information that is attached to the extensions of each call over TLS.
 #[derive(Debug, Clone)]
 pub struct Shown<C> {
     /// The principal in the other end's certificate.
@@ -23,14 +23,14 @@ pub struct Shown<C> {
     pub connection: C,
 }
 
-/// A connection to an end with a certificate of the circle's authority, whichever end connected.
+/// An incoming or outgoing connection whose other end presented a certificate from the trust domain's CA.
 pub struct Secured<I> {
     stream: TlsStream<I>,
     accepted: Arc<Accepted>,
     ended: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
-/// The certificate of the other end. Exists as long as the connection.
+/// The verified certificate of the other end. It lives as long as the connection.
 pub(super) struct Accepted {
     pub holder: Principal,
     pub certificate: CertificateDer<'static>,
@@ -41,7 +41,7 @@ pub(super) struct Accepted {
 }
 
 impl<I> Secured<I> {
-    /// Reads the principal from the certificate verified in the handshake.
+    /// Wraps an incoming connection, and checks that the principal in its verified certificate belongs to `circle`.
     pub(super) fn of(stream: impl Into<TlsStream<I>>, circle: Circle) -> io::Result<Self> {
         let secured = Self::new(stream.into())?;
         let holder = &secured.accepted.holder;
@@ -52,7 +52,7 @@ impl<I> Secured<I> {
         Ok(secured)
     }
 
-    /// The same for an outgoing connection.
+    /// Wraps a connection without checking its principal's trust domain, as for outgoing connections.
     pub(super) fn new(stream: TlsStream<I>) -> io::Result<Self> {
         let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let shown = shown.ok_or_else(|| io::Error::other("no certificate was shown"))?;
@@ -109,7 +109,7 @@ impl<I: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Secured<I> {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        // HTTP/1.1 stops reading while it answers, if the client has already sent its next request.
+        // Check here too, because HTTP/1.1 stops reading while it responds if the client has pipelined its next request.
         if self.accepted.end.is_cancelled() {
             return Poll::Ready(Err(no_longer_valid()));
         }

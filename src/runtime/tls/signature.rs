@@ -1,4 +1,4 @@
-//! Signatures of files with the key of a certificate. With the authority of the certificates, others verify who made a file.
+//! Signs files with a certificate's private key. Anyone who has the CA certificate can then verify who created a file.
 
 use std::fmt::Display;
 use std::path::Path;
@@ -17,7 +17,7 @@ use x509_parser::parse_x509_certificate;
 use super::verifier::{Unusable, Verifier};
 use super::{Principal, Tls, files};
 
-/// One for each kind of key.
+/// One signature scheme for each supported key type.
 const SCHEMES: [SignatureScheme; 4] = [
     SignatureScheme::ECDSA_NISTP256_SHA256,
     SignatureScheme::ECDSA_NISTP384_SHA384,
@@ -53,11 +53,11 @@ impl Tls {
 }
 
 impl Signature {
-    /// Verifies the signature of a message, and returns its signer. One of the authorities in a file (PEM) must have issued the
-    /// certificate, which must have been valid when the message was signed.
+    /// Verifies the signature of a message and returns the signer. The signer's certificate must have been issued by a CA in the PEM
+    /// file `authorities`, and must have been valid when the message was signed.
     ///
     /// # Errors
-    /// The reason why it proves nothing.
+    /// The reason why the signature is not valid.
     pub fn signer(&self, message: &[u8], authorities: &Path, signed_ms: u64) -> Result<Principal, String> {
         let said = |error: &dyn Display| error.to_string();
         let certificate = STANDARD.decode(&self.certificate).map_err(|error| said(&error))?;
@@ -77,7 +77,7 @@ impl Signature {
         let (_, parsed) = parse_x509_certificate(&certificate).map_err(|error| said(&error))?;
         let key = &parsed.public_key().subject_public_key.data;
         let algorithms = provider.signature_verification_algorithms.all;
-        // Each algorithm refuses the keys and signatures of the others.
+        // Trying all algorithms is safe, because each rejects the keys and signatures of the others.
         if algorithms.iter().any(|algorithm| algorithm.verify_signature(key, message, &signature).is_ok()) {
             Principal::of(&certificate)
         } else {

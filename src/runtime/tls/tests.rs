@@ -1,4 +1,4 @@
-//! Two ends on loopback: accepted and refused connections, the principals seen, and changed files.
+//! Tests TLS over loopback: accepted and rejected connections, the principals that each end sees, and reloading of changed files.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use tonic::transport::server::{Connected, TcpIncoming};
 use super::authority::Authority;
 use super::*;
 
-/// The folder of an authority for peers, with certificates for these nodes.
+/// Creates a peer CA in a temporary directory, and issues certificates for these nodes.
 fn certified(nodes: &[&str]) -> (tempfile::TempDir, Authority) {
     let folder = tempfile::tempdir().unwrap();
     let authority = Authority::init(folder.path(), Circle::Peers, 1000).unwrap();
@@ -66,7 +66,7 @@ pub(super) async fn meet_in(
         let connector = TlsConnector::from(client.current().client.clone());
         let mut stream = connector.connect(name, stream).await?;
         let mut heard = [0; 5];
-        // In TLS 1.3 the client learns only at its first read that it was refused.
+        // In TLS 1.3 the client learns that it was rejected only on its first read.
         stream.read_exact(&mut heard).await?;
         assert_eq!(&heard, b"hello");
         let handshake = stream.get_ref().1.handshake_kind();
@@ -78,7 +78,7 @@ pub(super) async fn meet_in(
     match said {
         Ok(()) => Ok(accepted.await.unwrap()),
         Err(error) => {
-            // Whether the client or the server refuses, the server counts it.
+            // The server counts the failure whichever end rejects the handshake.
             let deadline = tokio::time::Instant::now() + HANDSHAKE;
             while refused(&metrics, circle) == 0 {
                 assert!(tokio::time::Instant::now() < deadline, "the server does not count it: {error}");
@@ -115,10 +115,10 @@ async fn another_authority_is_refused_by_both_ends() {
     let (theirs, _) = certified(&["central-2"]);
     let (one, two, stranger) =
         (load(&ours, "central-1"), load(&ours, "central-2"), load(&theirs, "central-2"));
-    // The server's authority is unknown to the client, or the client's to the server.
+    // The client does not know the server's CA, or the server does not know the client's.
     meet(&stranger, &one, Some("central-2")).await.unwrap_err();
     meet(&one, &stranger, Some("central-1")).await.unwrap_err();
-    // A client that trusts our authority but has no certificate signed by it.
+    // This client trusts our CA but has no certificate signed by it.
     fs::copy(ours.path().join("peers/authority.pem"), at(&theirs, "central-2").join("authority.pem"))
         .unwrap();
     assert!(stranger.reload().unwrap());
@@ -247,7 +247,7 @@ fn authority_is_created_once_with_a_private_key_file() {
     assert!(unknown.contains("nothing was revoked"), "{unknown}");
 }
 
-/// An authority for clients, a node that serves at 127.0.0.1, an agency and an operator.
+/// Creates a client CA, and certificates for a node that serves at 127.0.0.1, an agency and an operator.
 fn clients() -> (tempfile::TempDir, Authority, [Arc<Tls>; 3]) {
     let folder = tempfile::tempdir().unwrap();
     let authority = Authority::init(folder.path(), Circle::Clients, 1000).unwrap();
@@ -304,7 +304,7 @@ async fn expiring_certificates_are_renewed_with_all_their_names() {
     assert_eq!(authority.renew(20, 30).unwrap().holders, []);
 }
 
-/// An editor may add the mark when somebody saves files that came by e-mail.
+/// An editor may add a byte order mark when someone saves files that were received by email.
 #[test]
 fn files_with_a_byte_order_mark_are_read() {
     let (folder, authority) = certified(&["a"]);

@@ -1,8 +1,8 @@
-//! Verification of certificates at both ends of a connection. It also remembers the certificate refused in a handshake.
+//! Verifies client and server certificates, and records which certificate a handshake rejected so that errors can identify it.
 //!
-//! Each authority has its own verifier with its own revocation lists. rustls finds the list for a certificate by its issuer's
-//! name, and all authorities of earlier versions have the same name. With one verifier for two such authorities, the list of
-//! one would be applied to the certificates of the other and refuse them all.
+//! Each CA gets its own verifier with its own revocation lists. rustls finds the list for a certificate by the issuer's name, and
+//! all CAs created by older releases have the same name. With a single verifier for two such CAs, one CA's list would be applied to
+//! the other's certificates and reject them all.
 
 use std::cell::RefCell;
 use std::io;
@@ -27,26 +27,26 @@ use x509_parser::revocation_list::CertificateRevocationList;
 use super::Principal;
 
 tokio::task_local! {
-    /// The certificate refused in this task's handshake.
+    /// The certificate that this task's handshake rejected.
     static REFUSED: RefCell<Option<CertificateDer<'static>>>;
 }
 
-/// The client and server verifiers for some authorities.
+/// The client and server verifiers for a set of CAs.
 #[derive(Debug)]
 pub(super) struct Verifier {
     clients: Vec<Arc<dyn ClientCertVerifier>>,
     servers: Vec<Arc<WebPkiServerVerifier>>,
-    /// The names of the authorities, by which a client may choose its certificate.
+    /// The names of the CAs, which a client can use to choose its certificate.
     authorities: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
-    /// Accepts certificates that these authorities signed and did not revoke. Certificates without a revocation list are
+    /// Creates a verifier that accepts certificates that these CAs have signed and not revoked. A CA without a revocation list is
     /// accepted, because a list is created only at the first revocation.
     ///
     /// # Errors
-    /// The unusable part: an authority, or a list.
+    /// When a CA certificate or a revocation list is unusable.
     pub fn new(
         authorities: &[CertificateDer<'static>],
         lists: &[CertificateRevocationListDer<'static>],
@@ -85,7 +85,7 @@ pub(super) enum Unusable {
     List(String),
 }
 
-/// True if the list was signed by another authority with the same name: their keys differ.
+/// True if the list was signed by a different CA that has the same name, as shown by their key ids.
 fn is_of_namesake(list: &CertificateRevocationListDer<'_>, authority: &CertificateDer<'_>) -> bool {
     let (Ok((_, list)), Ok((_, authority))) =
         (CertificateRevocationList::from_der(list), parse_x509_certificate(authority))
@@ -111,8 +111,8 @@ fn key_id(
     extensions.iter().find_map(|extension| read(extension.parsed_extension()))
 }
 
-/// The first success. Otherwise the error of the authority that signed the certificate; the others only report an unknown
-/// issuer.
+/// Tries each verifier and returns the first success. Otherwise returns the error from the CA that signed the certificate, since
+/// the others report only an unknown issuer.
 fn any<V, T>(
     verifiers: &[V],
     certificate: &CertificateDer<'_>,
@@ -192,7 +192,7 @@ impl ServerCertVerifier for Verifier {
     signatures!();
 }
 
-/// The result of a handshake, and the certificate that this end refused.
+/// Runs a handshake. Returns its result, and the certificate that this end rejected, if any.
 pub(super) async fn observed<T>(
     handshake: impl Future<Output = io::Result<T>>,
 ) -> (io::Result<T>, Option<CertificateDer<'static>>) {
@@ -200,8 +200,8 @@ pub(super) async fn observed<T>(
     REFUSED.scope(RefCell::default(), observed).await
 }
 
-/// Adds the refused principal to the error of a listener's handshake: `PermissionDenied` when the certificate was refused or
-/// missing.
+/// Runs a listener's handshake and adds the rejected principal to its error. The error kind is `PermissionDenied` if the
+/// certificate was rejected or missing.
 pub(super) async fn naming<T>(handshake: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     let (outcome, refused) = observed(handshake).await;
     outcome.map_err(|error| {

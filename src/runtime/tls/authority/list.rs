@@ -1,4 +1,4 @@
-//! Lists the certificates in a folder with their expiry.
+//! Lists the certificates in a directory with their expiry times.
 
 use std::path::{Path, PathBuf};
 
@@ -13,22 +13,22 @@ use super::{CERTIFICATE, Result};
 use crate::tls::files::{self, AUTHORITY, REVOKED};
 use crate::tls::{Circle, Principal};
 
-/// A certificate.
+/// A certificate found by [`list`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed {
-    /// The principal that it names; `None` for an authority.
+    /// The certificate's subject, or `None` for a CA.
     pub holder: Option<Principal>,
     pub folder: PathBuf,
     /// Its expiry, in seconds since 1970-01-01T00:00:00Z.
     pub ends: u64,
-    /// True if the revocation list next to it contains it.
+    /// True if the revocation list in the same directory lists it.
     pub revoked: bool,
 }
 
-/// The certificates below a folder of authorities, or in a holder's folder: authorities first.
+/// Lists the certificates under a CA root directory or in a subject's directory. Each CA precedes the certificates of its subjects.
 ///
 /// # Errors
-/// When there is none, or one is unreadable.
+/// When there are no certificates, or one is unreadable.
 pub fn list(root: &Path) -> Result<Vec<Listed>> {
     let circles = [Circle::Peers, Circle::Clients].map(|circle| root.join(circle.name()));
     let mut folders: Vec<_> = circles.into_iter().filter(|folder| folder.exists()).collect();
@@ -68,7 +68,7 @@ fn is_revoked(certificate: &CertificateDer<'_>, lists: &Path) -> Result<bool> {
         let list = list.map_err(unusable(lists))?;
         let (_, list) = CertificateRevocationList::from_der(&list).map_err(unusable(lists))?;
         let mut serials = list.iter_revoked_certificates().map(RevokedCertificate::raw_serial);
-        // Serial numbers are random, so different authorities never use the same one.
+        // Serial numbers are random, so different CAs never use the same one.
         if serials.any(|serial| serial == certificate.tbs_certificate.raw_serial()) {
             return Ok(true);
         }

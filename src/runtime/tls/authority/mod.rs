@@ -1,24 +1,26 @@
-//! Certificate authorities, stored as files in a folder of the operator. Each circle has its own:
+//! The certificate authorities (CAs) behind `dancu certs`, stored as files in an operator's directory.
+//!
+//! Each trust domain ([`Circle`]) has its own CA. In names, `authority` means CA and `holder` means the subject of a certificate.
 //!
 //! ```text
-//! peers/authority.pem, authority.key     the authority; its key never leaves this folder
-//! peers/next.key, previous.key           during the replacement of an authority: see replace.rs
-//! peers/revoked.pem                      revocation lists, once something was revoked
-//! peers/replaced/SERIAL.pem              replaced certificates, until they expire
+//! peers/authority.pem, authority.key     the CA; its private key never leaves this directory
+//! peers/next.key, previous.key           present during a CA rotation (see replace.rs)
+//! peers/revoked.pem                      revocation lists, once a certificate has been revoked
+//! peers/replaced/SERIAL.pem              superseded certificates, until they expire
 //! peers/node-NAME/                       the files for the node NAME: its `peer_tls`
-//! clients/...                            the same for clients:
+//! clients/...                            the same CA files for the client trust domain
 //! clients/node-NAME/                     the files for the node NAME: its `client_tls`
-//! clients/agency-ID/, operator-NAME/     the files for an agency, for an operator
+//! clients/agency-ID/, operator-NAME/     the files for an agency or an operator
 //! ```
 //!
-//! | file | contents |
+//! | module | responsibility |
 //! |---|---|
-//! | `mod` | creating authorities, issuing and renewing certificates |
-//! | `signer` | a key with its certificate, and the contents of certificates |
-//! | `revoke` | revocation lists |
-//! | `replace` | replacing an authority without downtime |
-//! | `list` | listing certificates and their expiry |
-//! | `store` | reading and writing the files |
+//! | `mod` | creates CAs, and issues and renews certificates |
+//! | `signer` | signs with a CA's key, and defines the contents of certificates |
+//! | `revoke` | maintains revocation lists |
+//! | `replace` | rotates a CA without downtime |
+//! | `list` | lists certificates and their expiry times |
+//! | `store` | reads and writes the files |
 
 mod list;
 mod replace;
@@ -51,10 +53,10 @@ const DAY: u64 = 86_400;
 /// The minimum length of RSA keys that nodes accept, in bits.
 const RSA_BITS: usize = 2048;
 
-/// Errors of an authority.
+/// An error in a CA operation.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    /// The authority already exists.
+    /// The CA already exists.
     #[error(
         "{0} already exists: an authority is created only once. To create another one, use another folder"
     )]
@@ -64,15 +66,15 @@ pub enum AuthorityError {
     File {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
         /// What to do.
         hint: &'static str,
     },
-    /// The holder has no certificate.
+    /// The subject has no certificate.
     #[error("{folder} has no certificate of {holder}: nothing was revoked")]
     Unknown {
-        /// The folder that was searched.
+        /// The directory that was searched.
         folder: PathBuf,
         holder: Principal,
     },
@@ -84,7 +86,7 @@ pub enum AuthorityError {
         /// The reason.
         why: String,
     },
-    /// The authority has expired.
+    /// The CA has expired.
     #[error(
         "the authority {path} expired on {ended}, and no certificate is valid longer than its authority: replace it \
          (`dancu certs replace-authority`)"
@@ -95,10 +97,10 @@ pub enum AuthorityError {
         /// Its expiry.
         ended: String,
     },
-    /// The step of a replacement is out of order.
+    /// A step of a CA rotation was requested out of order.
     #[error("{folder}: {why}")]
     OutOfOrder {
-        /// The folder of the authority.
+        /// The CA's directory.
         folder: PathBuf,
         /// The correct next step.
         why: &'static str,
@@ -107,31 +109,31 @@ pub enum AuthorityError {
 
 type Result<T> = std::result::Result<T, AuthorityError>;
 
-/// The authority of a circle.
+/// The CA of one trust domain.
 pub struct Authority {
     circle: Circle,
     folder: PathBuf,
-    /// The authorities that holders trust: the present one, and during a replacement also the other one.
+    /// The CA bundle that subjects trust, as PEM: the current CA and, during a rotation, the other one.
     believed: String,
     signer: Signer,
-    /// The replaced authority, while certificates signed by it are in use.
+    /// The outgoing CA, while certificates that it signed are still in use.
     previous: Option<Signer>,
 }
 
 /// The result of [`Authority::renew`].
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Renewed {
-    /// The holders with new certificates.
+    /// The subjects that received new certificates.
     pub holders: Vec<Principal>,
-    /// Holders whose certificates expire together with the authority, so that a new one would not last longer.
+    /// Subjects that were skipped because their certificates already expire with the CA, so a new one would not last longer.
     pub bound: Vec<Principal>,
 }
 
 impl Authority {
-    /// Creates an authority under `root`, valid for this number of days.
+    /// Creates a CA under `root`, valid for this number of days.
     ///
     /// # Errors
-    /// When it already exists, or the folder cannot be written.
+    /// When the CA already exists, or the directory cannot be written.
     pub fn init(root: &Path, circle: Circle, days: u32) -> Result<Self> {
         let folder = &root.join(circle.name());
         let path = folder.join(AUTHORITY_KEY);
@@ -140,13 +142,13 @@ impl Authority {
         }
         fs::create_dir_all(folder).map_err(at(folder))?;
         let (key, certificate) = Signer::make(circle, days).map_err(unusable(&path))?;
-        // The key first: a certificate without its key would be useless.
+        // Write the key first, because a certificate without its key would be useless.
         write(&path, &key, Secrecy::Private)?;
         write(&folder.join(AUTHORITY), &certificate, Secrecy::Public)?;
         Self::open(root, circle)
     }
 
-    /// Reads the authority under `root`.
+    /// Opens the CA under `root`.
     ///
     /// # Errors
     /// When it does not exist or is unusable.
@@ -166,23 +168,23 @@ impl Authority {
         Ok(Self { circle, folder, believed, signer, previous })
     }
 
-    /// Its expiry, in seconds since 1970-01-01T00:00:00Z. None of its certificates is valid longer.
+    /// The CA's expiry, in seconds since 1970-01-01T00:00:00Z. No certificate that it issues is valid beyond that.
     pub fn ends(&self) -> u64 {
         self.signer.ends
     }
 
-    /// Issues a certificate with a new key to a holder, valid for this number of days. Returns the folder for the holder.
-    /// `hosts` are the names and IP addresses that clients use for a node. The holder's previous certificate stays valid until
+    /// Issues a certificate with a new key to a subject, valid for this number of days, and returns the subject's directory.
+    /// `hosts` are the DNS names and IP addresses that clients use for a node. The subject's previous certificate stays valid until
     /// it expires or is revoked.
     ///
     /// # Errors
-    /// When the name is not allowed in a certificate, the authority has expired, or the folder cannot be written.
+    /// When the name is not allowed in a certificate, the CA has expired, or the directory cannot be written.
     pub fn issue(&self, holder: &Principal, hosts: &[String], days: u32) -> Result<PathBuf> {
         self.issue_into(self.folder.join(holder.folder()), holder, hosts, days, None)
     }
 
-    /// Issues a certificate for the key in a signing request (PKCS #10, PEM). The private key stays with its holder, so the
-    /// folder lacks it. Only the key is taken from the request; the arguments determine the names in the certificate.
+    /// Issues a certificate for the key in a signing request (PKCS #10, PEM). The private key stays with the subject, so it is not
+    /// in the directory. Only the public key is taken from the request. The arguments determine the names in the certificate.
     ///
     /// # Errors
     /// When the request is invalid, or its key is not accepted; otherwise as [`Authority::issue`].
@@ -191,7 +193,7 @@ impl Authority {
         self.issue_into(self.folder.join(holder.folder()), holder, &[], days, Some(key))
     }
 
-    /// With a new key, or with `theirs`, the public key of a holder who has the private one.
+    /// Issues a certificate for a new key, or for `theirs`, the public key of a subject that keeps its own private key.
     fn issue_into(
         &self,
         folder: PathBuf,
@@ -222,8 +224,8 @@ impl Authority {
         Ok(folder)
     }
 
-    /// Replaces certificates that expire within `within` days by new ones, valid for `days` days. A holder whose private key is
-    /// not stored here keeps that key.
+    /// Renews the certificates that expire within `within` days. The new ones are valid for `days` days. A subject whose private
+    /// key is not stored here keeps its key.
     ///
     /// # Errors
     /// When a certificate cannot be read, or a file cannot be written.
@@ -248,7 +250,7 @@ impl Authority {
         Ok(renewed)
     }
 
-    /// Replaces a certificate by a new one with the same names.
+    /// Replaces a certificate with a new one for the same names.
     fn reissue(&self, folder: PathBuf, der: &CertificateDer<'_>, days: u32) -> Result<()> {
         let path = folder.join(CERTIFICATE);
         let holder = Principal::of(der).map_err(unusable(&path))?;
@@ -261,8 +263,8 @@ impl Authority {
         self.issue_into(folder, &holder, &hosts(der), days, theirs).map(drop)
     }
 
-    /// As [`Authority::issue`], unless the holder already has a certificate for these hosts. On a development machine, nodes
-    /// with the same names are created again at other addresses.
+    /// Like [`Authority::issue`], but reuses the subject's certificate for these hosts if there is one. On a development machine,
+    /// nodes with the same names are recreated at different addresses.
     ///
     /// # Errors
     /// As for [`Authority::issue`].
@@ -276,7 +278,7 @@ impl Authority {
         self.issue_into(folder, holder, hosts, days, None)
     }
 
-    /// Locks the authority's files during a change.
+    /// Locks the CA's files during a change.
     fn lock(&self) -> Result<fs::File> {
         let path = self.folder.join(AUTHORITY_KEY);
         let file = fs::File::open(&path).map_err(at(&path))?;
@@ -284,12 +286,12 @@ impl Authority {
         Ok(file)
     }
 
-    /// The folders of all holders, sorted by name.
+    /// The directories of all subjects, sorted by name.
     fn folders(&self) -> Result<Vec<PathBuf>> {
         store::holders(&self.folder)
     }
 
-    /// Stores a certificate that is about to be replaced, so that it can still be revoked, and deletes expired ones.
+    /// Archives a certificate that is about to be replaced, so that it can still be revoked. Deletes expired ones from the archive.
     fn keep_replaced(&self, path: &Path) -> Result<()> {
         if !path.exists() {
             return Ok(());
@@ -321,7 +323,7 @@ impl Authority {
     }
 }
 
-/// The public key in a signing request, after verifying that the sender has the private key.
+/// Returns the public key in a signing request, after verifying that the requester has the private key.
 fn requested_key(path: &Path) -> Result<SubjectPublicKeyInfo> {
     let text = files::read(path).map_err(at(path))?;
     let (_, pem) = x509_parser::pem::parse_x509_pem(&text).map_err(|_| {

@@ -1,15 +1,14 @@
-//! Replaces an authority while nodes and clients keep running.
+//! Rotates a CA while nodes and clients keep running.
 //!
 //! ```text
-//!            authority.pem    signs       afterwards, copy
-//! announce   old, new         old         authority.pem to every holder
-//! switch     old, new         new         each holder's folder, which has a new certificate
-//! finish     new              new         authority.pem and revoked.pem to every holder
+//! step       CAs in authority.pem    signing CA    afterward, distribute to every subject
+//! announce   old, new                old           authority.pem
+//! switch     old, new                new           its directory, which has a new certificate
+//! finish     new                     new           authority.pem and revoked.pem
 //! ```
 //!
-//! A certificate is used only when every node trusts its authority, and an authority is dropped only when none of its
-//! certificates is in use. So each step must wait until all holders have the files of the previous one. An interrupted step can
-//! be repeated.
+//! A certificate may be used only once every node trusts its CA, and a CA may be removed only once none of its certificates is in
+//! use. Each step must therefore wait until all subjects have the files from the previous step. An interrupted step can be rerun.
 
 use std::path::Path;
 
@@ -19,31 +18,31 @@ use super::{AUTHORITY_KEY, Authority, AuthorityError, CERTIFICATE, Result};
 use crate::tls::files::{AUTHORITY, REVOKED};
 use crate::tls::{Circle, Principal};
 
-/// The key of the new authority, from `announce` to `switch`.
+/// The new CA's key, from `announce` until `switch`.
 const NEXT_KEY: &str = "next.key";
-/// The key of the old authority, from `switch` to `finish`, to revoke certificates signed by it.
+/// The old CA's key, kept from `switch` until `finish` so that its certificates can still be revoked.
 const PREVIOUS_KEY: &str = "previous.key";
 
-/// A step of the replacement.
+/// A step of a CA rotation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// Creates the new authority and adds it to the trusted ones.
+    /// Creates the new CA and adds it to the trusted bundle.
     Announce,
-    /// Issues new certificates signed by it.
+    /// Reissues all certificates from the new CA.
     Switch,
-    /// Removes the old authority.
+    /// Removes the old CA.
     Finish,
 }
 
-/// The key of the old authority, PEM.
+/// Reads the old CA's key as PEM, if there is one.
 pub(super) fn previous_key(folder: &Path) -> Result<Option<String>> {
     let path = folder.join(PREVIOUS_KEY);
     path.exists().then(|| read(&path)).transpose()
 }
 
 impl Authority {
-    /// Carries out a step of replacing the authority under `root`. The new authority is valid for `authority_days`, the new
-    /// certificates for `days`. Returns the holders with new certificates; `None` when there is no replacement to finish.
+    /// Runs one step of rotating the CA under `root`. The new CA is valid for `authority_days`, and new certificates for `days`.
+    /// Returns the subjects that received new certificates, or `None` if there is no rotation to finish.
     ///
     /// # Errors
     /// When the step is out of order, or a file is unusable.
@@ -65,7 +64,7 @@ impl Authority {
             }
             Step::Announce => authority.announce(&next, authority_days).map(|()| Some(Vec::new())),
             Step::Switch if next.exists() => {
-                // Copied, then deleted, so that there is a usable key at every moment.
+                // Copy the old key before replacing it, so that there is a usable key at all times.
                 let key = authority.folder.join(AUTHORITY_KEY);
                 write(&previous, &read(&key)?, Secrecy::Private)?;
                 std::fs::rename(&next, &key).map_err(at(&key))?;
@@ -86,12 +85,12 @@ impl Authority {
 
     fn announce(&self, next: &Path, days: u32) -> Result<()> {
         let (key, certificate) = Signer::make(self.circle, days).map_err(unusable(next))?;
-        // The certificate first: an unused trusted authority does less harm than a key that no node trusts.
+        // Publish the certificate first, because an unused trusted CA does less harm than a key that no node trusts.
         self.believe(&format!("{}{certificate}", self.signer.pem))?;
         write(next, &key, Secrecy::Private)
     }
 
-    /// True if a holder's present certificate was signed by another authority.
+    /// True if any subject's current certificate was signed by another CA.
     fn has_others(&self) -> Result<bool> {
         for folder in self.folders()? {
             if !self.signer.has_signed(&certificate(&folder.join(CERTIFICATE))?) {
@@ -101,7 +100,7 @@ impl Authority {
         Ok(false)
     }
 
-    /// Issues new certificates to all holders whose present ones were signed by another authority.
+    /// Reissues every certificate that was signed by another CA.
     fn reissue_all(&self, days: u32) -> Result<Vec<Principal>> {
         let mut renewed = Vec::new();
         for folder in self.folders()? {
@@ -123,7 +122,7 @@ impl Authority {
         remove(previous)
     }
 
-    /// Makes all holders trust these authorities.
+    /// Writes this CA bundle to the CA's directory and to every subject's directory.
     fn believe(&self, authorities: &str) -> Result<()> {
         let mut folders = std::iter::once(self.folder.clone()).chain(self.folders()?);
         folders.try_for_each(|folder| write(&folder.join(AUTHORITY), authorities, Secrecy::Public))

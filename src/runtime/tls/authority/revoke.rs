@@ -1,4 +1,4 @@
-//! Revocation lists: one for each authority with revoked certificates, all in `revoked.pem`.
+//! Certificate revocation lists (CRLs). Each CA has its own list, and all lists are stored together in `revoked.pem`.
 
 use std::path::Path;
 
@@ -15,16 +15,16 @@ use super::{Authority, AuthorityError, CERTIFICATE, DAY, Result};
 use crate::tls::Principal;
 use crate::tls::files::{self, REVOKED};
 
-/// The validity of a revocation list. The next list replaces it earlier, and nodes do not refuse an expired one.
+/// The nominal validity of a revocation list. The next list replaces it sooner, and nodes accept an expired list.
 const LIST_HOLDS: u64 = 10 * 365 * DAY;
 
 impl Authority {
-    /// Revokes all certificates of a holder that may still be valid, and copies the new lists to all folders.
+    /// Revokes all of a subject's certificates that may still be valid, and copies the new lists to every subject's directory.
     ///
     /// # Errors
-    /// When the holder has none, or a file cannot be written.
+    /// When the subject has no certificate, or a file cannot be written.
     pub fn revoke(&self, holder: &Principal) -> Result<()> {
-        // Each of two lists made at once would lack the other's revocation.
+        // Without the lock, two concurrent revocations would each produce a list that lacks the other.
         let _locked = self.lock()?;
         let mut found = Vec::new();
         let given = self.folders()?.into_iter().map(|folder| folder.join(CERTIFICATE));
@@ -40,7 +40,7 @@ impl Authority {
         self.publish(std::iter::once(&self.signer).chain(&self.previous), &found)
     }
 
-    /// Writes the lists of these authorities with their previous entries and `revoked`, and copies them to all folders.
+    /// Writes these CAs' lists with their existing entries plus `revoked`, and copies them to every subject's directory.
     pub(super) fn publish<'a>(
         &self,
         signers: impl Iterator<Item = &'a Signer>,
@@ -63,7 +63,7 @@ impl Authority {
         self.folders()?.iter().try_for_each(|folder| self.copy_revocations_to(folder))
     }
 
-    /// The certificates revoked by this authority so far, from its lists.
+    /// Reads the certificates that this CA has revoked so far from its lists.
     fn revoked(&self, signer: &Signer) -> Result<Vec<RevokedCertParams>> {
         let path = self.folder.join(REVOKED);
         if !path.exists() {
@@ -98,7 +98,7 @@ fn entry(serial_number: SerialNumber, revoked: u64) -> RevokedCertParams {
     RevokedCertParams { serial_number, revocation_time, reason_code: None, invalidity_date: None }
 }
 
-/// A list with these entries, PEM.
+/// Signs a revocation list with these entries and returns it as PEM.
 fn signed(signer: &Signer, revoked: Vec<RevokedCertParams>) -> std::result::Result<String, rcgen::Error> {
     let now = files::now();
     let list = CertificateRevocationListParams {

@@ -1,4 +1,4 @@
-//! Signing of certificates with an authority's key, and the contents of certificates.
+//! Signs certificates with a CA's key, and defines their contents.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -16,16 +16,16 @@ use super::DAY;
 use crate::tls::files::{self, ANY_NODE, dns_name};
 use crate::tls::{Circle, Principal};
 
-/// Certificates are valid from an hour before their creation, because the clocks of nodes differ.
+/// Certificates are backdated by an hour to allow for clock skew between nodes.
 const BEFORE: u64 = 3600;
 /// Length of a serial number. Each certificate has a new one, even for the same key.
 const SERIAL: usize = 16;
 /// The last line of a certificate in PEM.
 const END: &str = "-----END CERTIFICATE-----";
-/// Number of bytes of the key's id in an authority's name.
+/// The number of bytes of the key id that go into a CA's name.
 const NAME: usize = 8;
 
-/// An authority that can sign.
+/// A CA certificate with its private key.
 pub(super) struct Signer {
     pub issuer: Issuer<'static, KeyPair>,
     pub certificate: CertificateDer<'static>,
@@ -36,8 +36,8 @@ pub(super) struct Signer {
 }
 
 impl Signer {
-    /// Creates an authority: its key and its certificate, both PEM. Its name contains the id of its key, because clients use
-    /// the name to find the authority and the revocation list of a certificate.
+    /// Creates a CA and returns its key and certificate as PEM. The CA's name contains its key id, because clients find a
+    /// certificate's CA and revocation list by that name.
     pub fn make(circle: Circle, days: u32) -> Result<(String, String), String> {
         let key = KeyPair::generate().map_err(|error| error.to_string())?;
         let until = files::now() + DAY * u64::from(days);
@@ -50,7 +50,7 @@ impl Signer {
         Ok((key.serialize_pem(), certificate.pem()))
     }
 
-    /// The authority with this key, from these certificates.
+    /// Finds the CA for this key in a bundle of certificates.
     pub fn among(certificates: &str, key: &str) -> Result<Self, String> {
         let key = KeyPair::from_pem(key).map_err(|error| format!("its key: {error}"))?;
         for pem in certificates.split_inclusive(END).filter(|pem| pem.ends_with(END)) {
@@ -67,12 +67,12 @@ impl Signer {
         Err("it has no certificate for the key next to it".to_owned())
     }
 
-    /// The expiry of a certificate issued now for this number of days: never after the authority's.
+    /// The expiry of a certificate issued now for this number of days, capped at the CA's own expiry.
     pub fn until(&self, days: u32) -> u64 {
         (files::now() + DAY * u64::from(days)).min(self.ends)
     }
 
-    /// Signs a certificate for a new key, which is returned too, or for the public key `theirs`. Both PEM.
+    /// Signs a certificate for the public key `theirs`, or else for a new key. Returns the certificate and any new key as PEM.
     pub fn sign(
         &self,
         params: &CertificateParams,
@@ -85,13 +85,13 @@ impl Signer {
         Ok((params.signed_by(&key, &self.issuer)?.pem(), Some(key.serialize_pem())))
     }
 
-    /// True if this authority signed the certificate.
+    /// True if this CA signed the certificate.
     pub fn has_signed(&self, certificate: &CertificateDer<'_>) -> bool {
         files::is_signed_by(certificate, &self.certificate)
     }
 }
 
-/// The contents of a holder's certificate.
+/// Builds the contents of a subject's certificate.
 pub(super) fn leaf(
     circle: Circle,
     holder: &Principal,
@@ -100,14 +100,14 @@ pub(super) fn leaf(
 ) -> Result<CertificateParams, String> {
     let urn = holder.urn().try_into().map_err(|error: rcgen::Error| error.to_string())?;
     let mut names = vec![SanType::URI(urn)];
-    // Between nodes, each node is both client and server; for clients it is only a server.
+    // A node is both client and server to its peers, but only a server to API clients.
     let usages = match (circle, holder) {
         (Circle::Peers, Principal::Node(name)) => {
             names.extend([san(&dns_name(Some(name)))?, san(&dns_name(None))?]);
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth]
         }
         (Circle::Clients, Principal::Node(_)) => {
-            // A certificate that is renewed has the common name already.
+            // When a certificate is renewed, `hosts` already includes the name that all nodes share.
             let own = hosts.iter().map(String::as_str).filter(|host| *host != ANY_NODE);
             for host in own.chain([ANY_NODE]) {
                 names.push(san(host)?);
@@ -143,7 +143,7 @@ pub(super) fn instant(seconds: u64) -> SystemTime {
     UNIX_EPOCH + Duration::from_secs(seconds)
 }
 
-/// A host in a certificate: an IP address or a DNS name.
+/// Converts a host to a subject alternative name: an IP address or a DNS name.
 fn san(host: &str) -> Result<SanType, String> {
     match ServerName::try_from(host).map_err(|_| host) {
         Ok(ServerName::IpAddress(address)) => Ok(SanType::IpAddress(std::net::IpAddr::from(address))),

@@ -1,4 +1,4 @@
-//! The files of an authority: errors name the command that creates a missing file, and writes are atomic.
+//! Reads and writes a CA's files. Writes are atomic, and the error for a missing file states the command that creates it.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write as _};
@@ -11,7 +11,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use super::{AuthorityError, CERTIFICATE, Result};
 use crate::tls::files;
 
-/// The readers of a file.
+/// Who may read a file.
 #[derive(Clone, Copy)]
 pub(super) enum Secrecy {
     Public,
@@ -23,7 +23,7 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
     entries.map(|entry| entry.map(|entry| entry.path()).map_err(at(folder))).collect()
 }
 
-/// The folders of all holders of an authority, sorted by name.
+/// The directories of all subjects of a CA, sorted by name.
 pub(super) fn holders(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut folders = entries(folder)?;
     folders.retain(|folder| folder.join(CERTIFICATE).exists());
@@ -36,7 +36,7 @@ pub(super) fn certificate(path: &Path) -> Result<CertificateDer<'static>> {
     CertificateDer::from_pem_slice(read(path)?.as_bytes()).map_err(unusable(path))
 }
 
-/// Writes a file atomically. A private one is never readable by others.
+/// Writes a file atomically. A private file is not readable by other users at any time.
 pub(super) fn write(path: &Path, text: &str, secrecy: Secrecy) -> Result<()> {
     let written = || {
         let folder = path.parent().unwrap_or(Path::new("."));

@@ -1,4 +1,4 @@
-//! Authorities: names, expiry, replacement, and signing requests of holders who keep their keys.
+//! Tests CAs: their names, expiry and rotation, and signing requests from subjects that keep their own keys.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::tls::tests::{at as node, load, meet, meet_in};
 use crate::tls::{Right, Tls};
 
-/// An authority as created by earlier versions, which gave all of them the same name.
+/// A CA as created by older releases, which gave all CAs the same name.
 fn old_style(root: &Path) -> Authority {
     let mut params = CertificateParams::new(Vec::<String>::new()).unwrap();
     params.distinguished_name.push(DnType::CommonName, "dancu authority of peers");
@@ -24,7 +24,7 @@ fn new_style(root: &Path) -> Authority {
     Authority::init(root, Circle::Peers, 1000).unwrap()
 }
 
-/// The revocation list of one authority must not affect the other's certificates, although both have the same name.
+/// One CA's revocation list must not affect the other's certificates, although both CAs have the same name.
 #[tokio::test]
 async fn authorities_with_the_same_name_have_separate_revocation_lists() {
     let [ours, theirs] = [(), ()].map(|()| tempfile::tempdir().unwrap());
@@ -70,7 +70,7 @@ async fn replaced_without_downtime(make: fn(&Path) -> Authority) {
             Authority::replace(folder.path(), Circle::Peers, step, (1000, 10)).unwrap();
         }
         if step == Step::Switch {
-            // The certificate in use was signed by the old authority, the one in the folder by the new one.
+            // The certificate in use was signed by the old CA, and the one in the directory by the new CA.
             Authority::open(folder.path(), Circle::Peers).unwrap().revoke(&Principal::node("later")).unwrap();
         }
         let nodes = if number % 2 == 0 { [&one, &two] } else { [&two, &one] };
@@ -196,7 +196,7 @@ async fn agency_keeps_the_key_of_its_request() {
     let mut asked = CertificateParams::new(vec!["anything.example".to_owned()]).unwrap();
     asked.distinguished_name.push(DnType::CommonName, "urn:dancu:operator:admin:eve");
     fs::write(&request, asked.serialize_request(&key).unwrap().pem().unwrap()).unwrap();
-    // The holder's earlier key, generated here, must be deleted.
+    // The subject's earlier key, generated here, must be deleted.
     authority.issue(&bank, &[], 10).unwrap();
     let issued = authority.sign_request(&bank, &request, 10).unwrap();
     assert!(!issued.join(KEY).exists());
@@ -207,7 +207,7 @@ async fn agency_keeps_the_key_of_its_request() {
     let server = authority.issue(&central, &hosts, 100).unwrap();
     let server = std::sync::Arc::new(Tls::load(&server, Some(&central)).unwrap());
     for _ in 0..2 {
-        // The bank's files: the folder and its own key.
+        // The bank's files are the issued directory plus its own key.
         let own = tempfile::tempdir().unwrap();
         for name in [AUTHORITY, CERTIFICATE] {
             fs::copy(issued.join(name), own.path().join(name)).unwrap();
