@@ -1,0 +1,2 @@
+required = required
+at-most-items = at most { $max } items

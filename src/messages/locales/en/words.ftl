@@ -1,0 +1,2 @@
+word-birth_date = birth date
+word-gender = gender

@@ -1,0 +1,2 @@
+required = chưa nhập mục này
+at-most-items = nhiều nhất { $max } mục

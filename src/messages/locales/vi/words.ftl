@@ -1,0 +1,2 @@
+word-birth_date = ngày sinh
+word-gender = giới tính
