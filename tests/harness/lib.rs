@@ -198,7 +198,7 @@ impl Cluster {
             // Earlier versions do not have these settings. A decision mismatch is an ERROR in the log.
             fleet.settings.raft.check_every_entries = 3;
             // The status of a test cluster must not depend on how full the disk of the host is.
-            fleet.settings.storage.low_disk_percent = 0;
+            fleet.settings.storage.low_disk_percent = 1;
         }
         let certified = certify();
         fleet.secure(certified.issuer.clone());

@@ -23,7 +23,7 @@ async fn knows_its_room(cluster: &Cluster, node: usize, endpoint: &str) {
     .await;
     assert_eq!(seen["version"], env!("CARGO_PKG_VERSION"));
     assert!(seen["disk_free_bytes"].as_u64() > Some(0), "{seen}");
-    assert_eq!(seen["low_disk_percent"], 0, "the harness turns the warning off");
+    assert_eq!(seen["low_disk_percent"], 1, "as the harness sets it");
     assert!(cluster.metric(node, "disk_free_bytes") > 0.0);
 }
 

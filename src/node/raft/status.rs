@@ -30,7 +30,7 @@ impl Node {
             data_bytes: room.data,
             disk_free_bytes: room.disk.free,
             disk_size_bytes: room.disk.size,
-            low_disk_percent: Some(self.config.storage.low_disk_percent),
+            low_disk_percent: self.config.storage.low_disk_percent,
             not_ready: self.readiness().err().unwrap_or_default(),
             certificates: self.certificates(),
             calls: Some(calls(self.metrics())),

@@ -233,8 +233,8 @@ sections! {
         /// it. The default covers 100 GiB in seven hours. Default: 4.
         scrub_mb_per_second: u32 = 4 => 0..=1 << 16,
         /// The log, `dancu cluster status` and the console report low disk space when less than this percentage of the data
-        /// directory's disk is free; 0 turns the warning off. Default: 10.
-        low_disk_percent: u32 = 10 => 0..=99,
+        /// directory's disk is free. Default: 10.
+        low_disk_percent: u32 = 10 => 1..=99,
     }
 
     /// Encryption at rest. Without a key, values are stored unencrypted.

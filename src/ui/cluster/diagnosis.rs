@@ -192,7 +192,11 @@ impl Trouble {
 
 /// Whether a node has less free disk space than its setting `storage.low_disk_percent` requires.
 pub fn is_disk_low(node: &NodeStatus) -> bool {
-    let percent = node.low_disk_percent.unwrap_or(StorageConfig::default().low_disk_percent);
+    let percent = match node.low_disk_percent {
+        // An earlier version, which has no such setting.
+        0 => StorageConfig::default().low_disk_percent,
+        percent => percent,
+    };
     DiskSpace { free: node.disk_free_bytes, size: node.disk_size_bytes }.is_below(percent)
 }
 

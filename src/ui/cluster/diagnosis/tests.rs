@@ -111,9 +111,9 @@ fn low_disk_space_follows_the_setting_of_the_node() {
         let node = NodeStatus { disk_size_bytes: 1000, disk_free_bytes: free, low_disk_percent, ..node };
         Diagnosis::of_node(&node).finding
     };
-    assert_eq!([finding(99, None), finding(100, None)], [Finding::Trouble, Finding::Well]);
-    assert_eq!([finding(249, Some(25)), finding(250, Some(25))], [Finding::Trouble, Finding::Well]);
-    assert_eq!(finding(0, Some(0)), Finding::Well);
+    assert_eq!([finding(99, 0), finding(100, 0)], [Finding::Trouble, Finding::Well]);
+    assert_eq!([finding(249, 25), finding(250, 25)], [Finding::Trouble, Finding::Well]);
+    assert_eq!(finding(10, 1), Finding::Well);
 }
 
 #[test]
