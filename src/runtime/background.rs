@@ -26,19 +26,19 @@ use crate::machine::blocking;
 const PRIORITY: i32 = 10;
 
 /// How long process exit waits for background work, which may be stuck writing to an unresponsive network file system.
-const END: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum number of bytes that background work writes to a file between two syncs.
 pub const SYNC_EVERY: usize = 1 << 20;
 
 /// The length of the pause after a step, as a multiple of the time that the step took.
-const REST: u32 = 9;
+const PAUSE_FACTOR: u32 = 9;
 
 /// The longest pause. Streams that share a [`Pace`] must still send a message every second.
-const LONGEST: Duration = Duration::from_millis(750);
+const MAX_PAUSE: Duration = Duration::from_millis(750);
 
 /// The minimum accumulated work before a pause. A shorter pause would be below the resolution of the system's timers.
-const SHORT: Duration = Duration::from_millis(2);
+const MIN_WORK_BEFORE_PAUSE: Duration = Duration::from_millis(2);
 
 /// How often paused work checks whether calls are still in flight.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -48,8 +48,9 @@ static THREADS: Mutex<Option<Runtime>> = Mutex::new(None);
 /// The number of [`Caller`]s.
 static CALLERS: AtomicUsize = AtomicUsize::new(0);
 
-/// Returns the runtime for background work. Its tasks, their connections and their [`blocking`] work run on the background threads.
-/// On a single-threaded runtime this returns that runtime instead, so that a paused or simulated clock applies to background work.
+/// Returns the runtime for background work. Its tasks, their connections and their [`blocking`] work run on the background
+/// threads. On a single-threaded runtime this returns that runtime instead, so that a paused or simulated clock applies to
+/// background work.
 pub fn handle() -> Handle {
     if let Ok(current) = Handle::try_current()
         && current.runtime_flavor() == RuntimeFlavor::CurrentThread
@@ -59,11 +60,11 @@ pub fn handle() -> Handle {
     let mut runtime = THREADS.lock();
     if runtime.is_none() {
         // On Linux this affects only the calling thread. If it fails, the work simply runs at normal priority.
-        let give_way = || {
+        let lower_priority = || {
             let _ = setpriority_process(None, PRIORITY);
         };
         let mut threads = Builder::new_multi_thread();
-        let threads = threads.thread_name("background").on_thread_start(give_way).enable_all().build();
+        let threads = threads.thread_name("background").on_thread_start(lower_priority).enable_all().build();
         let threads =
             threads.inspect_err(|error| tracing::warn!(%error, "background work has no threads of its own"));
         *runtime = threads.ok();
@@ -75,7 +76,7 @@ pub fn handle() -> Handle {
 pub fn end() {
     let threads = THREADS.lock().take();
     if let Some(threads) = threads {
-        threads.shutdown_timeout(END);
+        threads.shutdown_timeout(SHUTDOWN_TIMEOUT);
     }
 }
 
@@ -141,10 +142,11 @@ impl Pace {
     /// Accounts for the time of a step. A task that shares this pace may work during a pause, which extends the pause.
     fn add(&mut self, took: Duration) {
         self.worked += took;
-        if self.worked >= SHORT && !self.is_urgent {
+        if self.worked >= MIN_WORK_BEFORE_PAUSE && !self.is_urgent {
             let now = Instant::now();
             let from = self.rests_until.filter(|_| self.rests()).unwrap_or(now);
-            self.rests_until = Some((from + std::mem::take(&mut self.worked) * REST).min(now + LONGEST));
+            self.rests_until =
+                Some((from + std::mem::take(&mut self.worked) * PAUSE_FACTOR).min(now + MAX_PAUSE));
         }
     }
 
@@ -189,10 +191,13 @@ mod tests {
         assert_eq!(rest_after(piece).await, Duration::ZERO, "nobody waits");
         let caller = Caller::waits();
         let rested = rest_after(piece).await;
-        assert!((REST * piece..=REST * piece + 2 * POLL_INTERVAL).contains(&rested), "{rested:?}");
-        assert_eq!(rest_after(SHORT / 2).await, Duration::ZERO, "it earned no rest yet");
+        assert!(
+            (PAUSE_FACTOR * piece..=PAUSE_FACTOR * piece + 2 * POLL_INTERVAL).contains(&rested),
+            "{rested:?}"
+        );
+        assert_eq!(rest_after(MIN_WORK_BEFORE_PAUSE / 2).await, Duration::ZERO, "it earned no rest yet");
 
-        assert!(rest_after(LONGEST).await <= LONGEST + 2 * POLL_INTERVAL);
+        assert!(rest_after(MAX_PAUSE).await <= MAX_PAUSE + 2 * POLL_INTERVAL);
 
         let resting = tokio::spawn(rest_after(piece));
         sleep(piece).await;
@@ -207,9 +212,9 @@ mod tests {
     #[test]
     fn short_pieces_earn_a_rest_together() {
         let mut pace = Pace::default();
-        pace.add(SHORT / 2);
+        pace.add(MIN_WORK_BEFORE_PAUSE / 2);
         assert!(pace.rests_until.is_none());
-        pace.add(SHORT / 2);
+        pace.add(MIN_WORK_BEFORE_PAUSE / 2);
         assert!(pace.rests_until.is_some() && pace.worked.is_zero());
     }
 
@@ -217,14 +222,14 @@ mod tests {
     fn waiting_is_not_work() {
         let mut pace = Pace::default();
         // Simulates a slow disk.
-        pace.piece(|| thread::park_timeout(10 * SHORT));
+        pace.piece(|| thread::park_timeout(10 * MIN_WORK_BEFORE_PAUSE));
         assert!(pace.rests_until.is_none());
     }
 
     #[test]
     fn urgent_work_never_pauses() {
         let mut pace = Pace::urgent();
-        pace.add(LONGEST);
+        pace.add(MAX_PAUSE);
         assert!(pace.rests_until.is_none());
     }
 }

@@ -1,4 +1,5 @@
-//! Coalesces writes to a connection, like TCP_CORK. Responses that several tasks write at about the same time go out in one write.
+//! Coalesces writes to a connection, like TCP_CORK. Responses that several tasks write at about the same time go out in
+//! one write.
 //!
 //! ```text
 //! task 1 responds -> transport: buffer, flush ─ yields once to tasks that are ready
@@ -24,9 +25,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
 /// Maximum size of the buffer, in bytes. Further writes wait until the receiver has read some data.
-const ROOM: usize = 64 << 10;
+const MAX_BUFFER_BYTES: usize = 64 << 10;
 /// An empty buffer is shrunk to this capacity, because there may be thousands of mostly idle connections.
-const KEPT: usize = 16 << 10;
+const IDLE_CAPACITY: usize = 16 << 10;
 
 /// A condition for sending the buffered data of a connection.
 pub trait Gate: Send + Sync {
@@ -50,13 +51,13 @@ pub struct Corked<I> {
     /// The pending gate future, and the end of the bytes that it releases. Bytes written later need another future.
     opening: Option<(Opening, usize)>,
     /// Whether the flush has yielded to other tasks since the last write.
-    gave_way: bool,
+    has_yielded: bool,
 }
 
 impl<I: AsyncWrite + Unpin> Corked<I> {
     /// Buffers writes to `io`.
     pub fn new(io: I) -> Self {
-        Self { io, gate: None, buffer: Vec::new(), sent: 0, free: 0, opening: None, gave_way: false }
+        Self { io, gate: None, buffer: Vec::new(), sent: 0, free: 0, opening: None, has_yielded: false }
     }
 
     /// Buffers writes to `io`, and sends them only after `gate` has opened for them.
@@ -76,9 +77,9 @@ impl<I: AsyncWrite + Unpin> Corked<I> {
             }
         }
         self.buffer.clear();
-        self.buffer.shrink_to(KEPT);
+        self.buffer.shrink_to(IDLE_CAPACITY);
         (self.sent, self.free) = (0, 0);
-        self.gave_way = false;
+        self.has_yielded = false;
         Poll::Ready(Ok(()))
     }
 
@@ -115,17 +116,17 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for Corked<I> {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        if self.buffer.len() >= ROOM {
+        if self.buffer.len() >= MAX_BUFFER_BYTES {
             ready!(self.send(context))?;
         }
-        let taken = bytes.len().min(ROOM);
+        let taken = bytes.len().min(MAX_BUFFER_BYTES);
         self.buffer.extend_from_slice(&bytes[..taken]);
         Poll::Ready(Ok(taken))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if !self.buffer.is_empty() && !self.gave_way {
-            self.gave_way = true;
+        if !self.buffer.is_empty() && !self.has_yielded {
+            self.has_yielded = true;
             // A task that wakes itself runs after all tasks that are ready.
             context.waker().wake_by_ref();
             return Poll::Pending;
@@ -200,14 +201,14 @@ mod tests {
     #[tokio::test]
     async fn all_data_arrives_in_order_with_partial_writes() {
         let mut corked = Corked::new(Wire { most: 1000, ..Wire::default() });
-        let sent: Vec<u8> = (0..3 * ROOM + 7).map(|n| (n % 251) as u8).collect();
+        let sent: Vec<u8> = (0..3 * MAX_BUFFER_BYTES + 7).map(|n| (n % 251) as u8).collect();
         for piece in sent.chunks(777) {
             corked.write_all(piece).await.unwrap();
-            assert!(corked.buffer.len() <= ROOM + 777, "what waits is bounded");
+            assert!(corked.buffer.len() <= MAX_BUFFER_BYTES + 777, "what waits is bounded");
         }
         corked.shutdown().await.unwrap();
         assert!(corked.io.writes.concat() == sent);
-        assert!(corked.buffer.capacity() <= KEPT);
+        assert!(corked.buffer.capacity() <= IDLE_CAPACITY);
     }
 
     /// A gate that the test opens manually. Each opening releases only the data written before it was requested.

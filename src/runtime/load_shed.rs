@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The factor by which earlier measurements decay each time a job completes.
-const KEPT: f64 = 0.75;
+const DECAY: f64 = 0.75;
 
 /// Estimates the queuing delay from recent throughput. Every job takes a [`QueueDelay::ticket`] before it is queued and
 /// calls [`QueueDelay::done`] when it completes.
@@ -71,8 +71,8 @@ impl QueueDelay {
         let mut measured = self.measured.lock();
         let now = Instant::now();
         if let Some(since) = measured.since.replace(now) {
-            measured.seconds = measured.seconds * KEPT + (now - since).as_secs_f64();
-            measured.units = measured.units * KEPT + units as f64;
+            measured.seconds = measured.seconds * DECAY + (now - since).as_secs_f64();
+            measured.units = measured.units * DECAY + units as f64;
         }
     }
 }

@@ -212,8 +212,8 @@ mod tests {
     /// Passes a time from before the simulated suspension to the child process, in milliseconds.
     const BEFORE: &str = "DANCU_BEFORE_SUSPENSION_MS";
 
-    /// A time namespace simulates the suspension: it advances the boot clock but not the monotonic clock. Requires Linux with user
-    /// namespaces.
+    /// A time namespace simulates the suspension: it advances the boot clock but not the monotonic clock. Requires Linux with
+    /// user namespaces.
     #[test]
     fn moments_age_while_the_machine_is_suspended() {
         let ms = |clock| Duration::try_from(clock_gettime(clock)).unwrap().as_millis();

@@ -25,7 +25,7 @@ use tracing_subscriber::{Layer, fmt};
 use crate::config::{LogConfig, LogFormat, Problem};
 
 /// Capacity of the queue for the writing thread, in lines; further ones are dropped.
-const WAITING_LINES: usize = 16_384;
+const MAX_QUEUED_LINES: usize = 16_384;
 
 /// The writing thread, if it runs.
 static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
@@ -39,7 +39,7 @@ static DROPPED: OnceLock<ErrorCounter> = OnceLock::new();
 pub fn init(log: &LogConfig) -> Result<(), Problem> {
     let filter = log.filter()?;
     let colours = io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-    let builder = NonBlockingBuilder::default().lossy(true).buffered_lines_limit(WAITING_LINES);
+    let builder = NonBlockingBuilder::default().lossy(true).buffered_lines_limit(MAX_QUEUED_LINES);
     let (lines, writer) = builder.thread_name("log").finish(io::stderr());
     let dropped = lines.error_counter();
     let subscriber = Registry::default().with(layer(log.format, filter, colours, lines));
@@ -53,7 +53,7 @@ pub fn init(log: &LogConfig) -> Result<(), Problem> {
 }
 
 /// How long process exit waits for the remaining log lines to be written.
-const LAST_LINES: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Waits at most two seconds until all log lines are written, and ends the writing thread. Called at the end of the
 /// process.
@@ -66,7 +66,7 @@ pub fn flush() {
         drop(writer);
         drop(done);
     });
-    let _ = flushed.recv_timeout(LAST_LINES);
+    let _ = flushed.recv_timeout(FLUSH_TIMEOUT);
 }
 
 /// The number of log lines that were dropped because the queue was full.

@@ -1,8 +1,8 @@
 //! A central node's copies of the other nodes' audit logs, and the index over all logs.
 //!
-//! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. Each fetch starts at the
-//! end of the copy, so every record is stored exactly once even if either node fails in between. The copy must match the
-//! checkpoints that the originating node signed.
+//! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. Each fetch starts
+//! at the end of the copy, so every record is stored exactly once even if either node fails in between. The copy must match
+//! the checkpoints that the originating node signed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ use super::log::segments::Segments;
 use super::log::{Owner, frame};
 use super::merkle::Frontier;
 use super::record::Outline;
-use super::{Unopened, folder, record};
+use super::{ClosedReason, folder, record};
 pub use crate::storage::audit_index::RecordPosition;
 use crate::storage::audit_index::{AuditIndex, Rows};
 use crate::storage::error::StorageError;
@@ -30,13 +30,13 @@ use crate::storage::error::StorageError;
 /// The directory of the index.
 const INDEX: &str = "seen";
 /// Index directories of older releases, which used other formats.
-const EARLIER: [&str; 2] = ["index", "places"];
+const LEGACY_INDEXES: [&str; 2] = ["index", "places"];
 
 /// The number of bytes of records to index in one step.
 const STEP_BYTES: usize = 1 << 20;
 
 /// A copy, or the reason why it is unusable.
-type Opened = Result<Arc<Mutex<Carried>>, Unopened>;
+type Opened = Result<Arc<Mutex<LogCopy>>, ClosedReason>;
 
 /// The copies and the index on this node.
 pub struct Archive {
@@ -63,13 +63,13 @@ pub struct Coverage {
 }
 
 /// A copy of a node's log.
-struct Carried {
+struct LogCopy {
     disk: Disk,
     kept: Kept,
     known: u64,
     asked_at_ms: u64,
     /// The reason why no more records are accepted.
-    bad: Option<Unopened>,
+    bad: Option<ClosedReason>,
 }
 
 impl Archive {
@@ -86,7 +86,7 @@ impl Archive {
     }
 
     /// Returns the copy of a node's log, creating it if necessary.
-    fn copy(&self, node_id: u64) -> Result<Arc<Mutex<Carried>>, AuditError> {
+    fn copy(&self, node_id: u64) -> Result<Arc<Mutex<LogCopy>>, AuditError> {
         let mut copies = self.copies.lock();
         if self.ended.load(Ordering::Acquire) {
             return Err(AuditError::Closed("this node is stopping".to_owned()));
@@ -94,7 +94,7 @@ impl Archive {
         let copy = copies.entry(node_id).or_insert_with(|| {
             self.open(node_id).map_err(|error| {
                 tracing::error!(node_id, %error, "the copy of a node's audit log is unusable");
-                Unopened::from(error)
+                ClosedReason::from(error)
             })
         });
         copy.clone().map_err(|unopened| AuditError::Closed(unopened.reason))
@@ -122,7 +122,7 @@ impl Archive {
         {
             let mut copy = copy.lock();
             if copy.bad.as_ref().is_some_and(|bad| bad.is_full) {
-                match copy.disk.end().map_err(AuditError::from).and_then(|()| self.carried(*node_id)) {
+                match copy.disk.end().map_err(AuditError::from).and_then(|()| self.open_copy(*node_id)) {
                     Ok(again) => *copy = again,
                     Err(error) => {
                         tracing::debug!(node_id, %error, "reopening the copy of an audit log failed");
@@ -132,16 +132,16 @@ impl Archive {
         }
     }
 
-    fn open(&self, node_id: u64) -> Result<Arc<Mutex<Carried>>, AuditError> {
-        Ok(Arc::new(Mutex::new(self.carried(node_id)?)))
+    fn open(&self, node_id: u64) -> Result<Arc<Mutex<LogCopy>>, AuditError> {
+        Ok(Arc::new(Mutex::new(self.open_copy(node_id)?)))
     }
 
-    fn carried(&self, node_id: u64) -> Result<Carried, AuditError> {
+    fn open_copy(&self, node_id: u64) -> Result<LogCopy, AuditError> {
         let folder = folder(&self.data, node_id);
         let owner = Owner { node_id, ..self.owner.clone() };
         let disk = Disk::open(&folder, &owner, self.segment_bytes)?;
         let kept = Kept::open(&folder)?;
-        Ok(Carried { disk, kept, known: 0, asked_at_ms: 0, bad: None })
+        Ok(LogCopy { disk, kept, known: 0, asked_at_ms: 0, bad: None })
     }
 
     /// Returns the ids of the other nodes whose logs have a copy here.
@@ -184,13 +184,13 @@ impl Archive {
         Ok(Coverage { held, known: copy.known, asked_at_ms: copy.asked_at_ms })
     }
 
-    /// Appends framed records from a node's log, starting at position `from`. `known` is the size of the original log and `last` is
-    /// its newest checkpoint. Also indexes the records, unless the index is lagging behind `from`. Returns the size of the copy.
-    /// Blocks.
+    /// Appends framed records from a node's log, starting at position `from`. `known` is the size of the original log and
+    /// `last` is its newest checkpoint. Also indexes the records, unless the index is lagging behind `from`. Returns the size
+    /// of the copy. Blocks.
     ///
     /// # Errors
-    /// When the records do not continue the copy or do not match the checkpoint, in which case the copy accepts nothing more until
-    /// this node restarts. Also disk failures.
+    /// When the records do not continue the copy or do not match the checkpoint, in which case the copy accepts nothing more
+    /// until this node restarts. Also disk failures.
     pub fn take(
         &self,
         node_id: u64,
@@ -208,7 +208,7 @@ impl Archive {
         let (held, rows) = taken.inspect_err(|error| {
             let until = if error.is_full() { "there is room" } else { "the next start" };
             tracing::error!(node_id, %error, "fetching the audit log of a node is suspended until {until}");
-            copy.bad = Some(Unopened { reason: error.to_string(), is_full: error.is_full() });
+            copy.bad = Some(ClosedReason { reason: error.to_string(), is_full: error.is_full() });
         })?;
         (copy.known, copy.asked_at_ms) = (known, now_ms());
         drop(copy);
@@ -263,7 +263,7 @@ impl Archive {
             return Ok(index.clone());
         }
         let audit = self.data.join("audit");
-        for earlier in EARLIER {
+        for earlier in LEGACY_INDEXES {
             // The old index can be rebuilt from the logs.
             let _ = std::fs::remove_dir_all(audit.join(earlier));
         }
@@ -307,7 +307,7 @@ fn add(rows: &mut Rows, outline: &Outline, node_id: u64, position: u64) {
     rows.add(RecordPosition { time_ms: outline.time_ms, node_id, position }, outline.uids());
 }
 
-impl Carried {
+impl LogCopy {
     /// Validates and appends records. Returns the size of the copy and the index rows for the new records.
     fn take(
         &mut self,
@@ -363,7 +363,7 @@ mod tests {
     fn index_of_an_earlier_version_is_replaced() {
         let data = tempfile::tempdir().unwrap();
         let audit = data.path().join("audit");
-        EARLIER.iter().for_each(|earlier| std::fs::create_dir_all(audit.join(earlier)).unwrap());
+        LEGACY_INDEXES.iter().for_each(|earlier| std::fs::create_dir_all(audit.join(earlier)).unwrap());
         let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
         Archive::new(data.path().to_owned(), owner, 1_000).index().unwrap();
         let left: Vec<_> =

@@ -9,10 +9,11 @@
 //! TIME (ms)
 //! ```
 //!
-//! The node signs this text, including the line feed after each line, with its Ed25519 key. For public witnesses it also signs a
-//! second format (see [`note`]). The private key is generated at the first start, is stored in the file `key` next to the log, and
-//! never leaves the node. The cluster stores the public key with the node's last checkpoint and accepts no other key. Checkpoints
-//! are also appended to the file `checkpoints` next to the log, so that the directory can be verified without the cluster.
+//! The node signs this text, including the line feed after each line, with its Ed25519 key. For public witnesses it also
+//! signs a second format (see [`note`]). The private key is generated at the first start, is stored in the file `key` next to
+//! the log, and never leaves the node. The cluster stores the public key with the node's last checkpoint and accepts no other
+//! key. Checkpoints are also appended to the file `checkpoints` next to the log, so that the directory can be verified
+//! without the cluster.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -40,8 +41,8 @@ const FILE: &str = "checkpoints";
 pub struct Key(Ed25519KeyPair);
 
 impl Key {
-    /// Reads the key from a log's directory. Generates a missing key only if `may_make` is set, because a log that has records has
-    /// probably been signed with the missing key.
+    /// Reads the key from a log's directory. Generates a missing key only if `may_make` is set, because a log that has
+    /// records has probably been signed with the missing key.
     ///
     /// # Errors
     /// When the key is missing or corrupt, and disk failures.
@@ -87,7 +88,8 @@ fn text(checkpoint: &Checkpoint) -> String {
     format!("dancu.audit.checkpoint/1\n{cluster_id}\n{node_id}\n{size}\n{}\n{time_ms}\n", hex(root))
 }
 
-/// True if the checkpoint's signature is valid for the key that it contains. The signature for witnesses, if any, must be valid too.
+/// True if the checkpoint's signature is valid for the key that it contains. The signature for witnesses, if any, must
+/// be valid too.
 pub fn is_signed(checkpoint: &Checkpoint) -> bool {
     let Checkpoint { public_key, signature, note_signature, .. } = checkpoint;
     let key = UnparsedPublicKey::new(&ED25519, public_key);
@@ -101,7 +103,7 @@ pub fn root(checkpoint: &Checkpoint) -> Option<Hash> {
 }
 
 /// The file size above which every second checkpoint is deleted. The next remaining checkpoint still covers its records.
-const ENOUGH: u64 = 16 << 20;
+const THIN_OUT_BYTES: u64 = 16 << 20;
 
 /// The writer of the checkpoint file next to a log.
 pub struct Kept {
@@ -143,7 +145,7 @@ impl Kept {
         });
         let length = added.map_err(StorageError::io("write", &self.path))?.len();
         self.covered = checkpoint.size;
-        if length > ENOUGH { self.thin_out() } else { Ok(()) }
+        if length > THIN_OUT_BYTES { self.thin_out() } else { Ok(()) }
     }
 
     /// Deletes every second checkpoint, but not the last.

@@ -38,7 +38,8 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// Decodes the frontier of a tree of `size` leaves from a message. Returns `None` if the number or size of the hashes is wrong.
+    /// Decodes the frontier of a tree of `size` leaves from a message. Returns `None` if the number or size of the
+    /// hashes is wrong.
     pub fn read(size: u64, peaks: &[Bytes]) -> Option<Self> {
         let peaks: Vec<Hash> = peaks.iter().map(|hash| hash[..].try_into().ok()).collect::<Option<_>>()?;
         (peaks.len() == size.count_ones() as usize).then_some(Self { size, peaks })
@@ -265,12 +266,12 @@ mod tests {
 
     /// A tree stored as a list of its complete subtrees.
     #[derive(Default)]
-    struct Kept {
+    struct InMemoryTree {
         frontier: Frontier,
         hashes: Vec<Hash>,
     }
 
-    impl Kept {
+    impl InMemoryTree {
         fn of(leaves: u64) -> Self {
             let mut kept = Self::default();
             for number in 0..leaves {
@@ -343,7 +344,7 @@ mod tests {
             "ddb89be403809e325750d3d263cd78929c2942b7942a34b77e122c9594a74c8c",
             "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328",
         ];
-        let mut kept = Kept::default();
+        let mut kept = InMemoryTree::default();
         assert_eq!(hex(&kept.frontier.root()), roots[0]);
         for (record, root) in leaves.into_iter().zip(&roots[1..]) {
             kept.push(leaf(record));
@@ -359,7 +360,7 @@ mod tests {
 
     #[test]
     fn proofs_of_small_trees_are_valid_only_for_their_leaves() {
-        let kept = Kept::of(33);
+        let kept = InMemoryTree::of(33);
         let leaves: Vec<_> = (0..33_u64).map(|number| leaf(&number.to_be_bytes())).collect();
         for size in 0..=33 {
             let root = kept.root(size);
@@ -389,7 +390,7 @@ mod tests {
         fn proofs_fail_after_any_flipped_bit(
             size in 1_u64..2_000, at in any::<u64>(), earlier in any::<u64>(), bit in any::<usize>(),
         ) {
-            let kept = Kept::of(size);
+            let kept = InMemoryTree::of(size);
             let (position, earlier) = (at % size, 1 + earlier % size);
             let (root, hash) = (kept.root(size), leaf(&position.to_be_bytes()));
             let mut path = kept.inclusion(position, size);
@@ -411,7 +412,7 @@ mod tests {
 
         #[test]
         fn subtrees_are_numbered_in_the_order_of_completion(size in 0_u64..500) {
-            let kept = Kept::of(size);
+            let kept = InMemoryTree::of(size);
             prop_assert_eq!(kept.hashes.len() as u64, stored(size));
             for number in 0..size {
                 prop_assert_eq!(kept.get(0, number), Ok(leaf(&number.to_be_bytes())));

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Each node keeps its own log of the requests that it served. Recording never waits for another machine, so a partitioned
-//! provincial node can continue to serve and record. A record is identified by its node and its zero-based position in that node's
-//! log. Each record contains its own position, so dropped, swapped and moved records are detected.
+//! provincial node can continue to serve and record. A record is identified by its node and its zero-based position in that
+//! node's log. Each record contains its own position, so dropped, swapped and moved records are detected.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -62,7 +62,7 @@ use dancu_runtime::machine::{disk_space, now_ms};
 use dancu_runtime::metrics::Metrics;
 
 /// The free disk space required to reopen a log that was closed because the disk was full. It holds about 10,000 records.
-const ROOM: u64 = 4 << 20;
+const MIN_FREE_BYTES: u64 = 4 << 20;
 
 /// This node's part of the audit trail.
 pub struct Audit {
@@ -79,24 +79,24 @@ pub struct Audit {
 }
 
 /// This node's log, or the reason why there is none.
-type Opened = Result<Arc<Own>, Unopened>;
+type Opened = Result<Arc<OwnLog>, ClosedReason>;
 
 /// The reason why a log is not open.
 #[derive(Clone)]
-pub(super) struct Unopened {
+pub(super) struct ClosedReason {
     pub reason: String,
     /// True if it can be reopened once there is disk space.
     pub is_full: bool,
 }
 
-impl From<AuditError> for Unopened {
+impl From<AuditError> for ClosedReason {
     fn from(error: AuditError) -> Self {
         Self { reason: error.to_string(), is_full: error.is_full() }
     }
 }
 
 /// This node's log, and its signing key.
-struct Own {
+struct OwnLog {
     log: Arc<Log>,
     key: Arc<Key>,
     /// Locked from reading the log's size until the checkpoint is stored, so that checkpoints are ordered by size.
@@ -127,7 +127,7 @@ impl Audit {
             owner,
             segment_bytes,
             metrics: metrics.clone(),
-            own: RwLock::new(Err(Unopened { reason: "it is being opened".to_owned(), is_full: false })),
+            own: RwLock::new(Err(ClosedReason { reason: "it is being opened".to_owned(), is_full: false })),
             fetched: Mutex::default(),
             ended: Mutex::new(false),
         };
@@ -136,21 +136,21 @@ impl Audit {
     }
 
     /// Opens this node's log, reusing the key and the checkpoints of `before` if it was open before.
-    fn open_own(&self, before: Option<&Own>) -> Result<Own, AuditError> {
+    fn open_own(&self, before: Option<&OwnLog>) -> Result<OwnLog, AuditError> {
         let folder = folder(&self.data, self.owner.node_id);
         let log = Arc::new(Log::open(&folder, &self.owner, self.segment_bytes, self.metrics.clone())?);
-        if let Some(Own { key, kept, .. }) = before {
-            return Ok(Own { log, key: key.clone(), kept: kept.clone() });
+        if let Some(OwnLog { key, kept, .. }) = before {
+            return Ok(OwnLog { log, key: key.clone(), kept: kept.clone() });
         }
         let key = Key::open(&folder, log.segments().size() == 0)?.into();
-        Ok(Own { log, key, kept: Arc::new(Kept::open(&folder)?.into()) })
+        Ok(OwnLog { log, key, kept: Arc::new(Kept::open(&folder)?.into()) })
     }
 
-    fn put(&self, opened: Result<Own, AuditError>) {
+    fn put(&self, opened: Result<OwnLog, AuditError>) {
         self.metrics.audit_closed.set(opened.is_err().into());
         let opened = opened.map(Arc::new).map_err(|error| {
             tracing::error!(%error, "the audit log is unusable: this node answers no lookups");
-            Unopened::from(error)
+            ClosedReason::from(error)
         });
         *self.own.write() = opened;
     }
@@ -170,7 +170,7 @@ impl Audit {
         if *ended || !(is_full || self.archive.is_full()) {
             return;
         }
-        if disk_space(&self.data.join("audit")).is_ok_and(|space| space.free < ROOM) {
+        if disk_space(&self.data.join("audit")).is_ok_and(|space| space.free < MIN_FREE_BYTES) {
             return;
         }
         self.archive.reopen();
@@ -212,7 +212,7 @@ impl Audit {
         self.own().map(|own| own.log.clone())
     }
 
-    fn own(&self) -> Result<Arc<Own>, AuditError> {
+    fn own(&self) -> Result<Arc<OwnLog>, AuditError> {
         self.opened().map_err(|unopened| AuditError::Closed(unopened.reason))
     }
 

@@ -16,8 +16,8 @@ pub fn decode(bytes: &[u8], node_id: u64, position: u64) -> Result<AccessRecord,
     Ok(record)
 }
 
-/// The fields of an [`AccessRecord`] that the index needs. Decoding only these is much faster, which matters because central nodes
-/// index every record in the country.
+/// The fields of an [`AccessRecord`] that the index needs. Decoding only these is much faster, which matters because central
+/// nodes index every record in the country.
 #[derive(Clone, PartialEq, Message)]
 pub struct Outline {
     #[prost(uint64, tag = "1")]

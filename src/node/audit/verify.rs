@@ -1,5 +1,5 @@
-//! Verifies an audit log offline. Checks every record against the Merkle tree and the signed checkpoints, and reports the first bad
-//! record.
+//! Verifies an audit log offline. Checks every record against the Merkle tree and the signed checkpoints, and reports the
+//! first bad record.
 //!
 //! | checked | requirement | reported otherwise |
 //! |---|---|---|
@@ -70,7 +70,8 @@ pub struct Check {
 }
 
 impl Check {
-    /// Starts verifying `owner`'s log after the records summarized in `before`. If `key` is given, it is the only accepted signer.
+    /// Starts verifying `owner`'s log after the records summarized in `before`. If `key` is given, it is the only
+    /// accepted signer.
     pub fn new(owner: Owner, before: Frontier, key: Option<Vec<u8>>) -> Self {
         Self { owner, first: before.size(), covered: before.size(), tree: before, key, good: 0 }
     }

@@ -66,8 +66,8 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// Returns the parts of the request that the receipt does not reveal because their disclosures were removed, such as `subject`
-    /// and `claims[0]`.
+    /// Returns the parts of the request that the receipt does not reveal because their disclosures were removed, such as
+    /// `subject` and `claims[0]`.
     pub fn missing(&self) -> Vec<String> {
         let is_open = |name: &str, verdict: Option<usize>| {
             self.opened.iter().any(|opened| opened.name == name && opened.verdict == verdict)

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::claim;
 
-/// The signed payload, described in `receipt/mod.rs`. Unknown members are rejected, because they would be signed but not understood.
+/// The signed payload, described in `receipt/mod.rs`. Unknown members are rejected, because they would be signed but
+/// not understood.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Content {

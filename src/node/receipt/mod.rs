@@ -15,17 +15,17 @@
 //! |---|---|
 //! | `version` | 2. Version 1 lacks `iss` and `iat`, and is issued while any member of the cluster supports only that. |
 //! | `iss`, `iat` | the registered claims of RFC 7519, for JOSE libraries: `cluster_id`, and `time_ms` in whole seconds |
-//! | `cluster_id`, `node_id`, `time_ms` | the node that served the request, and the time by its clock in milliseconds since 1970 |
+//! | `cluster_id`, `node_id`, `time_ms` | the serving node, and the time by its clock in milliseconds since 1970 |
 //! | `agency`, `procedure` | the agency in the certificate; the procedure code, if the request has one |
 //! | `revision`, `consistency`, `staleness_bound_ms` | the position and freshness of the read, as in `ResponseMeta` |
 //! | `all_match`, `verdicts` | the codes, in the order of the claims: `attribute`, `verdict`, `strength`, `precision` |
 //! | `audit` | the `node_id` and `position` of the response's audit record, for `dancu audit prove NODE/POSITION` |
 //! | `_sd`, also in each of `verdicts` | hashes of disclosures; `_sd_alg` names SHA-256 |
 //!
-//! A **disclosure** is the base64url encoding of `["SALT", "NAME", VALUE]`. Its hash is the base64url encoding of the SHA-256 of
-//! exactly those characters, so no canonical form is needed. The salt has 16 random bytes. Without it, anyone who has the JWS could
-//! recover a personal id by trying all 12-digit numbers. The receipt's holder passes on only the disclosures that a third party may
-//! see. A receipt has these:
+//! A **disclosure** is the base64url encoding of `["SALT", "NAME", VALUE]`. Its hash is the base64url encoding of the SHA-256
+//! of exactly those characters, so no canonical form is needed. The salt has 16 random bytes. Without it, anyone who has the
+//! JWS could recover a personal id by trying all 12-digit numbers. The receipt's holder passes on only the disclosures that a
+//! third party may see. A receipt has these:
 //!
 //! * `subject`: the key by which the person was looked up.
 //! * `request_sha256`: the hash of the `VerifyRequest` as the node understood it, encoded as protobuf. It covers context, subject
@@ -51,9 +51,9 @@
 //! | `signer` | this node's signing key |
 //! | `check` | verifies receipts |
 //!
-//! Deliberately absent: marking a key as compromised from a given time. An attacker with the key can backdate a receipt to any time
-//! in the key's period, so a cutoff would not help. The defense is the audit record that each receipt refers to, because a forged
-//! receipt has no such record.
+//! Deliberately absent: marking a key as compromised from a given time. An attacker with the key can backdate a receipt to
+//! any time in the key's period, so a cutoff would not help. The defense is the audit record that each receipt refers to,
+//! because a forged receipt has no such record.
 
 mod check;
 mod claim;

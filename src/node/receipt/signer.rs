@@ -1,13 +1,13 @@
-//! This node's key for signing receipts. It is generated at the first start, rotated at an operator's request, and used for nothing
-//! else.
+//! This node's key for signing receipts. It is generated at the first start, rotated at an operator's request, and used for
+//! nothing else.
 //!
 //! ```text
 //! generated or rotated ──> stored on disk ──> accepted by the cluster ──> signs receipts until the next rotation
 //! └───────────────────── no receipts are issued ────────────────────┘
 //! ```
 //!
-//! The key's validity period and the receipts use the same clock. A new key's period starts after the last receipt signed with the
-//! previous key, even if the clock was set back, so every receipt falls within its key's period.
+//! The key's validity period and the receipts use the same clock. A new key's period starts after the last receipt signed
+//! with the previous key, even if the clock was set back, so every receipt falls within its key's period.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -61,7 +61,7 @@ impl Keyring {
         let path = folder.join(FILE);
         let pair = match files::read_message(&path)? {
             Some(file) => Pair::of(path.display().to_string(), &file)?,
-            None => made(&path, now_ms())?,
+            None => generate_key(&path, now_ms())?,
         };
         let last_ms = pair.since_ms;
         let state = Mutex::new(SignerState { pair: Arc::new(pair), agreed: false, last_ms });
@@ -90,8 +90,8 @@ impl Keyring {
         (state.pair.kid.clone(), state.pair.since_ms)
     }
 
-    /// Rotates the key. The new period starts after every receipt so far and after `after_ms`. Nothing is signed until the cluster
-    /// accepts the new key. Must not be called concurrently. Blocks.
+    /// Rotates the key. The new period starts after every receipt so far and after `after_ms`. Nothing is signed until the
+    /// cluster accepts the new key. Must not be called concurrently. Blocks.
     ///
     /// # Errors
     /// Disk failures, after which the previous key is proposed again.
@@ -101,7 +101,7 @@ impl Keyring {
             state.agreed = false;
             now_ms().max(state.last_ms.max(after_ms) + 1)
         };
-        let pair = Arc::new(made(&self.path, since_ms)?);
+        let pair = Arc::new(generate_key(&self.path, since_ms)?);
         let mut state = self.state.lock();
         state.pair = pair;
         state.last_ms = since_ms;
@@ -141,7 +141,7 @@ impl Pair {
 }
 
 /// Generates a key, replacing an existing one. Only the owner may read the file.
-fn made(path: &Path, since_ms: u64) -> Result<Pair, StorageError> {
+fn generate_key(path: &Path, since_ms: u64) -> Result<Pair, StorageError> {
     let what = path.display().to_string();
     let pkcs8 = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
     let pkcs8 = pkcs8.map_err(|_| StorageError::corrupt(&what, "the system provides no random numbers"))?;

@@ -11,18 +11,19 @@ use super::caller::Caller;
 
 /// One semaphore for each agency that has called since the node started. The number of certificates bounds the map's size.
 pub(super) struct AgencyLimits {
-    places: usize,
+    permits_per_agency: usize,
     agencies: Mutex<HashMap<Arc<str>, Arc<Semaphore>>>,
 }
 
 impl AgencyLimits {
     /// Creates limits with this many permits per agency.
-    pub fn new(places: usize) -> Self {
-        Self { places, agencies: Mutex::default() }
+    pub fn new(permits_per_agency: usize) -> Self {
+        Self { permits_per_agency, agencies: Mutex::default() }
     }
 
-    /// Tries to take a permit. Returns `None` if the agency has reached its limit, and `Some(None)` if the caller is not an agency.
-    pub fn place(&self, caller: &Caller) -> Option<Option<OwnedSemaphorePermit>> {
+    /// Tries to take a permit. Returns `None` if the agency has reached its limit, and `Some(None)` if the caller is
+    /// not an agency.
+    pub fn try_acquire(&self, caller: &Caller) -> Option<Option<OwnedSemaphorePermit>> {
         match self.of(caller) {
             Some(agency) => agency.try_acquire_owned().ok().map(Some),
             None => Some(None),
@@ -39,7 +40,7 @@ impl AgencyLimits {
         if let Some(agency) = agencies.get(id) {
             return Some(agency.clone());
         }
-        let agency = Arc::new(Semaphore::new(self.places));
+        let agency = Arc::new(Semaphore::new(self.permits_per_agency));
         agencies.insert(id.clone(), agency.clone());
         Some(agency)
     }
@@ -52,17 +53,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn full_agency_leaves_room_for_others() {
+    fn agency_at_its_limit_does_not_block_others() {
         let shares = AgencyLimits::new(2);
         let [busy, other] = ["busy", "other"].map(|id| Caller::Known(Principal::agency(id)));
-        let held = [shares.place(&busy).unwrap(), shares.place(&busy).unwrap()];
-        assert!(shares.place(&busy).is_none());
-        assert!(shares.place(&other).unwrap().is_some());
+        let held = [shares.try_acquire(&busy).unwrap(), shares.try_acquire(&busy).unwrap()];
+        assert!(shares.try_acquire(&busy).is_none());
+        assert!(shares.try_acquire(&other).unwrap().is_some());
         drop(held);
-        assert!(shares.place(&busy).unwrap().is_some());
+        assert!(shares.try_acquire(&busy).unwrap().is_some());
         let operator = Caller::Known(Principal::operator("busy", Right::Observe));
         for uncounted in [Caller::Unknown, operator] {
-            let held: Vec<_> = (0..5).map(|_| shares.place(&uncounted)).collect();
+            let held: Vec<_> = (0..5).map(|_| shares.try_acquire(&uncounted)).collect();
             assert!(held.iter().all(|place| matches!(place, Some(None))));
         }
     }

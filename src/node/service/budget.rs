@@ -35,15 +35,15 @@ use super::read::LicensedView;
 use super::status;
 
 /// A reservation takes the quota divided by this number, up to the maximum below.
-const PART: u64 = 100;
-const MOST: u64 = 1000;
+const RESERVATION_DIVISOR: u64 = 100;
+const MAX_RESERVATION: u64 = 1000;
 
 /// The calls that this node has reserved from the daily quota of each agency.
-pub(super) type Quotas = Mutex<HashMap<String, Arc<tokio::sync::Mutex<Block>>>>;
+pub(super) type Quotas = Mutex<HashMap<String, Arc<tokio::sync::Mutex<ReservedBlock>>>>;
 
 /// Reserved calls that have not been used yet. They expire at the end of the day.
 #[derive(Default)]
-pub(super) struct Block {
+pub(super) struct ReservedBlock {
     left: u64,
     until_ms: u64,
 }
@@ -53,15 +53,15 @@ impl Call {
     ///
     /// # Errors
     /// `QUOTA`, or the errors of [`Call::write`] when the node must reserve more calls.
-    pub(super) async fn spend(&self, agency: Option<&Arc<Agency>>, calls: u64) -> Result<(), Status> {
+    pub(super) async fn charge_quota(&self, agency: Option<&Arc<Agency>>, calls: u64) -> Result<(), Status> {
         match agency.filter(|agency| agency.calls_per_day > 0) {
             // Boxed, like the future in `charge`: it would otherwise enlarge the future of every lookup, and few lookups need it.
-            Some(agency) => Box::pin(self.spend_of(agency, calls)).await,
+            Some(agency) => Box::pin(self.take_from_quota(agency, calls)).await,
             None => Ok(()),
         }
     }
 
-    async fn spend_of(&self, agency: &Agency, calls: u64) -> Result<(), Status> {
+    async fn take_from_quota(&self, agency: &Agency, calls: u64) -> Result<(), Status> {
         let block = {
             let mut blocks = self.shared.quotas.lock();
             blocks.entry(agency.agency_id.clone()).or_default().clone()
@@ -72,16 +72,18 @@ impl Call {
             block.left = 0;
         }
         if block.left < calls {
-            let wanted = (calls - block.left).max((agency.calls_per_day / PART).clamp(1, MOST));
-            let reserving = self.write_regardless(own(agency, Op::ReserveCalls(wanted)));
+            let wanted = (calls - block.left)
+                .max((agency.calls_per_day / RESERVATION_DIVISOR).clamp(1, MAX_RESERVATION));
+            let reserving =
+                self.write_with_default_deadline(internal_command(agency, Op::ReserveCalls(wanted)));
             // Spawned, so that the reservation is added to the block even if this caller has stopped waiting.
             let reserving = tokio::spawn(async move {
                 match reserving.await? {
                     Some(Reply::Reserved(ReservedCalls { calls, until_ms })) => {
-                        *block = Block { left: block.left + calls, until_ms };
+                        *block = ReservedBlock { left: block.left + calls, until_ms };
                         Ok(block)
                     }
-                    _ => Err(status::broken("the reply to a reservation has the wrong kind")),
+                    _ => Err(status::internal_bug("the reply to a reservation has the wrong kind")),
                 }
             });
             block = self.in_time(reserving).await?.map_err(|_| status::stopping())??;
@@ -102,15 +104,23 @@ impl Call {
     ///
     /// # Errors
     /// As [`Call::write`].
-    pub(super) async fn charge(self: &Arc<Self>, licence: &Licence, wrong: Wrong) -> Result<Counted, Status> {
+    pub(super) async fn charge(
+        self: &Arc<Self>,
+        licence: &Licence,
+        wrong: FailedAttempts,
+    ) -> Result<ChargeOutcome, Status> {
         match licence.agency().filter(|_| !wrong.new.is_empty()) {
             Some(agency) => Box::pin(self.count(agency.clone(), wrong)).await,
-            None => Ok(Counted { left: wrong.left, ..Counted::default() }),
+            None => Ok(ChargeOutcome { left: wrong.left, ..ChargeOutcome::default() }),
         }
     }
 
-    async fn count(self: &Arc<Self>, agency: Arc<Agency>, wrong: Wrong) -> Result<Counted, Status> {
-        let mut counted = Counted { left: wrong.left, ..Counted::default() };
+    async fn count(
+        self: &Arc<Self>,
+        agency: Arc<Agency>,
+        wrong: FailedAttempts,
+    ) -> Result<ChargeOutcome, Status> {
+        let mut counted = ChargeOutcome { left: wrong.left, ..ChargeOutcome::default() };
         let people: Vec<_> =
             wrong.new.into_iter().map(|(person_uid, claims)| Guesses { person_uid, claims }).collect();
         let charged: Vec<u64> = people.iter().map(|person| person.person_uid).collect();
@@ -120,13 +130,16 @@ impl Call {
         let (tell, told) = oneshot::channel();
         let call = self.clone();
         tokio::spawn(async move {
-            let command = own(&agency, Op::ChargeGuesses(ChargeGuesses { people: people.clone() }));
-            let first = call.write_unlicensed(command.clone()).await;
+            let command =
+                internal_command(&agency, Op::ChargeGuesses(ChargeGuesses { people: people.clone() }));
+            let first = call.write_internal(command.clone()).await;
             let is_counted = first.is_ok();
             // The caller may have disconnected.
             drop(tell.send(first));
             // Keep the local count until this node has applied the charge. Until then, a stale read would miss the attempts.
-            if (is_counted || call.write_regardless(command).await.is_ok()) && call.has_caught_up().await {
+            if (is_counted || call.write_with_default_deadline(command).await.is_ok())
+                && call.has_caught_up().await
+            {
                 call.shared.uncounted.counted(&agency.agency_id, &people);
             }
         });
@@ -145,20 +158,20 @@ impl Call {
                 Ok(counted)
             }
             Some(Reply::Rejected(rejection)) => Err(rejection.into()),
-            _ => Err(status::broken("the reply to a charge has the wrong kind")),
+            _ => Err(status::internal_bug("the reply to a charge has the wrong kind")),
         }
     }
 }
 
 /// Builds an internal command that updates an agency's quota or budgets. It has no request id.
-fn own(agency: &Agency, op: Op) -> Command {
+fn internal_command(agency: &Agency, op: Op) -> Command {
     let context = RequestContext { agency_id: agency.agency_id.clone(), ..RequestContext::default() };
     Command { context: Some(context), op: Some(op), ..Command::default() }
 }
 
 /// The failed verification attempts in one response, by person.
 #[derive(Default)]
-pub(super) struct Wrong {
+pub(super) struct FailedAttempts {
     /// Digests of the failed claims that the agency has not made before.
     new: BTreeMap<u64, Vec<u64>>,
     /// The remaining budgets before these attempts are charged.
@@ -167,16 +180,22 @@ pub(super) struct Wrong {
 
 /// The result of charging failed attempts.
 #[derive(Default)]
-pub(super) struct Counted {
+pub(super) struct ChargeOutcome {
     /// People whose verdicts must be withheld because the budget is exhausted, and the time until which it stays exhausted.
     pub refused: BTreeMap<u64, u64>,
     /// The remaining budgets for the other people.
     pub left: BTreeMap<u64, GuessBudget>,
 }
 
-impl Wrong {
+impl FailedAttempts {
     /// Adds every claim whose verdict is `NO_MATCH`.
-    pub fn note(&mut self, uid: u64, claims: &[Claim], verdicts: &[AttributeVerdict], known: &Known) {
+    pub fn note(
+        &mut self,
+        uid: u64,
+        claims: &[Claim],
+        verdicts: &[AttributeVerdict],
+        known: &EarlierAttempts,
+    ) {
         let wrong = claims.iter().zip(verdicts).filter(|(_, verdict)| verdict.verdict() == Verdict::NoMatch);
         for (claim, _) in wrong {
             self.add(uid, budget::digest_of(uid, claim), known);
@@ -184,7 +203,7 @@ impl Wrong {
     }
 
     /// Adds one failed attempt by its digest. Used directly for claims that are not about an attribute.
-    pub fn add(&mut self, uid: u64, digest: u64, known: &Known) {
+    pub fn add(&mut self, uid: u64, digest: u64, known: &EarlierAttempts) {
         let Some(left) = known.left else { return };
         self.left.insert(uid, left);
         if !known.row.claims.contains(&digest) {
@@ -204,7 +223,7 @@ impl Wrong {
 
 /// An agency's earlier failed attempts about one person.
 #[derive(Default)]
-pub(super) struct Known {
+pub(super) struct EarlierAttempts {
     /// The remaining budget; `None` when guesses are not limited.
     left: Option<GuessBudget>,
     /// The claims counted by the cluster.
@@ -217,22 +236,22 @@ impl LicensedView {
     /// Checks that the agency has guess budget left for a person. This rarely needs to read from storage.
     ///
     /// # Errors
-    /// As [`LicensedView::known_of`].
+    /// As [`LicensedView::earlier_attempts`].
     pub fn has_guesses_left(&self, uid: u64) -> Result<Result<(), Rejection>, Status> {
         let Some(agency) = self.licence().agency() else { return Ok(Ok(())) };
         let counted = self.uncounted.of(&agency.agency_id, uid).is_some_and(|claims| claims.is_empty());
         if counted && !self.may_have_spent(&agency.agency_id, uid) {
             return Ok(Ok(()));
         }
-        Ok(self.known_of(uid)?.map(drop))
+        Ok(self.earlier_attempts(uid)?.map(drop))
     }
 
     /// Returns the earlier failed attempts of the caller's agency about a person.
     ///
     /// # Errors
     /// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
-    pub fn known_of(&self, uid: u64) -> Result<Result<Known, Rejection>, Status> {
-        let Some(agency) = self.licence().agency() else { return Ok(Ok(Known::default())) };
+    pub fn earlier_attempts(&self, uid: u64) -> Result<Result<EarlierAttempts, Rejection>, Status> {
+        let Some(agency) = self.licence().agency() else { return Ok(Ok(EarlierAttempts::default())) };
         // Read the local count first. A claim that is committed between the two reads then appears in both instead of in neither.
         let uncounted = self.uncounted.of(&agency.agency_id, uid);
         let row = budget::live(self.guesses(&agency.agency_id, uid)?, now_ms());
@@ -247,7 +266,7 @@ impl LicensedView {
             return Ok(Err(over_budget(until_ms)));
         }
         let left = Some(budget::left(&row, most.saturating_sub(new)));
-        Ok(Ok(Known { left, row, uncounted }))
+        Ok(Ok(EarlierAttempts { left, row, uncounted }))
     }
 }
 

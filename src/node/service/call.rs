@@ -32,13 +32,13 @@ use crate::receipt::Signer;
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// With at most this many requests in flight, load is not the cause of scheduling lag, so shedding requests would not help.
-pub(super) const FEW: usize = 64;
+pub(super) const MIN_IN_FLIGHT_TO_SHED: usize = 64;
 
 /// Extra time after the deadline, so that another node that works with the same deadline can report the timeout first.
 const GRACE: Duration = Duration::from_millis(10);
 
 /// How long to wait for the other nodes to send their latest audit records.
-const FETCH: Duration = Duration::from_secs(1);
+const AUDIT_FETCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A request in flight. Dropping it releases its permits.
 pub(super) struct Call {
@@ -71,7 +71,7 @@ impl Shared {
             true => None,
             false => Some(self.gate.clone().try_acquire_owned().map_err(|_| self.refusal())?),
         };
-        let share = self.agency_limits.place(&connection.caller).ok_or_else(|| self.refusal())?;
+        let share = self.agency_limits.try_acquire(&connection.caller).ok_or_else(|| self.refusal())?;
         Ok(Call {
             shared: self.clone(),
             deadline,
@@ -80,7 +80,7 @@ impl Shared {
             correlated,
             _permit: permit,
             _share: share,
-            _caller: waiting(method),
+            _caller: background_guard(method),
         })
     }
 
@@ -109,7 +109,7 @@ impl Shared {
                 .iter()
                 .any(|service| method.starts_with(service));
         let too_many = || BATCHES.contains(&method) && self.batch_delay.is_too_slow(self.max_lag());
-        if always || !(self.is_too_late() || too_many()) { Ok(()) } else { Err(self.refusal()) }
+        if always || !(self.is_lagging() || too_many()) { Ok(()) } else { Err(self.refusal()) }
     }
 
     fn refusal(&self) -> Status {
@@ -118,9 +118,9 @@ impl Shared {
     }
 
     /// True when the node has more requests than it can serve in time.
-    fn is_too_late(&self) -> bool {
+    fn is_lagging(&self) -> bool {
         let in_flight = self.limits.max_requests_in_flight.saturating_sub(self.gate.available_permits());
-        in_flight > FEW && self.lag.now() > self.max_lag()
+        in_flight > MIN_IN_FLIGHT_TO_SHED && self.lag.now() > self.max_lag()
     }
 
     fn max_lag(&self) -> Duration {
@@ -162,7 +162,7 @@ impl Shared {
                     method,
                     correlated: true,
                     _permit: Some(permit),
-                    _caller: waiting(method),
+                    _caller: background_guard(method),
                 })
             }
             Ok((_, Err(_))) => Err(status::stopping()),
@@ -172,7 +172,7 @@ impl Shared {
 }
 
 /// Returns a guard that makes background work yield during a call, or `None` if the method is served by background work.
-fn waiting(method: &str) -> Option<background::Caller> {
+fn background_guard(method: &str) -> Option<background::Caller> {
     let is_background = method == FOLLOW || method.starts_with("Statistics/");
     (!is_background).then(background::Caller::waits)
 }
@@ -242,7 +242,11 @@ impl Call {
     /// # Errors
     /// `RECEIPT_UNAVAILABLE` when this node cannot sign now.
     pub(super) fn signer(&self) -> Result<Signer, Status> {
-        self.shared.node.receipts().and_then(|keyring| keyring.signer()).ok_or_else(status::unsigned)
+        self.shared
+            .node
+            .receipts()
+            .and_then(|keyring| keyring.signer())
+            .ok_or_else(status::receipt_unavailable)
     }
 
     /// Fetches new audit records from the nodes that respond promptly, and returns how much of each log this node has.
@@ -250,7 +254,7 @@ impl Call {
     /// # Errors
     /// `CLUSTER_STATE` on a node that does not collect the logs of all nodes.
     pub(super) async fn fetch_audit(&self) -> Result<Vec<LogCoverage>, Status> {
-        let soon = self.deadline.min(Instant::now() + FETCH);
+        let soon = self.deadline.min(Instant::now() + AUDIT_FETCH_TIMEOUT);
         Ok(self.shared.node.fetch_audit(soon).await?)
     }
 
@@ -301,7 +305,7 @@ impl Call {
         let permit = match timeout_at(self.deadline, batches.clone().acquire_owned()).await {
             Ok(Ok(permit)) => permit,
             Ok(Err(_)) => return Err(status::stopping()),
-            Err(_) => return Err(status::out_of_time()),
+            Err(_) => return Err(status::deadline_exceeded()),
         };
         // The thread keeps these permits even after the caller disconnects.
         let delay = batch_delay.clone();
@@ -312,7 +316,7 @@ impl Call {
             done
         })
         .await;
-        done.unwrap_or_else(|_| Err(status::broken("the thread of a batch panicked")))
+        done.unwrap_or_else(|_| Err(status::internal_bug("the thread of a batch panicked")))
     }
 
     /// Reads one feed message in the background. Feeds take turns, so that they do not slow down other calls.
@@ -365,11 +369,11 @@ impl PolicyView {
     /// # Errors
     /// `NODE_FAULT` when the disk fails.
     pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, Status> {
-        self.state.consent(id).map_err(|error| status::unread(&error.into(), &self.fault))
+        self.state.consent(id).map_err(|error| status::from_read_error(&error.into(), &self.fault))
     }
 }
 
 /// Awaits `work` until shortly after `deadline`. This is not an `async fn`, whose future would store `work` twice.
 fn until<T>(deadline: Instant, work: impl Future<Output = T>) -> impl Future<Output = Result<T, Status>> {
-    timeout_at(deadline + GRACE, work).map(|done| done.map_err(|_| status::out_of_time()))
+    timeout_at(deadline + GRACE, work).map(|done| done.map_err(|_| status::deadline_exceeded()))
 }

@@ -197,7 +197,8 @@ impl Caller {
         }
     }
 
-    /// Returns the agency on whose behalf a call is made, which is the one in the certificate. The context must not contradict it.
+    /// Returns the agency on whose behalf a call is made, which is the one in the certificate. The context must not
+    /// contradict it.
     ///
     /// # Errors
     /// `AGENCY_MISMATCH` when the context specifies another agency, or specifies one although the caller is not an agency.

@@ -1,10 +1,10 @@
 //! Limits the number of client connections, and closes connections whose client does not read its responses.
 //!
-//! An unread response occupies memory. HTTP/2 has flow control per stream: the transport polls a response for its next chunk only
-//! when the client's window has space. This module counts the responses that are waiting to be polled by age, and closes the
-//! connection when one is older than `limits.max_unread_ms`. It closes the whole connection because the transport offers no way to
-//! abort a single response that it is not polling. Other calls on the connection fail with UNAVAILABLE, which the client library
-//! retries. HTTP/1.1 has only TCP flow control, so a blocked socket write counts as one more unread response.
+//! An unread response occupies memory. HTTP/2 has flow control per stream: the transport polls a response for its next chunk
+//! only when the client's window has space. This module counts the responses that are waiting to be polled by age, and closes
+//! the connection when one is older than `limits.max_unread_ms`. It closes the whole connection because the transport offers
+//! no way to abort a single response that it is not polling. Other calls on the connection fail with UNAVAILABLE, which the
+//! client library retries. HTTP/1.1 has only TCP flow control, so a blocked socket write counts as one more unread response.
 
 use std::io;
 use std::pin::Pin;
@@ -31,11 +31,11 @@ use tonic::transport::server::Connected;
 const PERIODS: usize = 5;
 
 /// The pause after a failed accept.
-const AFTER_ERROR: Duration = Duration::from_secs(1);
+const ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Enforces the limit on open connections.
 pub(super) struct Connections {
-    room: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     max_unread: Duration,
     metrics: Arc<Metrics>,
 }
@@ -43,7 +43,7 @@ pub(super) struct Connections {
 impl Connections {
     pub fn new(limits: &LimitsConfig, metrics: &Arc<Metrics>) -> Self {
         Self {
-            room: Arc::new(Semaphore::new(limits.max_connections)),
+            permits: Arc::new(Semaphore::new(limits.max_connections)),
             max_unread: Duration::from_millis(limits.max_unread_ms),
             metrics: metrics.clone(),
         }
@@ -64,7 +64,7 @@ impl Connections {
                     Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => None,
                     Err(error) => {
                         tracing::warn!(%error, "a connection could not be accepted: trying again");
-                        sleep(AFTER_ERROR).await;
+                        sleep(ACCEPT_BACKOFF).await;
                         None
                     }
                 }
@@ -75,7 +75,7 @@ impl Connections {
     /// Admits a connection, or returns `None` at the limit. An excess connection is closed immediately, so that the client tries
     /// another node instead of waiting.
     fn admit<I: Connection>(&self, io: I) -> Option<Client<I>> {
-        let Ok(permit) = self.room.clone().try_acquire_owned() else {
+        let Ok(permit) = self.permits.clone().try_acquire_owned() else {
             self.metrics.connections_refused_total.inc();
             return None;
         };
@@ -97,7 +97,7 @@ impl Connections {
 /// A client's connection.
 pub(super) struct Client<I> {
     io: I,
-    unread: Arc<Unread>,
+    unread: Arc<UnreadResponses>,
     /// The period in which the socket stopped accepting writes, if it is blocked.
     blocked: Option<usize>,
     max_unread: Duration,
@@ -108,7 +108,7 @@ pub(super) struct Client<I> {
 
 impl<I> Client<I> {
     /// Fails when the client has left a response unread for too long.
-    fn is_read(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+    fn check_unread_timeout(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         while self.check.poll_tick(context).is_ready() {
             if !self.unread.next_period() {
                 self.metrics.unread_total.inc();
@@ -131,7 +131,7 @@ impl<I> Client<I> {
         if written.is_pending() {
             self.blocked.get_or_insert_with(|| self.unread.begin());
             // Check here too, because HTTP/1.1 may not poll for reads while a write is blocked.
-            self.is_read(context)?;
+            self.check_unread_timeout(context)?;
         } else if let Some(place) = self.blocked.take() {
             self.unread.end(place);
         }
@@ -146,9 +146,9 @@ impl<I> Drop for Client<I> {
 }
 
 impl<I: Connection> Connected for Client<I> {
-    type ConnectInfo = Arc<Unread>;
+    type ConnectInfo = Arc<UnreadResponses>;
 
-    fn connect_info(&self) -> Arc<Unread> {
+    fn connect_info(&self) -> Arc<UnreadResponses> {
         self.unread.clone()
     }
 }
@@ -160,7 +160,7 @@ impl<I: AsyncRead + Unpin> AsyncRead for Client<I> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         // The transport always polls for the client's next bytes, so this check runs even when none arrive.
-        self.is_read(context)?;
+        self.check_unread_timeout(context)?;
         Pin::new(&mut self.io).poll_read(context, buffer)
     }
 }
@@ -199,14 +199,14 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for Client<I> {
 
 /// Counts the responses of one connection that are waiting for the transport, by the period in which they began to wait.
 #[derive(Debug, Default)]
-pub(super) struct Unread {
+pub(super) struct UnreadResponses {
     /// The number of the current period.
     period: AtomicUsize,
     /// A ring of counters, one per period. The next period reuses the oldest counter.
     waiting: [AtomicUsize; PERIODS],
 }
 
-impl Unread {
+impl UnreadResponses {
     /// Counts a response that begins to wait, and returns the index of its counter.
     fn begin(&self) -> usize {
         let place = self.period.load(Ordering::Relaxed) % PERIODS;
@@ -229,12 +229,12 @@ impl Unread {
 
 /// The maximum size of a chunk. The transport takes a whole chunk as soon as the client's window has space for its first byte,
 /// so a large chunk would stop being counted as waiting while most of it is still unread.
-const PIECE: usize = 16 << 10;
+const MAX_CHUNK_BYTES: usize = 16 << 10;
 
 /// A response body that tracks how long it waits for the transport.
 pub(super) struct TrackedBody {
     body: Body,
-    unread: Arc<Unread>,
+    unread: Arc<UnreadResponses>,
     /// The period in which the body began to wait, if it is waiting.
     waits: Option<usize>,
     /// The remainder of a frame that exceeded the chunk size.
@@ -243,7 +243,7 @@ pub(super) struct TrackedBody {
 
 impl TrackedBody {
     /// Wraps a body, which counts as waiting from now on.
-    pub fn new(body: Body, unread: Arc<Unread>) -> Self {
+    pub fn new(body: Body, unread: Arc<UnreadResponses>) -> Self {
         let waits = Some(unread.begin());
         Self { body, unread, waits, rest: None }
     }
@@ -273,9 +273,9 @@ impl http_body::Body for TrackedBody {
             self.waits = Some(self.unread.begin());
             if let Ok(frame) = frame
                 && let Some(data) = frame.data_mut()
-                && data.len() > PIECE
+                && data.len() > MAX_CHUNK_BYTES
             {
-                self.rest = Some(data.split_off(PIECE));
+                self.rest = Some(data.split_off(MAX_CHUNK_BYTES));
             }
         }
         polled

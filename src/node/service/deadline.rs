@@ -1,7 +1,8 @@
 //! Computes the deadline of a request.
 //!
-//! gRPC sends the caller's timeout in `grpc-timeout`, measured from the start of the call. The response needs time to travel back,
-//! so the server uses a slightly earlier deadline. The caller then receives the cause of a failure instead of timing out itself.
+//! gRPC sends the caller's timeout in `grpc-timeout`, measured from the start of the call. The response needs time to travel
+//! back, so the server uses a slightly earlier deadline. The caller then receives the cause of a failure instead of timing
+//! out itself.
 
 use std::time::Duration;
 

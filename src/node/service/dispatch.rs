@@ -1,9 +1,9 @@
 //! Routes each call to its service, and does what all calls have in common: authorization (`caller.rs`), a tracing span with a
 //! correlation id, metrics, translation of tonic's errors into this API's, and detection of unread responses (`connections.rs`).
 //!
-//! The correlation id is the caller's `dancu-correlation-id` if there is one, otherwise the request id, otherwise a random id. Ids
-//! must be short and printable before they reach a span, so that callers cannot inject lines into the log. The method name in a
-//! span or metric always comes from the API definition, never from the client.
+//! The correlation id is the caller's `dancu-correlation-id` if there is one, otherwise the request id, otherwise a random
+//! id. Ids must be short and printable before they reach a span, so that callers cannot inject lines into the log. The method
+//! name in a span or metric always comes from the API definition, never from the client.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
@@ -29,7 +29,7 @@ use tracing::field::Empty;
 use tracing::{Instrument, Span};
 
 use super::caller::{self, Caller, RequiredRole};
-use super::connections::{TrackedBody, Unread};
+use super::connections::{TrackedBody, UnreadResponses};
 use super::output_commit::OutputCommit;
 use super::{connect, status};
 use crate::receipt::{KEYS_PATH, KeySet};
@@ -83,7 +83,7 @@ impl Method {
 }
 
 /// The methods of standard gRPC services that this server offers, and whether each one streams.
-const COMMON: [(&str, &str, bool); 5] = [
+const STANDARD_METHODS: [(&str, &str, bool); 5] = [
     ("grpc.health.v1", "Health/Check", false),
     ("grpc.health.v1", "Health/Watch", true),
     ("grpc.health.v1", "Health/List", false),
@@ -107,7 +107,8 @@ static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
     // Peer methods are served by a separate listener.
     methods.retain(|_, method| !method.name.starts_with("Peer/"));
     methods.extend(
-        COMMON.map(|(package, name, streams)| (format!("/{package}.{name}"), Method::new(name, streams))),
+        STANDARD_METHODS
+            .map(|(package, name, streams)| (format!("/{package}.{name}"), Method::new(name, streams))),
     );
     methods
 });
@@ -128,12 +129,12 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
     /// Returns an error if the node is too busy to begin a call of this method.
     fn check_capacity(&self, method: &str, caller: &Caller) -> Result<(), Status>;
 
-    /// Returns an error if this cluster does not currently serve this role, or if the headers show that the caller was last served
-    /// by an unrelated cluster.
+    /// Returns an error if this cluster does not currently serve this role, or if the headers show that the caller was last
+    /// served by an unrelated cluster.
     fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status>;
 
     /// Adds the headers that every response to callers with this role carries.
-    fn sign(&self, role: Option<RequiredRole>, response: &mut HeaderMap);
+    fn add_response_headers(&self, role: Option<RequiredRole>, response: &mut HeaderMap);
 
     /// The public keys for all receipts of the cluster, as far as this node knows them.
     fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>>;
@@ -143,7 +144,7 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
 }
 
 /// The maximum number of open streaming calls on one connection. Each one can buffer a partially received message.
-const STREAMS: usize = 256;
+const MAX_STREAMING_CALLS: usize = 256;
 
 /// Per-connection state: the caller, and the bookkeeping for its requests and responses.
 pub(super) struct ConnectionContext {
@@ -153,48 +154,48 @@ pub(super) struct ConnectionContext {
     /// True if the TLS handshake negotiated HTTP/2. Otherwise the version is detected from the first bytes.
     pub is_http_2: bool,
     /// Responses that the client has not read yet.
-    pub unread: Arc<Unread>,
+    pub unread: Arc<UnreadResponses>,
     /// Holds responses back until their audit records are durable.
     pub output_commit: Arc<OutputCommit>,
     /// The total size of partially received requests, in bytes.
-    pub begun: Arc<AtomicUsize>,
+    pub incomplete_bytes: Arc<AtomicUsize>,
     /// One permit per streaming call.
     pub streams: Arc<Semaphore>,
 }
 
 impl ConnectionContext {
     /// The context of a new connection.
-    pub fn new(caller: Caller, unread: Arc<Unread>) -> Self {
-        let streams = Arc::new(Semaphore::new(STREAMS));
+    pub fn new(caller: Caller, unread: Arc<UnreadResponses>) -> Self {
+        let streams = Arc::new(Semaphore::new(MAX_STREAMING_CALLS));
         Self {
             name: caller.name(),
             is_http_2: false,
             caller,
             unread,
             output_commit: Arc::default(),
-            begun: Arc::default(),
+            incomplete_bytes: Arc::default(),
             streams,
         }
     }
 }
 
 /// A response in progress.
-type Answering = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+type ResponseFuture = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
 /// A service generated by tonic.
-pub(super) trait Served: Send + Sync {
+pub(super) trait GrpcService: Send + Sync {
     /// Handles a call to one of the service's methods.
-    fn call(&self, request: Request<Body>) -> Answering;
+    fn call(&self, request: Request<Body>) -> ResponseFuture;
 }
 
-impl<S> Served for S
+impl<S> GrpcService for S
 where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future = Answering>
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future = ResponseFuture>
         + Clone
         + Send
         + Sync,
 {
-    fn call(&self, request: Request<Body>) -> Answering {
+    fn call(&self, request: Request<Body>) -> ResponseFuture {
         Service::call(&mut self.clone(), request)
     }
 }
@@ -202,7 +203,7 @@ where
 /// All services of the listener, with the processing common to all calls.
 pub(super) struct Dispatcher {
     /// The services by their full names.
-    services: HashMap<&'static str, Box<dyn Served>>,
+    services: HashMap<&'static str, Box<dyn GrpcService>>,
     metrics: Arc<Metrics>,
     /// The maximum size of a request message, in bytes.
     pub max_message_bytes: usize,
@@ -275,7 +276,7 @@ impl Dispatcher {
 
     /// Adds a service.
     #[must_use]
-    pub fn with<S: Served + NamedService + 'static>(mut self, service: S) -> Self {
+    pub fn with<S: GrpcService + NamedService + 'static>(mut self, service: S) -> Self {
         self.services.insert(S::NAME, Box::new(service));
         self
     }
@@ -319,8 +320,9 @@ impl Dispatcher {
             span.record("correlation_id", correlation);
         }
         let correlated = correlation.is_some();
-        let mut record = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW))
-            .then(|| Record::start(&self.metrics, method, known.map_or(CallKind::Other, |known| known.kind)));
+        let mut record = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW)).then(|| {
+            CallTimer::start(&self.metrics, method, known.map_or(CallKind::Other, |known| known.kind))
+        });
         // Admission comes before the message is read and decoded, because rejecting a call must be cheap under overload.
         let response = match self.admit(known, connection, request.headers()) {
             Ok(()) => {
@@ -334,8 +336,8 @@ impl Dispatcher {
             Err(refusal) => refusal.into_http(),
         };
         let mut response = translate_transport_error(response, self.max_message_bytes);
-        self.gatekeeper.sign(known.and_then(|known| known.role), response.headers_mut());
-        self.note_refusal(known, connection, response.headers());
+        self.gatekeeper.add_response_headers(known.and_then(|known| known.role), response.headers_mut());
+        self.audit_agency_mismatch(known, connection, response.headers());
         if let Some(record) = &mut record {
             record.code = code_of(response.headers());
             let (code, elapsed) = (name(record.code), record.started.elapsed());
@@ -362,7 +364,7 @@ impl Dispatcher {
         let method = method.ok_or_else(status::unknown_method)?;
         let whom = method
             .role
-            .ok_or_else(|| status::broken("a method is missing in the table of required roles"))?;
+            .ok_or_else(|| status::internal_bug("a method is missing in the table of required roles"))?;
         if let Err(why) = connection.caller.check_method(whom) {
             self.gatekeeper.refused(&method.name, connection, &why);
             return Err(why);
@@ -373,7 +375,7 @@ impl Dispatcher {
 
     /// Audits a write that was attempted in another agency's name. Later rejections are audited with the outcome of the call: see
     /// `lookup.rs` and `write_audit.rs`.
-    fn note_refusal(
+    fn audit_agency_mismatch(
         &self,
         method: Option<&'static Method>,
         connection: &ConnectionContext,
@@ -395,7 +397,10 @@ impl Dispatcher {
 /// # Errors
 /// When the request did not come through the dispatcher.
 pub(super) fn info(extensions: &tonic::Extensions) -> Result<RequestInfo, Status> {
-    extensions.get().cloned().ok_or_else(|| status::broken("a request did not come through the dispatcher"))
+    extensions
+        .get()
+        .cloned()
+        .ok_or_else(|| status::internal_bug("a request did not come through the dispatcher"))
 }
 
 /// Returns the connection of a streaming request, and a permit to hold until the stream ends.
@@ -424,7 +429,7 @@ fn correlation(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Records a call in the metrics when dropped. The call counts as canceled if the caller disconnected before it had a status.
-pub(super) struct Record {
+pub(super) struct CallTimer {
     metrics: Arc<Metrics>,
     method: &'static str,
     kind: CallKind,
@@ -433,7 +438,7 @@ pub(super) struct Record {
     code: Code,
 }
 
-impl Record {
+impl CallTimer {
     fn start(metrics: &Arc<Metrics>, method: &'static str, kind: CallKind) -> Self {
         Self { metrics: metrics.clone(), method, kind, started: Instant::now(), code: Code::Cancelled }
     }
@@ -442,7 +447,7 @@ impl Record {
     ///
     /// # Errors
     /// Those of `work`.
-    pub async fn of_part<T>(
+    pub async fn measure_part<T>(
         metrics: &Arc<Metrics>,
         method: &'static str,
         work: impl Future<Output = Result<T, Status>>,
@@ -460,7 +465,7 @@ impl Record {
     }
 }
 
-impl Drop for Record {
+impl Drop for CallTimer {
     fn drop(&mut self) {
         self.metrics.observe_call(self.method, self.kind, name(self.code), self.started.elapsed());
     }

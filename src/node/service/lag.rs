@@ -1,9 +1,9 @@
 //! Measures the scheduling delay (lag) of this node's tasks, which is the signal for overload.
 //!
-//! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number of
-//! requests does not show how long they wait, because that depends on the machine and on the requests. Instead, a task sleeps until
-//! a given time and measures how late it wakes up. Requests suffer the same delay. The lag is the minimum of the last few
-//! measurements, because only a standing queue means overload; a brief one just means that the machine is busy.
+//! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number
+//! of requests does not show how long they wait, because that depends on the machine and on the requests. Instead, a task
+//! sleeps until a given time and measures how late it wakes up. Requests suffer the same delay. The lag is the minimum of the
+//! last few measurements, because only a standing queue means overload; a brief one just means that the machine is busy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,10 +13,10 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 /// The interval between measurements.
-const EVERY: Duration = Duration::from_millis(20);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The delay is the minimum of this many measurements.
-const LOOKS: usize = 4;
+const SAMPLES: usize = 4;
 
 /// The current scheduling delay. Cheap to clone.
 #[derive(Clone, Default)]
@@ -26,14 +26,14 @@ impl Lag {
     /// Spawns a task that measures the lag until `stopping` is canceled.
     pub fn watch(stopping: CancellationToken) -> Self {
         let lag = Self::default();
-        let noted = lag.clone();
+        let shared = lag.clone();
         tokio::spawn(stopping.run_until_cancelled_owned(async move {
-            let mut looks = [Duration::ZERO; LOOKS];
-            for look in (0..LOOKS).cycle() {
-                let due = Instant::now() + EVERY;
+            let mut samples = [Duration::ZERO; SAMPLES];
+            for sample in (0..SAMPLES).cycle() {
+                let due = Instant::now() + SAMPLE_INTERVAL;
                 sleep_until(due).await;
-                looks[look] = due.elapsed();
-                noted.note(looks.into_iter().min().unwrap_or_default());
+                samples[sample] = due.elapsed();
+                shared.note(samples.into_iter().min().unwrap_or_default());
             }
         }));
         lag

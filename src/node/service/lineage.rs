@@ -1,7 +1,8 @@
 //! Rejects callers that were last served by a cluster that is neither this cluster nor one of its ancestors.
 //!
-//! A recovery replaces a cluster with a successor that has a new id. If a caller has seen an id that this node does not know, this
-//! node may belong to an old majority that has been replaced. Its responses would then be out of date and its writes would be lost.
+//! A recovery replaces a cluster with a successor that has a new id. If a caller has seen an id that this node does not know,
+//! this node may belong to an old majority that has been replaced. Its responses would then be out of date and its writes
+//! would be lost.
 //!
 //! ```text
 //! request   dancu-cluster-id: the cluster that last served the caller
@@ -42,7 +43,7 @@ impl Shared {
     }
 
     /// Adds the id of this cluster to a response.
-    pub(super) fn name_cluster(&self, headers: &mut HeaderMap) {
+    pub(super) fn add_cluster_id_header(&self, headers: &mut HeaderMap) {
         if self.cluster.get().is_none()
             && let Ok(replica) = self.node.replica()
             && let Ok(id) = HeaderValue::from_str(&replica.identity.cluster_id)

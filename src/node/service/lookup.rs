@@ -1,5 +1,5 @@
-//! Lookups, the only way for a method to read the registry. A lookup writes the people it found and the outcome of the call to the
-//! audit log before the response is sent.
+//! Lookups, the only way for a method to read the registry. A lookup writes the people it found and the outcome of the call
+//! to the audit log before the response is sent.
 //!
 //! ```text
 //! Shared::lookup -> admission -> the method, given a Lookup -> AccessRecordBuilder: people found, fields, verdicts
@@ -54,7 +54,7 @@ impl Shared {
         request: Request<Q>,
         serve: impl AsyncFnOnce(&Lookup, Q) -> Result<A, Status>,
     ) -> Result<Response<A>, Status> {
-        self.lookup_placed(request, serve).await.map(|(answer, _)| Response::new(answer))
+        self.lookup_with_position(request, serve).await.map(|(answer, _)| Response::new(answer))
     }
 
     /// Like [`Shared::lookup`], but also returns the position of the audit record in this node's log, for responses that refer to
@@ -62,7 +62,7 @@ impl Shared {
     ///
     /// # Errors
     /// See [`Shared::lookup`].
-    pub(super) fn lookup_placed<Q, A>(
+    pub(super) fn lookup_with_position<Q, A>(
         self: &Arc<Self>,
         request: Request<Q>,
         serve: impl AsyncFnOnce(&Lookup, Q) -> Result<A, Status>,
@@ -71,7 +71,7 @@ impl Shared {
         self.recorded(call, request.into_inner(), serve)
     }
 
-    /// [`Shared::lookup_placed`] for a part of a stream.
+    /// [`Shared::lookup_with_position`] for a part of a stream.
     ///
     /// # Errors
     /// See [`Shared::admit_part`] and [`Shared::lookup`].
@@ -96,7 +96,7 @@ impl Shared {
         let method = call.method;
         // Check the audit log before reading, to avoid computing a response that could not be sent.
         let announced = self.node.audit().map(|audit| audit.log()?.announce()).transpose();
-        let announced = announced.map_err(|_| status::unrecorded())?;
+        let announced = announced.map_err(|_| status::audit_unavailable())?;
         // A batch takes too long for the next sync of the audit log to wait for its record.
         let announced = announced.filter(|_| !BATCHES.contains(&method));
         let lookup = Lookup { call, access_record: AccessRecordBuilder::default(), asker: OnceLock::new() };
@@ -127,7 +127,7 @@ impl Shared {
             }
             Err(error) => {
                 tracing::debug!(%error, "an answer was withheld");
-                Err(status::unrecorded())
+                Err(status::audit_unavailable())
             }
         }
     }
@@ -164,8 +164,8 @@ impl Lookup {
         refused
     }
 
-    /// Returns a view of local state in the requested read mode, if the caller's permissions satisfy `need`. Policies are read from
-    /// the same state, but consents are always read from the current state.
+    /// Returns a view of local state in the requested read mode, if the caller's permissions satisfy `need`. Policies are
+    /// read from the same state, but consents are always read from the current state.
     ///
     /// # Errors
     /// `FIELD_INVALID` for contradictory options, the reason why the caller is not authorized, or `QUOTA`. See also
@@ -181,7 +181,9 @@ impl Lookup {
         let asker = match (self.needs_licence(), self.asker.get()) {
             (false, _) => None,
             (true, Some(context)) => Some(context),
-            (true, None) => return Err(status::broken("a method reads before it has identified the caller")),
+            (true, None) => {
+                return Err(status::internal_bug("a method reads before it has identified the caller"));
+            }
         };
         let relies_on_consent = asker.is_some_and(|context| context.legal_basis() == LegalBasis::Consent);
         if relies_on_consent && mode != ReadMode::Linearizable {
@@ -191,7 +193,7 @@ impl Lookup {
         let view =
             LicensedView::of(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
         need(view.licence())?;
-        self.call.spend(view.licence().agency(), 1).await?;
+        self.call.charge_quota(view.licence().agency(), 1).await?;
         Ok(view)
     }
 }

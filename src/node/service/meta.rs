@@ -7,7 +7,8 @@ use super::call::Call;
 use super::read::LicensedView;
 
 impl Call {
-    /// The metadata for a write that left the registry at `revision`. `record_revision` is 0 unless the write is about one person.
+    /// The metadata for a write that left the registry at `revision`. `record_revision` is 0 unless the write is about
+    /// one person.
     pub(super) fn meta_of_write(&self, revision: u64, record_revision: u64) -> ResponseMeta {
         let about = self.shared.node.about();
         ResponseMeta {

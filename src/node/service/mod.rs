@@ -22,8 +22,8 @@
 //!
 //! * **Errors are specific.** Each status carries a `google.rpc.ErrorInfo` with a reason in the domain "dancu". `status.rs` lists
 //!   the exceptions, which come from gRPC itself. A claim that does not match yields a verdict, never an error.
-//! * **Responses arrive within the caller's deadline**, including errors. The server uses a slightly earlier deadline, so that the
-//!   caller receives the cause, such as a lost quorum, instead of timing out itself.
+//! * **Responses arrive within the caller's deadline**, including errors. The server uses a slightly earlier deadline, so
+//!   that the caller receives the cause, such as a lost quorum, instead of timing out itself.
 //! * **Load is shed before queues grow.** Requests over the limit get RESOURCE_EXHAUSTED and a retry delay (`RetryInfo`).
 //!   Operators' calls and health checks are exempt, because they matter most during overload.
 //! * **A client can disconnect safely.** A write that was already sent to the leader completes, and the request table keeps its
@@ -41,7 +41,7 @@
 //! | streams per connection | 1,024, of which 256 streaming calls | no client can take all of `limits.max_requests_in_flight` |
 //! | incomplete requests | 10 s, and 64 MiB per connection | the bytes received so far occupy memory |
 //! | header list | 16 KiB | headers are read before any check runs |
-//! | pending reset streams | 1,024 | stops rapid-reset floods; equals the stream limit, so that mass cancellation keeps the connection open |
+//! | pending reset streams | 1,024 | stops rapid-reset floods; equals the stream limit, to tolerate mass cancellation |
 //! | keepalive | a ping every 30 s, answered within 10 s | closes half-open connections |
 //! | next HTTP/1.1 request | 30 s | closes slow and idle connections, since HTTP/1.1 has no pings |
 //! | connection age | unlimited | clients stay with one node; a rolling restart moves them |
@@ -232,7 +232,7 @@ impl Shared {
             // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests
             // would go unnoticed.
             batches: Arc::new(Semaphore::new(available_parallelism().map_or(1, NonZero::get))),
-            batch_delay: QueueDelay::new(call::FEW),
+            batch_delay: QueueDelay::new(call::MIN_IN_FLIGHT_TO_SHED),
             imports: Arc::new(Semaphore::new(endpoints::registry::CHUNKS)),
             followers: endpoints::feed::Followers::default(),
             feed_streams: AgencyLimits::new(endpoints::feed::STREAMS),
@@ -251,8 +251,8 @@ impl dispatch::Gatekeeper for Shared {
         self.check_lineage(role, headers)
     }
 
-    fn sign(&self, role: Option<RequiredRole>, response: &mut HeaderMap) {
-        self.name_cluster(response);
+    fn add_response_headers(&self, role: Option<RequiredRole>, response: &mut HeaderMap) {
+        self.add_cluster_id_header(response);
         if matches!(role, Some(RequiredRole::Writers | RequiredRole::Administrators))
             && let Ok(replica) = self.node.replica()
             && let Some(leader) = replica.other_leader()

@@ -7,9 +7,9 @@
 //! request 3 ─ read, compare ─ record ─ response ─┘
 //! ```
 //!
-//! This way no call waits for the disk itself, which would cost each call a timer, two wake-ups and a cold cache. The technique is
-//! also known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006). Other responses on the same connection wait
-//! too, for one or two syncs.
+//! This way no call waits for the disk itself, which would cost each call a timer, two wake-ups and a cold cache. The
+//! technique is also known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006). Other responses on the
+//! same connection wait too, for one or two syncs.
 //!
 //! If the audit log fails, the connection closes without sending what it has buffered. The client retries and gets an error that
 //! states the cause. After the log has been reopened, an older connection closes at its next response, because it may have
@@ -31,7 +31,7 @@ pub(super) struct OutputCommit {
     /// The number of records that must be durable.
     records: AtomicU64,
     /// Set when the record of a response went to a reopened log instead of to `log`.
-    outlived: AtomicBool,
+    log_was_reopened: AtomicBool,
 }
 
 impl OutputCommit {
@@ -40,7 +40,7 @@ impl OutputCommit {
         if Arc::ptr_eq(self.log.get_or_init(|| recorded.log.clone()), &recorded.log) {
             self.records.fetch_max(recorded.position + 1, Ordering::Release);
         } else {
-            self.outlived.store(true, Ordering::Release);
+            self.log_was_reopened.store(true, Ordering::Release);
         }
     }
 }
@@ -48,7 +48,7 @@ impl OutputCommit {
 impl Gate for OutputCommit {
     fn opens(&self) -> Option<Opening> {
         let log = self.log.get()?;
-        if self.outlived.load(Ordering::Acquire) {
+        if self.log_was_reopened.load(Ordering::Acquire) {
             let why = "the audit log was reopened after this connection began: reconnect";
             return Some(Box::pin(async move { Err(io::Error::other(why)) }));
         }

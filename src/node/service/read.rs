@@ -57,7 +57,7 @@ pub(super) struct LicensedView {
 const NOBODY: u64 = 0;
 
 /// A person found by a key.
-pub(super) struct Found {
+pub(super) struct ResolvedPerson {
     /// The record.
     pub person: Person,
     /// How the key was resolved to this record.
@@ -147,7 +147,7 @@ impl LicensedView {
         let now = at.map(|_| view.clone());
         let state = match at {
             None => view,
-            Some(at) => view.at(at).map_err(|error| status::unread(&error, &fault))?,
+            Some(at) => view.at(at).map_err(|error| status::from_read_error(&error, &fault))?,
         };
         access_record.set_view(state.revision(), served, staleness_bound_ms);
         access_record.withhold(licence.withheld_days());
@@ -180,8 +180,10 @@ impl LicensedView {
     /// # Errors
     /// As [`LicensedView::of`].
     pub fn at_instant(self, instant_ms: u64) -> Result<Self, Status> {
-        let state =
-            self.state.at(AsOf::Instant(instant_ms)).map_err(|error| status::unread(&error, &self.fault))?;
+        let state = self
+            .state
+            .at(AsOf::Instant(instant_ms))
+            .map_err(|error| status::from_read_error(&error, &self.fault))?;
         self.access_record.set_view(state.revision(), Consistency::AsOf, self.staleness_bound_ms);
         Ok(Self { state, served: Consistency::AsOf, ..self })
     }
@@ -189,7 +191,7 @@ impl LicensedView {
     /// Converts a read error to a status: `REVISION_COMPACTED` if the history was deleted in the meantime, or `NODE_FAULT` if the
     /// disk failed. After a disk failure the node also stops serving and no longer takes part in elections.
     pub fn failed(&self, error: &ReadError) -> Status {
-        status::unread(error, &self.fault)
+        status::from_read_error(error, &self.fault)
     }
 
     /// Converts a rejection to a status that includes this view's revision.
@@ -201,14 +203,14 @@ impl LicensedView {
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND` and `AMBIGUOUS_KEY` at the revision read; see [`LicensedView::failed`].
-    pub fn only(&self, key: &PersonKey, field: &str) -> Result<Found, Status> {
+    pub fn single_person(&self, key: &PersonKey, field: &str) -> Result<ResolvedPerson, Status> {
         self.person(key, field)?.map_err(|missing| self.refusal(&missing))
     }
 
     /// The record with this uid, merged or not.
     ///
     /// # Errors
-    /// As [`LicensedView::only`].
+    /// As [`LicensedView::single_person`].
     pub fn record(&self, uid: u64, field: &str) -> Result<Person, Status> {
         let row = self.state.person(uid).map_err(|error| self.failed(&error))?;
         let person = row.and_then(|row| row.person);
@@ -277,13 +279,14 @@ impl LicensedView {
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
-    pub fn is_of_one_person(&self, alias: &Alias) -> Result<bool, Status> {
+    pub fn has_single_holder(&self, alias: &Alias) -> Result<bool, Status> {
         // Reading two is sufficient.
         let holders = self.state.holders(alias, 2).map_err(|error| self.failed(&error))?;
         Ok(holders.len() == 1)
     }
 
-    /// Searches by name (see [`StateView::named`]). Call [`LicensedView::shows`] for each person included in the response.
+    /// Searches by name (see [`StateView::named`]). Call [`LicensedView::record_shown_person`] for each person included
+    /// in the response.
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
@@ -337,18 +340,18 @@ impl LicensedView {
     }
 
     /// Adds a person found by [`LicensedView::named`] or through a consent to the audit record, as part of the response.
-    pub fn shows(&self, uid: u64) {
+    pub fn record_shown_person(&self, uid: u64) {
         self.access_record.add_person(uid, 0);
     }
 
     /// Builds the result of a lookup. Hides the parts of the resolution that the caller may not see, and adds the caller's token.
-    fn found(&self, person: Person, mut resolution: KeyResolution) -> Found {
+    fn found(&self, person: Person, mut resolution: KeyResolution) -> ResolvedPerson {
         if !self.licence.shows_numbers() {
             resolution.superseded_by.clear();
         }
         resolution.merged_from = self.licence.known(resolution.merged_from);
         resolution.token = self.state.policies().token(person.uid, &self.licence);
-        Found { person, resolution }
+        ResolvedPerson { person, resolution }
     }
 
     /// Resolves a key regardless of where the person lives. An unknown token is rejected with `PERSON_NOT_FOUND`.
@@ -371,7 +374,7 @@ impl LicensedView {
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
-    pub fn person(&self, key: &PersonKey, field: &str) -> Result<Result<Found, Rejection>, Status> {
+    pub fn person(&self, key: &PersonKey, field: &str) -> Result<Result<ResolvedPerson, Rejection>, Status> {
         if let Err(refused) = self.licence.may_name(key, field) {
             return Ok(Err(refused));
         }
@@ -381,8 +384,9 @@ impl LicensedView {
         };
         Ok(match resolved {
             Resolved::Found { row, resolution } => {
-                let person =
-                    row.person.ok_or_else(|| status::broken("a row of the person table has no person"))?;
+                let person = row
+                    .person
+                    .ok_or_else(|| status::internal_bug("a row of the person table has no person"))?;
                 self.access_record.add_person(person.uid, resolution.merged_from);
                 self.may_see(&person, field)?.map(|()| self.found(person, resolution))
             }
@@ -404,7 +408,7 @@ impl LicensedView {
     }
 }
 
-/// Reads for feeds. These do not add people to the access record; [`LicensedView::shows`] does.
+/// Reads for feeds. These do not add people to the access record; [`LicensedView::record_shown_person`] does.
 impl LicensedView {
     /// See [`StateView::changes_after`].
     ///
@@ -467,7 +471,7 @@ fn ambiguous(field: &str) -> Rejection {
 fn licence(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Licence, Status> {
     let consent = match asker.legal_basis() {
         LegalBasis::Consent => {
-            view.consent(&asker.consent_id).map_err(|error| status::unread(&error.into(), fault))?
+            view.consent(&asker.consent_id).map_err(|error| status::from_read_error(&error.into(), fault))?
         }
         _ => None,
     };
@@ -496,10 +500,10 @@ pub(super) fn lookup(
     view: &LicensedView,
     key: Option<&PersonKey>,
     field: &str,
-) -> Result<Result<Found, Rejection>, Status> {
+) -> Result<Result<ResolvedPerson, Rejection>, Status> {
     match (validate::key(key, field), key) {
         (Ok(()), Some(key)) => view.person(key, field),
         (Err(malformed), _) => Ok(Err(malformed)),
-        (Ok(()), None) => Err(status::broken("an absent key was found valid")),
+        (Ok(()), None) => Err(status::internal_bug("an absent key was found valid")),
     }
 }

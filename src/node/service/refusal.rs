@@ -22,7 +22,7 @@ use dancu_runtime::machine::{self, now_ms};
 use tonic::Status;
 
 use super::access_record::AccessRecordBuilder;
-use super::budget::{self, Wrong};
+use super::budget::{self, FailedAttempts};
 use super::call::Call;
 use super::read::LicensedView;
 use super::status;
@@ -30,12 +30,12 @@ use crate::raft::ReadMode;
 use crate::testing::defect::{self, Defect};
 
 /// A write request, kept until its outcome is known.
-pub(super) struct Asked {
+pub(super) struct WriteRequest {
     context: RequestContext,
     attempt: Attempt,
 }
 
-impl Asked {
+impl WriteRequest {
     /// Extracts the writes of a command. Returns `None` if it has none.
     pub fn of(command: &Command) -> Option<Self> {
         let writes = command.writes().to_vec();
@@ -86,7 +86,7 @@ impl Call {
     ///
     /// # Errors
     /// `GUESS_BUDGET`.
-    pub(super) async fn may_guess(&self, asked: &Asked) -> Result<(), Status> {
+    pub(super) async fn check_guess_budget(&self, asked: &WriteRequest) -> Result<(), Status> {
         let is_naming = asked.attempt.writes.iter().any(|write| !named(write).is_empty());
         if !self.needs_licence() || !is_naming {
             return Ok(());
@@ -114,9 +114,9 @@ impl Call {
     ///
     /// # Errors
     /// See [`crate::raft::Error`]. If the failed attempts cannot be counted, the reply is withheld.
-    pub(super) async fn told(
+    pub(super) async fn redacted_reply(
         self: &Arc<Self>,
-        asked: Asked,
+        asked: WriteRequest,
         reply: &Reply,
         record: &AccessRecordBuilder,
     ) -> Result<Reply, Status> {
@@ -129,8 +129,9 @@ impl Call {
         let view = LicensedView::of(reading, record.clone(), asker, self.shared.uncounted.clone())?;
         let licence = view.licence().clone();
         let outcomes = reply.outcomes().to_vec();
-        let judged = machine::blocking(move || judge(&view, &asked.attempt, outcomes)).await;
-        let (mut told, wrong) = judged.map_err(|_| status::broken("the thread of a refusal panicked"))??;
+        let judged = machine::blocking(move || redact_outcomes(&view, &asked.attempt, outcomes)).await;
+        let (mut told, wrong) =
+            judged.map_err(|_| status::internal_bug("the thread of a refusal panicked"))??;
         record.add_people(&told.people);
         let counted = self.charge(&licence, wrong).await?;
         for (position, people) in told.guesses {
@@ -144,17 +145,17 @@ impl Call {
 }
 
 /// Returns the outcomes as the caller may see them, and the failed attempts among them.
-fn judge(
+fn redact_outcomes(
     view: &LicensedView,
     attempt: &Attempt,
     outcomes: Vec<WriteOutcome>,
-) -> Result<(Disclosed, Wrong), Status> {
+) -> Result<(Disclosed, FailedAttempts), Status> {
     let mut told = disclose(view, view.licence(), attempt, outcomes)?;
-    let mut wrong = Wrong::default();
+    let mut wrong = FailedAttempts::default();
     for (position, people) in &told.guesses {
         let claim = attempt.claim(*position);
         for uid in people {
-            match view.known_of(*uid)? {
+            match view.earlier_attempts(*uid)? {
                 Ok(known) => wrong.add(*uid, digest_of_write(*uid, &claim), &known),
                 Err(refused) => told.outcomes[*position] = refused.into(),
             }

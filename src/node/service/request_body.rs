@@ -16,10 +16,10 @@ use super::status;
 
 /// The time allowed for a request to arrive, and for each further chunk of a large request.
 const TIMEOUT: Duration = Duration::from_secs(10);
-const PIECE: usize = 16 << 10;
+const PROGRESS_BYTES: usize = 16 << 10;
 
 /// Maximum bytes of incomplete requests on a connection.
-const BEGUN: usize = 64 << 20;
+const MAX_INCOMPLETE_BYTES: usize = 64 << 20;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
 
@@ -30,15 +30,15 @@ pub(super) struct RequestBody<B> {
     bytes: usize,
     bytes_then: usize,
     /// Bytes of all incomplete requests on the connection.
-    begun: Arc<AtomicUsize>,
+    incomplete_bytes: Arc<AtomicUsize>,
     /// The timer, started only when a poll finds no data, because most requests arrive together with their headers.
     late: Option<Pin<Box<Sleep>>>,
 }
 
 impl<B> RequestBody<B> {
-    /// Wraps a request body. `begun` is the connection's counter of bytes in incomplete requests.
-    pub fn new(body: B, begun: Arc<AtomicUsize>) -> Self {
-        Self { body, bytes: 0, bytes_then: 0, begun, late: None }
+    /// Wraps a request body. `incomplete_bytes` is the connection's counter of bytes in incomplete requests.
+    pub fn new(body: B, incomplete_bytes: Arc<AtomicUsize>) -> Self {
+        Self { body, bytes: 0, bytes_then: 0, incomplete_bytes, late: None }
     }
 }
 
@@ -56,16 +56,18 @@ where
     ) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
         let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(context) else {
             let late = self.late.get_or_insert_with(|| Box::pin(sleep(TIMEOUT)));
-            return late.as_mut().poll(context).map(|()| Some(Err(status::out_of_time().into())));
+            return late.as_mut().poll(context).map(|()| Some(Err(status::deadline_exceeded().into())));
         };
         if let Some(Ok(frame)) = &frame
             && let Some(data) = frame.data_ref()
         {
             self.bytes += data.len();
-            if self.bytes - self.bytes_then >= PIECE {
+            if self.bytes - self.bytes_then >= PROGRESS_BYTES {
                 (self.bytes_then, self.late) = (self.bytes, None);
             }
-            if self.begun.fetch_add(data.len(), Ordering::Relaxed) + data.len() > BEGUN {
+            if self.incomplete_bytes.fetch_add(data.len(), Ordering::Relaxed) + data.len()
+                > MAX_INCOMPLETE_BYTES
+            {
                 return Poll::Ready(Some(Err(status::overloaded(TIMEOUT).into())));
             }
         }
@@ -83,7 +85,7 @@ where
 
 impl<B> Drop for RequestBody<B> {
     fn drop(&mut self) {
-        self.begun.fetch_sub(self.bytes, Ordering::Relaxed);
+        self.incomplete_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
@@ -120,29 +122,30 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn slow_request_body_times_out() {
-        let begun = Arc::new(AtomicUsize::new(0));
-        let mut whole = RequestBody::new(Sent(Some(7), true), begun.clone());
+        let incomplete_bytes = Arc::new(AtomicUsize::new(0));
+        let mut whole = RequestBody::new(Sent(Some(7), true), incomplete_bytes.clone());
         assert!(next(&mut whole).await.unwrap().is_ok() && next(&mut whole).await.is_none());
         drop(whole);
-        let mut cut = RequestBody::new(Sent(Some(7), false), begun.clone());
+        let mut cut = RequestBody::new(Sent(Some(7), false), incomplete_bytes.clone());
         assert!(next(&mut cut).await.unwrap().is_ok());
         let asked = Instant::now();
         assert!(next(&mut cut).await.unwrap().is_err() && asked.elapsed() >= TIMEOUT);
         drop(cut);
-        assert_eq!(begun.load(Ordering::Relaxed), 0);
+        assert_eq!(incomplete_bytes.load(Ordering::Relaxed), 0);
     }
 
     #[tokio::test]
     async fn incomplete_requests_of_a_connection_are_bounded() {
-        let begun = Arc::new(AtomicUsize::new(0));
-        let mut halves: Vec<_> =
-            (0..3).map(|_| RequestBody::new(Sent(Some(BEGUN / 2), false), begun.clone())).collect();
+        let incomplete_bytes = Arc::new(AtomicUsize::new(0));
+        let mut halves: Vec<_> = (0..3)
+            .map(|_| RequestBody::new(Sent(Some(MAX_INCOMPLETE_BYTES / 2), false), incomplete_bytes.clone()))
+            .collect();
         let mut taken = 0;
         for half in &mut halves {
             taken += usize::from(next(half).await.unwrap().is_ok());
         }
         assert_eq!(taken, 2);
         drop(halves);
-        assert_eq!(begun.load(Ordering::Relaxed), 0);
+        assert_eq!(incomplete_bytes.load(Ordering::Relaxed), 0);
     }
 }

@@ -12,8 +12,9 @@
 //! rejected again. Other keys give details of the reason, such as `current_record_revision`. An invalid field is reported both in
 //! `BadRequest` and under the key `field`.
 //!
-//! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6). Errors
-//! from gRPC itself have no reason: an unknown method, a compressed request, or a service that the health check does not know.
+//! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6).
+//! Errors from gRPC itself have no reason: an unknown method, a compressed request, or a service that the health check does
+//! not know.
 
 use std::time::Duration;
 
@@ -77,7 +78,7 @@ impl From<Error> for Status {
 }
 
 /// Converts a read error, such as an unavailable revision, to a status. Reports a disk failure to `fault`.
-pub fn unread(error: &ReadError, fault: &Fault) -> Status {
+pub fn from_read_error(error: &ReadError, fault: &Fault) -> Status {
     match error {
         ReadError::AsOf(AsOfError::RevisionFuture { current }) => {
             Error::RevisionFuture { current: *current }.into()
@@ -116,14 +117,14 @@ pub fn unknown_method() -> Status {
 }
 
 /// The node cannot write its audit log. The cause goes to the log, not to the caller.
-pub fn unrecorded() -> Status {
+pub fn audit_unavailable() -> Status {
     let message =
         "this node cannot write its audit log, so it answers no reads; nothing is lost: try another node";
     Answer::new(ErrorReason::AuditUnavailable, message).status()
 }
 
 /// The node cannot sign receipts now.
-pub fn unsigned() -> Status {
+pub fn receipt_unavailable() -> Status {
     let message = "this node cannot sign receipts: its audit log is off, or the cluster has not accepted its key yet; ask \
                    without a receipt, retry in a moment, or try another node";
     Answer::new(ErrorReason::ReceiptUnavailable, message).retry_after(RETRY_SOON).status()
@@ -153,7 +154,7 @@ pub fn over_quota(calls_per_day: u64, retry_after: Duration) -> Status {
 }
 
 /// The deadline passed on this node.
-pub fn out_of_time() -> Status {
+pub fn deadline_exceeded() -> Status {
     let message = "the deadline passed before this node had the answer. A write may or may not have been applied: \
                    repeat it with the same request_id and a longer deadline";
     Answer::new(ErrorReason::Deadline, message).status()
@@ -167,7 +168,7 @@ pub fn stopping() -> Status {
 }
 
 /// Logs an impossible state, which is a bug in this program, and returns `NODE_FAULT`.
-pub fn broken(what: &str) -> Status {
+pub fn internal_bug(what: &str) -> Status {
     tracing::error!("a bug in this program: {what}");
     out_of_service()
 }

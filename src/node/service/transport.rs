@@ -24,7 +24,7 @@ use super::dispatch::{ConnectionContext, Dispatcher};
 use super::request_body::RequestBody;
 
 /// Methods with client streams.
-const LASTING: [&str; 3] = ["/Import", "/VerifyStream", "/ServerReflectionInfo"];
+const CLIENT_STREAMING_METHODS: [&str; 3] = ["/Import", "/VerifyStream", "/ServerReflectionInfo"];
 
 /// Maximum number of streams on one connection.
 const MAX_STREAMS: u32 = 1024;
@@ -33,7 +33,7 @@ const MAX_STREAMS: u32 = 1024;
 const MAX_HEADERS: u32 = 16 << 10;
 
 /// How long an HTTP/1.1 connection may take to deliver the complete headers of its next request.
-const NEXT_REQUEST: Duration = Duration::from_secs(30);
+const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Serves incoming connections until `stopping`, and returns after the last response.
 pub(super) async fn serve<I>(
@@ -79,9 +79,14 @@ async fn serve_connection<I>(
     let answer = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
         let (calls, connection) = (calls.clone(), connection.clone());
         // Client streams have no deadline.
-        let lasts = LASTING.iter().any(|method| request.uri().path().ends_with(method));
+        let is_client_stream =
+            CLIENT_STREAMING_METHODS.iter().any(|method| request.uri().path().ends_with(method));
         let request = request.map(|body| {
-            if lasts { Body::new(body) } else { Body::new(RequestBody::new(body, connection.begun.clone())) }
+            if is_client_stream {
+                Body::new(body)
+            } else {
+                Body::new(RequestBody::new(body, connection.incomplete_bytes.clone()))
+            }
         });
         async move {
             // After a broken connection, a plaintext client probes the port with HEAD (`machine::spoken_at`). If it got a
@@ -111,7 +116,7 @@ fn limits() -> Builder<TokioExecutor> {
     server
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(NEXT_REQUEST)
+        .header_read_timeout(HEADER_READ_TIMEOUT)
         // Limits what is buffered, the headers included.
         .max_buf_size(MAX_HEADERS as usize);
     server

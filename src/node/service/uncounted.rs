@@ -9,9 +9,9 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(super) struct Uncounted(Mutex<HashMap<(String, u64), Vec<u64>>>);
 
-/// The maximum number of (agency, person) pairs. At the limit, this node refuses to verify any further person. Reaching it takes a
-/// long time.
-const PAIRS: usize = 200_000;
+/// The maximum number of (agency, person) pairs. At the limit, this node refuses to verify any further person. Reaching it
+/// takes a long time.
+const MAX_PAIRS: usize = 200_000;
 
 impl Uncounted {
     /// Returns an agency's uncounted claims about a person, or `None` if the table is full and does not have this pair.
@@ -22,7 +22,7 @@ impl Uncounted {
         }
         match pairs.get(&(agency.to_owned(), uid)) {
             Some(claims) => Some(claims.clone()),
-            None => (pairs.len() < PAIRS).then(Vec::new),
+            None => (pairs.len() < MAX_PAIRS).then(Vec::new),
         }
     }
 

@@ -31,7 +31,7 @@ pub async fn one<Q>(
             written: Some(written),
         }),
         Some(Outcome::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
-        None => Err(status::broken("a write has no outcome")),
+        None => Err(status::internal_bug("a write has no outcome")),
     }
 }
 
@@ -65,7 +65,7 @@ pub async fn decided(
     match call.write(Some(context), op).await? {
         (Reply::Write(outcome), revision) => Ok((vec![outcome], revision)),
         (Reply::WriteSet(set), revision) => Ok((set.outcomes, revision)),
-        _ => Err(status::broken("the reply to a write has the wrong kind")),
+        _ => Err(status::internal_bug("the reply to a write has the wrong kind")),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Audit records for writes.
 //!
 //! An applied write needs no audit record, because it is in the history of the records that it changed. This module audits
-//! rejected writes, because a rejection also reveals something to the caller, and changes that have no history: those to policies,
-//! permissions and consents.
+//! rejected writes, because a rejection also reveals something to the caller, and changes that have no history: those to
+//! policies, permissions and consents.
 
 use std::io;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(super) struct WriteAudit {
     /// The full content of the change, if no table keeps its history.
     what: String,
     /// True if the change leaves no other trace. It is then audited whatever the outcome.
-    pub stands_alone: bool,
+    pub has_no_history: bool,
 }
 
 impl WriteAudit {
@@ -56,10 +56,11 @@ impl WriteAudit {
             _ => String::new(),
         };
         let is_consent = matches!(&command.op, Some(Op::GrantConsent(_) | Op::WithdrawConsent(_)));
-        Self { context: command.context.clone(), stands_alone: is_consent || !what.is_empty(), what }
+        Self { context: command.context.clone(), has_no_history: is_consent || !what.is_empty(), what }
     }
 
-    /// Builds the audit record for an outcome, if one is needed. `seen` lists the people about whom the outcome reveals something.
+    /// Builds the audit record for an outcome, if one is needed. `seen` lists the people about whom the outcome reveals
+    /// something.
     fn record(self, seen: AccessRecord, outcome: Result<&Reply, &Status>) -> Option<AccessRecord> {
         let AccessRecord { persons, withheld_until_ms, .. } = seen;
         let seen = AccessRecord { persons, withheld_until_ms, ..AccessRecord::default() };
@@ -69,7 +70,7 @@ impl WriteAudit {
             // Other errors reveal nothing but the failure itself, and the write may have been applied.
             Err(why) => {
                 let spent = [ErrorReason::Quota, ErrorReason::GuessBudget].map(Some);
-                let is_told = self.stands_alone || spent.contains(&status::reason_of(why));
+                let is_told = self.has_no_history || spent.contains(&status::reason_of(why));
                 is_told.then(|| why.clone())?
             }
             Ok(reply) => match reply.reply.as_ref()? {

@@ -100,11 +100,11 @@ struct Shared {
 const CONNECTIONS: usize = 128;
 
 /// The idle timeout and the maximum lifetime of a connection. Clients can reconnect.
-const SILENCE: Duration = Duration::from_secs(10);
-const LIFE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_LIFETIME: Duration = Duration::from_secs(60);
 
 /// How long the listener pauses after a failed accept.
-const AFTER_ERROR: Duration = Duration::from_secs(1);
+const ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Serves until `shutdown` completes and the responses in progress have been sent.
 pub async fn serve(
@@ -158,7 +158,7 @@ pub async fn serve_routes(
                 });
             }
             (Ok(_), Err(_)) => {}
-            (Err(_), _) => tokio::time::sleep(AFTER_ERROR).await,
+            (Err(_), _) => tokio::time::sleep(ACCEPT_BACKOFF).await,
         }
     }
     drop(listener);
@@ -170,7 +170,7 @@ pub async fn serve_routes(
 async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(SILENCE)
+        .header_read_timeout(IDLE_TIMEOUT)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(routes));
     let mut connection = pin!(connection);
     let whole = async {
@@ -183,7 +183,7 @@ async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) 
         }
     };
     // Errors at the end of a connection only matter to the client.
-    drop(timeout(LIFE, whole).await);
+    drop(timeout(MAX_LIFETIME, whole).await);
 }
 
 async fn metrics_text(State(shared): State<Shared>) -> impl IntoResponse {

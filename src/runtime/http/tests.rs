@@ -98,7 +98,7 @@ async fn http_idle_connections_are_limited() {
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.map(|_| answer)
     };
-    let asked = timeout(SILENCE / 2, async {
+    let asked = timeout(IDLE_TIMEOUT / 2, async {
         while !answered().await.is_ok_and(|answer| answer.starts_with("HTTP/1.1 200")) {
             tokio::task::yield_now().await;
         }

@@ -48,16 +48,16 @@ impl Collector for Process {
 
 /// From "VmRSS:     1234 kB".
 fn resident_bytes() -> Option<u64> {
-    Some(number_behind("/proc/self/status", "VmRSS:")? * 1024)
+    Some(number_after("/proc/self/status", "VmRSS:")? * 1024)
 }
 
 /// From "write_bytes: 1234". Writes to the page cache of a file count; writes to memory (tmpfs) do not.
 fn written_bytes() -> Option<u64> {
-    number_behind("/proc/self/io", "write_bytes:")
+    number_after("/proc/self/io", "write_bytes:")
 }
 
 /// The number after a name at the start of a line.
-fn number_behind(file: &str, name: &str) -> Option<u64> {
+fn number_after(file: &str, name: &str) -> Option<u64> {
     let text = fs::read_to_string(file).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     line.split_whitespace().next()?.parse().ok()

@@ -11,7 +11,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tonic::transport::{Channel, Endpoint, Uri};
 
-use super::{Circle, HANDSHAKE, Principal, Refusal, Secured, Tls, files, verifier};
+use super::{Circle, HANDSHAKE_TIMEOUT, Principal, Refusal, Secured, Tls, files, verifier};
 use crate::cork::Corked;
 use crate::machine::{self, DialError};
 
@@ -23,8 +23,8 @@ impl Tls {
         self.connect(endpoint, Circle::Peers, move |_| name.clone())
     }
 
-    /// Creates a channel to a server whose certificate must be valid for the endpoint's host. Changed files are reloaded before each
-    /// connection. If a failure is permanent, the error's source chain includes a [`Refusal`].
+    /// Creates a channel to a server whose certificate must be valid for the endpoint's host. Changed files are reloaded
+    /// before each connection. If a failure is permanent, the error's source chain includes a [`Refusal`].
     pub fn connect_to_host(self: &Arc<Self>, endpoint: &Endpoint) -> Channel {
         let host = |uri: &Uri| uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
         self.connect(endpoint, Circle::Clients, host)
@@ -66,7 +66,7 @@ impl Tls {
         }
         let name = ServerName::try_from(name)?;
         let connector = TlsConnector::from(self.current().client.clone());
-        let shaking = async {
+        let handshaking = async {
             let mut stream = connector.connect(name, stream).await?;
             // In TLS 1.3 the client completes the handshake before the server has verified the client's certificate. Wait for
             // the server's first bytes as proof of acceptance; a node sends its HTTP/2 SETTINGS immediately. A request sent
@@ -76,7 +76,8 @@ impl Tls {
             }
             Ok(stream)
         };
-        let (stream, refused) = verifier::observed(async { timeout(HANDSHAKE, shaking).await? }).await;
+        let (stream, refused) =
+            verifier::observed(async { timeout(HANDSHAKE_TIMEOUT, handshaking).await? }).await;
         match stream {
             Ok(stream) => Ok(Secured::new(stream.into())?),
             Err(error) => Err(match Refusal::of(&error, (&self.holder, circle), refused.as_ref()) {

@@ -7,9 +7,9 @@ use crate::metrics::{ListenerLabels, Metrics};
 
 const DAY: u64 = 86_400;
 /// How long before a certificate expires the reminders begin, in seconds.
-const SOON: u64 = 30 * DAY;
+const CERTIFICATE_NOTICE: u64 = 30 * DAY;
 /// How long before a CA expires the reminders begin. This is longer, because all its certificates must be replaced with it.
-const AUTHORITY_SOON: u64 = 180 * DAY;
+const CA_NOTICE: u64 = 180 * DAY;
 
 /// The expiry of a listener's certificates, in seconds since 1970-01-01T00:00:00Z.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,8 +47,8 @@ impl Ends {
     /// Returns what has expired at `now` or will expire soon, with its expiry in seconds since 1970-01-01T00:00:00Z.
     pub fn due(self, now: u64) -> impl Iterator<Item = (Expiring, u64)> {
         let all = [
-            (Expiring::Certificate, self.certificate, SOON),
-            (Expiring::Authority, self.authority, AUTHORITY_SOON),
+            (Expiring::Certificate, self.certificate, CERTIFICATE_NOTICE),
+            (Expiring::Authority, self.authority, CA_NOTICE),
         ];
         all.into_iter().filter(move |(_, ends, soon)| *ends <= now + soon).map(|(what, ends, _)| (what, ends))
     }
@@ -96,20 +96,20 @@ pub fn left(seconds: u64) -> String {
 #[derive(Debug, Default)]
 pub(super) struct Reminder {
     /// The time of the last reminder, the expiry times it was about, and how many of them had passed.
-    said: Option<(u64, Ends, usize)>,
+    last_logged: Option<(u64, Ends, usize)>,
 }
 
 impl Reminder {
     /// The reminders due at the time `now`.
     fn due(&mut self, ends: Ends, circle: Circle, now: u64) -> Vec<Notice> {
         let passed = [ends.certificate, ends.authority].into_iter().filter(|end| *end <= now).count();
-        let is_said = |(at, about, before): (u64, Ends, usize)| {
+        let is_logged = |(at, about, before): (u64, Ends, usize)| {
             about == ends && before == passed && now.saturating_sub(at) < DAY
         };
-        if self.said.is_some_and(is_said) {
+        if self.last_logged.is_some_and(is_logged) {
             return Vec::new();
         }
-        self.said = Some((now, ends, passed));
+        self.last_logged = Some((now, ends, passed));
         ends.notices(circle, now)
     }
 }
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn expiry_is_announced_weeks_before() {
-        let far = ends(SOON + 1, AUTHORITY_SOON + 1);
+        let far = ends(CERTIFICATE_NOTICE + 1, CA_NOTICE + 1);
         assert_eq!(far.notices(Circle::Clients, NOW), []);
         let [Notice::Soon(certificate), Notice::Soon(authority)] =
             &far.notices(Circle::Clients, NOW + DAY)[..]
@@ -159,7 +159,9 @@ mod tests {
             "{certificate}"
         );
         assert!(authority.contains("authority") && authority.contains("replace-authority"), "{authority}");
-        let [Notice::Ended(ended), Notice::Soon(_)] = &far.notices(Circle::Peers, NOW + SOON + 1)[..] else {
+        let [Notice::Ended(ended), Notice::Soon(_)] =
+            &far.notices(Circle::Peers, NOW + CERTIFICATE_NOTICE + 1)[..]
+        else {
             panic!("the certificate has expired");
         };
         assert!(ended.contains("expired on 2027-02-14T08:00:01Z: no other node can connect"), "{ended}");
@@ -169,7 +171,7 @@ mod tests {
     fn reminders_come_at_the_start_daily_and_at_expiry() {
         let mut reminder = Reminder::default();
         let mut due = |ends, now| reminder.due(ends, Circle::Clients, now).len();
-        let soon = ends(2 * DAY + 100, AUTHORITY_SOON + 9 * DAY);
+        let soon = ends(2 * DAY + 100, CA_NOTICE + 9 * DAY);
         assert_eq!(due(soon, NOW), 1);
         assert_eq!(due(soon, NOW + DAY - 1), 0);
         assert_eq!(due(soon, NOW + DAY), 1);
@@ -177,7 +179,7 @@ mod tests {
         assert_eq!(due(soon, NOW + 2 * DAY + 99), 0);
         assert_eq!(due(soon, NOW + 2 * DAY + 100), 1, "it has ended");
         assert_eq!(due(soon, NOW + 2 * DAY + 101), 0);
-        assert_eq!(due(ends(90 * DAY, AUTHORITY_SOON + 9 * DAY), NOW + 2 * DAY + 102), 0, "it was renewed");
+        assert_eq!(due(ends(90 * DAY, CA_NOTICE + 9 * DAY), NOW + 2 * DAY + 102), 0, "it was renewed");
     }
 
     #[test]

@@ -25,8 +25,8 @@ pub(super) const CERTIFICATE: &str = "holder.pem";
 pub(super) const KEY: &str = "holder.key";
 /// The CAs' revocation lists. This file is optional.
 pub(super) const REVOKED: &str = "revoked.pem";
-/// The suffix of the DNS names in peer certificates, and also the name that all peers share. A connecting node uses these names to
-/// require a particular peer. Actual host names play no part.
+/// The suffix of the DNS names in peer certificates, and also the name that all peers share. A connecting node uses these
+/// names to require a particular peer. Actual host names play no part.
 const DOMAIN: &str = "peers.dancu";
 
 /// The ALPN protocols of listeners: HTTP/2 is preferred.
@@ -108,8 +108,8 @@ impl Content {
             .with_single_cert(certificates.clone(), key.clone_key())
             .map_err(not_a_pair)?;
         server.alpn_protocols = LISTENERS.map(<[u8]>::to_vec).to_vec();
-        // Disable session tickets, so that every connection presents a certificate. A resumed session would be accepted even after
-        // the certificate has expired.
+        // Disable session tickets, so that every connection presents a certificate. A resumed session would be accepted even
+        // after the certificate has expired.
         server.send_tls13_tickets = 0;
         server.session_storage = Arc::new(NoServerSessionStorage {});
         let mut client = ClientConfig::builder_with_provider(provider)
@@ -154,8 +154,8 @@ pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, S
     Ok(certificates)
 }
 
-/// The expiry of the CA that signed a certificate. If no trusted CA signed it directly, as with intermediate certificates, returns
-/// the earliest expiry among the trusted CAs.
+/// The expiry of the CA that signed a certificate. If no trusted CA signed it directly, as with intermediate certificates,
+/// returns the earliest expiry among the trusted CAs.
 fn authority_ends(certificate: &CertificateDer<'_>, authorities: &[CertificateDer<'_>]) -> u64 {
     let ends = |authority: &CertificateDer<'_>| ends(authority).ok();
     let signer = authorities.iter().find(|authority| is_signed_by(certificate, authority));

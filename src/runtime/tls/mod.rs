@@ -14,8 +14,8 @@
 //! the host that it connects to.
 //!
 //! A listener reloads the files every few seconds, and a client reloads them before each new connection. If the new files are
-//! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when its certificate is revoked
-//! or expires, or when the CA that signed it is no longer trusted.
+//! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when its certificate is
+//! revoked or expires, or when the CA that signed it is no longer trusted.
 
 pub mod authority;
 mod connect;
@@ -60,17 +60,17 @@ pub use principal::{Circle, Principal, Right};
 pub use public::PublicTls;
 use reasons::Reasons;
 pub use refusal::Refusal;
-use secured::Accepted;
+use secured::PeerCertificate;
 pub use secured::{Secured, Shown};
 pub use signature::Signature;
 use verifier::Verifier;
 
 /// The timeout for a handshake.
-const HANDSHAKE: Duration = Duration::from_secs(5);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent handshakes. At the limit, a new one evicts the oldest.
-const HANDSHAKES: usize = 1024;
+const MAX_HANDSHAKES: usize = 1024;
 /// Extra capacity for handshakes that have been evicted, or have completed but have not been picked up yet.
-const ENDING: usize = 64;
+const FINISHING_HANDSHAKES: usize = 64;
 /// The interval at which the files are checked.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -92,7 +92,7 @@ pub struct Tls {
     /// The contents of the files when they were last read, whether usable or not.
     seen: Mutex<files::Content>,
     /// The open connections: those accepted by a listener, and outgoing ones to other nodes.
-    open: Mutex<Vec<Weak<Accepted>>>,
+    open: Mutex<Vec<Weak<PeerCertificate>>>,
 }
 
 /// The configuration built from one version of the files.
@@ -206,7 +206,7 @@ impl Tls {
         self.open.lock().push(secured.accepted());
     }
 
-    fn end_connections(&self, why: impl Fn(&Accepted) -> Option<String>) {
+    fn end_connections(&self, why: impl Fn(&PeerCertificate) -> Option<String>) {
         let mut all = self.open.lock();
         all.retain(|accepted| {
             let Some(accepted) = accepted.upgrade() else { return false };
@@ -246,14 +246,14 @@ impl Tls {
         S: Stream<Item = io::Result<I>> + Send + 'static,
         F: Fn(&io::Error) + Send + 'static,
     {
-        let (tls, pending) = (self.clone(), Pending::new(HANDSHAKES));
+        let (tls, pending) = (self.clone(), Pending::new(MAX_HANDSHAKES));
         let handshake = move |accepted: io::Result<I>| {
             let (tls, place) = (tls.clone(), pending.begin());
             async move {
                 let before = tls.current();
                 let acceptor = TlsAcceptor::from(before.server.clone());
-                let shaking = async { timeout(HANDSHAKE, acceptor.accept(accepted?)).await? };
-                let stream = verifier::naming(place.hold(shaking)).await?;
+                let handshaking = async { timeout(HANDSHAKE_TIMEOUT, acceptor.accept(accepted?)).await? };
+                let stream = verifier::naming(place.hold(handshaking)).await?;
                 let secured = Secured::of(stream, circle)?;
                 tls.keep(&secured);
                 // The files were reloaded during the handshake, which may therefore have missed a revocation.
@@ -264,7 +264,7 @@ impl Tls {
             }
         };
         let mut reasons = Reasons::default();
-        incoming.map(handshake).buffer_unordered(HANDSHAKES + ENDING).filter_map(move |secured| {
+        incoming.map(handshake).buffer_unordered(MAX_HANDSHAKES + FINISHING_HANDSHAKES).filter_map(move |secured| {
             if let Err(error) = &secured {
                 let listener = circle.name();
                 metrics.handshakes_refused_total.get_or_create(&ListenerLabels { listener }).inc();

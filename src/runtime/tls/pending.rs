@@ -1,8 +1,8 @@
 //! Limits the number of concurrent TLS handshakes. At the limit, a new handshake evicts the oldest.
 //!
-//! A client that connects and stays silent occupies a slot until its handshake times out. If new connections had to wait for a free
-//! slot, a few hundred silent clients could block everyone for seconds. A legitimate client finishes within milliseconds, long
-//! before its handshake becomes the oldest.
+//! A client that connects and stays silent occupies a slot until its handshake times out. If new connections had to wait for
+//! a free slot, a few hundred silent clients could block everyone for seconds. A legitimate client finishes within
+//! milliseconds, long before its handshake becomes the oldest.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -13,47 +13,47 @@ use tokio_util::sync::CancellationToken;
 
 /// The handshakes in progress at a listener.
 pub(super) struct Pending {
-    most: usize,
-    places: Mutex<Places>,
+    capacity: usize,
+    slots: Mutex<Slots>,
 }
 
 #[derive(Default)]
-struct Places {
+struct Slots {
     next: u64,
     /// The handshakes in the order in which they began.
     taken: BTreeMap<u64, CancellationToken>,
 }
 
 /// The slot of one handshake. Dropping it frees the slot.
-pub(super) struct Place {
+pub(super) struct Slot {
     number: u64,
-    gives_way: CancellationToken,
+    evicted: CancellationToken,
     pending: Arc<Pending>,
 }
 
 impl Pending {
     /// Creates a table with this many slots.
-    pub fn new(most: usize) -> Arc<Self> {
-        Arc::new(Self { most, places: Mutex::default() })
+    pub fn new(capacity: usize) -> Arc<Self> {
+        Arc::new(Self { capacity, slots: Mutex::default() })
     }
 
     /// Takes a slot for a new handshake, evicting the oldest if necessary.
-    pub fn begin(self: &Arc<Self>) -> Place {
-        let mut places = self.places.lock();
-        while places.taken.len() >= self.most
-            && let Some((_, oldest)) = places.taken.pop_first()
+    pub fn begin(self: &Arc<Self>) -> Slot {
+        let mut slots = self.slots.lock();
+        while slots.taken.len() >= self.capacity
+            && let Some((_, oldest)) = slots.taken.pop_first()
         {
             oldest.cancel();
         }
-        let number = places.next;
-        places.next += 1;
-        let gives_way = CancellationToken::new();
-        places.taken.insert(number, gives_way.clone());
-        Place { number, gives_way, pending: self.clone() }
+        let number = slots.next;
+        slots.next += 1;
+        let evicted = CancellationToken::new();
+        slots.taken.insert(number, evicted.clone());
+        Slot { number, evicted, pending: self.clone() }
     }
 }
 
-impl Place {
+impl Slot {
     /// Runs the handshake until it completes or is evicted.
     ///
     /// # Errors
@@ -62,14 +62,14 @@ impl Place {
         tokio::select! {
             biased;
             done = handshake => done,
-            () = self.gives_way.cancelled() => Err(io::Error::other("it was replaced by a newer connection")),
+            () = self.evicted.cancelled() => Err(io::Error::other("it was replaced by a newer connection")),
         }
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
-        self.pending.places.lock().taken.remove(&self.number);
+        self.pending.slots.lock().taken.remove(&self.number);
     }
 }
 
@@ -89,6 +89,6 @@ mod tests {
         let fourth = pending.begin();
         third.hold(async { Ok(()) }).await.unwrap();
         fourth.hold(async { Ok(()) }).await.unwrap();
-        assert!(pending.places.lock().taken.is_empty());
+        assert!(pending.slots.lock().taken.is_empty());
     }
 }

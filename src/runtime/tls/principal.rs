@@ -99,8 +99,8 @@ impl Principal {
         Self::Operator { name: name.into(), right }
     }
 
-    /// True if the name is valid in a certificate and as a directory name. It must have 1 to 35 characters (63 for a node) from A-Z,
-    /// a-z, 0-9, '.', '-' and '_', and start with a letter or digit.
+    /// True if the name is valid in a certificate and as a directory name. It must have 1 to 35 characters (63 for a node)
+    /// from A-Z, a-z, 0-9, '.', '-' and '_', and start with a letter or digit.
     pub fn is_well_named(&self) -> bool {
         let (name, longest) = match self {
             Self::Node(name) => (name, 63),

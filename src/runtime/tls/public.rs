@@ -1,5 +1,5 @@
-//! TLS for connections to servers outside the cluster, such as object stores. Their certificates are verified against the system's
-//! trusted CAs, or against a given CA bundle.
+//! TLS for connections to servers outside the cluster, such as object stores. Their certificates are verified against the
+//! system's trusted CAs, or against a given CA bundle.
 
 use std::io;
 use std::path::Path;
@@ -13,7 +13,7 @@ use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{CertificateError, ClientConfig, Error, InvalidMessage, RootCertStore};
 
-use super::{HANDSHAKE, Tls, files};
+use super::{HANDSHAKE_TIMEOUT, Tls, files};
 
 /// A TLS connector that trusts the system's CAs or a given CA bundle.
 #[derive(Clone)]
@@ -33,8 +33,8 @@ impl PublicTls {
         Ok(Self { remedy: "set SSL_CERT_FILE to a file with that authority (PEM)", ..machine })
     }
 
-    /// Loads the CAs from a PEM file if one is given, and otherwise the system's. If a server requests a client certificate, it gets
-    /// the one that `shown` has at the time of this call.
+    /// Loads the CAs from a PEM file if one is given, and otherwise the system's. If a server requests a client certificate,
+    /// it gets the one that `shown` has at the time of this call.
     ///
     /// # Errors
     /// When there are no CAs, or a file is unusable.
@@ -77,16 +77,17 @@ impl PublicTls {
     pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name =
             ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)?;
-        let shaken = timeout(HANDSHAKE, self.connector.connect(name, stream)).await?;
+        let shaken = timeout(HANDSHAKE_TIMEOUT, self.connector.connect(name, stream)).await?;
         shaken.map_err(|error| {
-            let why = error.get_ref().and_then(|cause| cause.downcast_ref()).and_then(|why| self.words(why));
+            let why =
+                error.get_ref().and_then(|cause| cause.downcast_ref()).and_then(|why| self.explain(why));
             why.map_or(error, |why| io::Error::new(io::ErrorKind::InvalidData, why))
         })
     }
 
-    /// Explains a permanent handshake failure and its remedy. In the messages, "it" is the server. Returns `None` for other errors,
-    /// whose own messages are sufficient.
-    fn words(&self, error: &Error) -> Option<String> {
+    /// Explains a permanent handshake failure and its remedy. In the messages, "it" is the server. Returns `None` for other
+    /// errors, whose own messages are sufficient.
+    fn explain(&self, error: &Error) -> Option<String> {
         use CertificateError as Why;
         let why = match error {
             Error::InvalidCertificate(why) => why,
@@ -177,7 +178,7 @@ YhUfn7iooKQ=
         let host = ServerName::try_from(host.to_owned()).unwrap();
         let refused = verifier.verify_server_cert(shown, &[], &host, &[], now).err()?;
         let tls = PublicTls::for_servers_of(Some(&authority().2), None).unwrap();
-        Some(tls.words(&refused).unwrap_or_else(|| panic!("no words for {refused}")))
+        Some(tls.explain(&refused).unwrap_or_else(|| panic!("no words for {refused}")))
     }
 
     #[test]

@@ -1,13 +1,13 @@
-//! Rate-limits the logging of rejected connections to once a minute per reason, because a node with an expired certificate retries
-//! ten times a second.
+//! Rate-limits the logging of rejected connections to once a minute per reason, because a node with an expired certificate
+//! retries ten times a second.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The time after which a reason is logged again.
-const AGAIN: Duration = Duration::from_secs(60);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of reasons logged in that time.
-const MOST: usize = 64;
+const MAX_REASONS: usize = 64;
 
 /// The recently logged reasons.
 #[derive(Default)]
@@ -23,11 +23,11 @@ impl Reasons {
     }
 
     fn is_new_at(&mut self, now: Instant, reason: String) -> bool {
-        if self.since.is_none_or(|since| now.duration_since(since) >= AGAIN) {
+        if self.since.is_none_or(|since| now.duration_since(since) >= LOG_INTERVAL) {
             self.since = Some(now);
             self.logged.clear();
         }
-        self.logged.len() < MOST && self.logged.insert(reason)
+        self.logged.len() < MAX_REASONS && self.logged.insert(reason)
     }
 }
 
@@ -43,6 +43,6 @@ mod tests {
         assert!(is_new(0, "expired") && !is_new(1, "expired") && is_new(1, "unknown"));
         assert!(!is_new(59, "expired") && is_new(60, "expired"));
         let logged = (0..1000).filter(|number| is_new(61, &number.to_string())).count();
-        assert_eq!(logged, MOST - 1);
+        assert_eq!(logged, MAX_REASONS - 1);
     }
 }

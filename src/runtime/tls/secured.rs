@@ -26,12 +26,12 @@ pub struct Shown<C> {
 /// An incoming or outgoing connection whose other end presented a certificate from the trust domain's CA.
 pub struct Secured<I> {
     stream: TlsStream<I>,
-    accepted: Arc<Accepted>,
+    accepted: Arc<PeerCertificate>,
     ended: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
 /// The verified certificate of the other end. It lives as long as the connection.
-pub(super) struct Accepted {
+pub(super) struct PeerCertificate {
     pub holder: Principal,
     pub certificate: CertificateDer<'static>,
     /// Its expiry, in seconds since 1970-01-01T00:00:00Z.
@@ -60,7 +60,7 @@ impl<I> Secured<I> {
         let expires = files::ends(shown).map_err(io::Error::other)?;
         let (certificate, end) = (shown.clone().into_owned(), CancellationToken::new());
         let ended = Box::pin(end.clone().cancelled_owned());
-        let accepted = Arc::new(Accepted { holder, certificate, expires, end });
+        let accepted = Arc::new(PeerCertificate { holder, certificate, expires, end });
         Ok(Self { stream, accepted, ended })
     }
 
@@ -70,7 +70,7 @@ impl<I> Secured<I> {
     }
 
     /// The certificate that opened the connection.
-    pub(super) fn accepted(&self) -> Weak<Accepted> {
+    pub(super) fn accepted(&self) -> Weak<PeerCertificate> {
         Arc::downgrade(&self.accepted)
     }
 }

@@ -53,8 +53,8 @@ impl Tls {
 }
 
 impl Signature {
-    /// Verifies the signature of a message and returns the signer. The signer's certificate must have been issued by a CA in the PEM
-    /// file `authorities`, and must have been valid when the message was signed.
+    /// Verifies the signature of a message and returns the signer. The signer's certificate must have been issued by a CA in
+    /// the PEM file `authorities`, and must have been valid when the message was signed.
     ///
     /// # Errors
     /// The reason why the signature is not valid.

@@ -79,7 +79,7 @@ pub(super) async fn meet_in(
         Ok(()) => Ok(accepted.await.unwrap()),
         Err(error) => {
             // The server counts the failure whichever end rejects the handshake.
-            let deadline = tokio::time::Instant::now() + HANDSHAKE;
+            let deadline = tokio::time::Instant::now() + HANDSHAKE_TIMEOUT;
             while refused(&metrics, circle) == 0 {
                 assert!(tokio::time::Instant::now() < deadline, "the server does not count it: {error}");
                 tokio::task::yield_now().await;

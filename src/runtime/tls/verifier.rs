@@ -1,8 +1,8 @@
 //! Verifies client and server certificates, and records which certificate a handshake rejected so that errors can identify it.
 //!
-//! Each CA gets its own verifier with its own revocation lists. rustls finds the list for a certificate by the issuer's name, and
-//! all CAs created by older releases have the same name. With a single verifier for two such CAs, one CA's list would be applied to
-//! the other's certificates and reject them all.
+//! Each CA gets its own verifier with its own revocation lists. rustls finds the list for a certificate by the issuer's name,
+//! and all CAs created by older releases have the same name. With a single verifier for two such CAs, one CA's list would be
+//! applied to the other's certificates and reject them all.
 
 use std::cell::RefCell;
 use std::io;
@@ -60,8 +60,11 @@ impl Verifier {
             roots.add(authority.clone()).map_err(|error| Unusable::Authority(error.to_string()))?;
             verifier.authorities.extend(roots.subjects());
             let roots = Arc::new(roots);
-            let lists: Vec<_> =
-                lists.iter().filter(|list| !is_of_namesake(list, authority)).cloned().collect();
+            let lists: Vec<_> = lists
+                .iter()
+                .filter(|list| !is_from_other_ca_with_same_name(list, authority))
+                .cloned()
+                .collect();
             let unusable = |error: &dyn std::fmt::Display| Unusable::List(error.to_string());
             let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
                 .with_crls(lists.clone())
@@ -86,7 +89,10 @@ pub(super) enum Unusable {
 }
 
 /// True if the list was signed by a different CA that has the same name, as shown by their key ids.
-fn is_of_namesake(list: &CertificateRevocationListDer<'_>, authority: &CertificateDer<'_>) -> bool {
+fn is_from_other_ca_with_same_name(
+    list: &CertificateRevocationListDer<'_>,
+    authority: &CertificateDer<'_>,
+) -> bool {
     let (Ok((_, list)), Ok((_, authority))) =
         (CertificateRevocationList::from_der(list), parse_x509_certificate(authority))
     else {

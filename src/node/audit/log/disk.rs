@@ -29,7 +29,7 @@ use crate::storage::error::StorageError;
 use crate::storage::files::{create_dir, fsync_dir, write_atomically};
 
 /// The number of zero bytes to preallocate, unless the segment size is smaller.
-const AHEAD: u64 = 1 << 20;
+const PREALLOCATE_BYTES: u64 = 1 << 20;
 
 /// Zeros are written from this static buffer, to avoid allocating and freeing a megabyte for each megabyte of records.
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
@@ -167,7 +167,7 @@ impl Disk {
         }
         let path = &self.last.path;
         // Skip preallocation for large appends. A copy of another node's log grows that way and needs few syncs.
-        let ahead = AHEAD.min(self.segment_bytes);
+        let ahead = PREALLOCATE_BYTES.min(self.segment_bytes);
         if end > self.written && (frames.len() as u64) < ahead / 4 {
             self.written = end;
             while self.written < end + ahead {

@@ -17,7 +17,7 @@ pub const HEAD: usize = 8;
 pub const MAX: usize = 16 << 20;
 
 /// The number of bytes to read from a file at once.
-const PIECE: usize = 1 << 16;
+const READ_BUFFER_BYTES: usize = 1 << 16;
 
 /// Appends a frame with the bytes that `write` appends.
 pub fn put(buffer: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
@@ -104,7 +104,7 @@ impl<'a> Frames<'a> {
     /// # Errors
     /// When the file cannot be read.
     pub fn advance(&mut self) -> io::Result<Found<'_>> {
-        let Some(&head) = self.have(HEAD)?.first_chunk() else {
+        let Some(&head) = self.fill(HEAD)?.first_chunk() else {
             let is_end = self.next == self.piece.len();
             return Ok(if is_end { Found::End } else { Found::Bad("the file ends within a record") });
         };
@@ -115,7 +115,7 @@ impl<'a> Frames<'a> {
         if whole > HEAD + MAX {
             return Ok(Found::Bad("its length is invalid"));
         }
-        if self.have(whole)?.len() < whole {
+        if self.fill(whole)?.len() < whole {
             return Ok(Found::Bad("the file ends within a record"));
         }
         let record = match Frame(&self.piece[self.next..self.next + whole]).check() {
@@ -128,12 +128,12 @@ impl<'a> Frames<'a> {
     }
 
     /// Fills the buffer and returns at least `wanted` unread bytes, or fewer at the end of the file.
-    fn have(&mut self, wanted: usize) -> io::Result<&[u8]> {
+    fn fill(&mut self, wanted: usize) -> io::Result<&[u8]> {
         if self.piece.len() - self.next < wanted {
             self.piece.drain(..self.next);
             self.next = 0;
             let mut filled = self.piece.len();
-            self.piece.resize(wanted.max(PIECE), 0);
+            self.piece.resize(wanted.max(READ_BUFFER_BYTES), 0);
             while filled < self.piece.len() {
                 match self.file.read_at(&mut self.piece[filled..], self.offset + filled as u64) {
                     Ok(0) => break,
@@ -192,7 +192,8 @@ mod tests {
 
     #[test]
     fn records_larger_than_a_piece_are_read_completely() {
-        let records = [0, PIECE - 3, 1, 3 * PIECE, PIECE - HEAD, 7].map(|length| vec![7; length]);
+        let records = [0, READ_BUFFER_BYTES - 3, 1, 3 * READ_BUFFER_BYTES, READ_BUFFER_BYTES - HEAD, 7]
+            .map(|length| vec![7; length]);
         let bytes = join(&records);
         assert!(split(&bytes).map(|frame| frame.check().unwrap()).eq(&records));
         let file = tempfile::tempfile().unwrap();

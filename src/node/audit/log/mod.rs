@@ -6,15 +6,15 @@
 //! append ─> n + 2 ─┘                                                          └─> the caller waiting for n + 3 records
 //! ```
 //!
-//! **Batching.** The first record of a batch spawns the task that writes the batch. The batch collects records while the previous
-//! batch is being written, and then until the lookups in progress, which register with [`Log::announce`], have finished. If by then
-//! more new lookups have started than the batch has records, it waits for those too, which delays fewer callers than it speeds up.
-//! A lookup that runs alone does not wait. Clients that send their next request right after each response soon synchronize, so
-//! that twice as many of them share a sync.
+//! **Batching.** The first record of a batch spawns the task that writes the batch. The batch collects records while the
+//! previous batch is being written, and then until the lookups in progress, which register with [`Log::announce`], have
+//! finished. If by then more new lookups have started than the batch has records, it waits for those too, which delays fewer
+//! callers than it speeds up. A lookup that runs alone does not wait. Clients that send their next request right after each
+//! response soon synchronize, so that twice as many of them share a sync.
 //!
-//! **Failures.** The first failure closes the log permanently, and a failed sync is never retried. If the disk was full, a new
-//! [`Log`] replaces this one once there is space (`Audit::reopen`). The old one is not reused, because a caller that is waiting for
-//! one of its lost records must never be told that the record is durable.
+//! **Failures.** The first failure closes the log permanently, and a failed sync is never retried. If the disk was full, a
+//! new [`Log`] replaces this one once there is space (`Audit::reopen`). The old one is not reused, because a caller that is
+//! waiting for one of its lost records must never be told that the record is durable.
 //!
 //! **The writer task blocks a runtime thread during the sync.** The runtime has at least two threads, a sync usually takes a
 //! fraction of a millisecond, and only one writer runs at a time. Handing each batch to a separate thread would cost two more
@@ -62,7 +62,7 @@ use crate::storage::codec;
 const STOPPING: &str = "this node is stopping";
 
 /// The longest that a batch waits for announced records. Only one batch waits for any given record.
-const GATHERING: Duration = Duration::from_millis(8);
+const MAX_BATCH_DELAY: Duration = Duration::from_millis(8);
 
 /// The node and cluster of a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +124,7 @@ impl Writer {
         let _callers = Caller::waits();
         // Wait for the previous batch. Release the lock again, so that closing the log does not have to wait for future records.
         drop(self.disk.lock().await);
-        let latest = Instant::now() + GATHERING;
+        let latest = Instant::now() + MAX_BATCH_DELAY;
         loop {
             let announced = std::mem::take(&mut self.waiting.lock().announced);
             announced.close();
@@ -273,9 +273,9 @@ impl Log {
         }
         let mut progress = self.writer.progress.subscribe();
         Some(async move {
-            let is_told = |progress: &Progress| progress.records >= records || progress.ended.is_some();
+            let is_settled = |progress: &Progress| progress.records >= records || progress.ended.is_some();
             let stopped = || AuditError::Closed(STOPPING.to_owned());
-            let reached = progress.wait_for(is_told).await.map_err(|_| stopped())?;
+            let reached = progress.wait_for(is_settled).await.map_err(|_| stopped())?;
             match &reached.ended {
                 Some(why) if reached.records < records => Err(AuditError::Closed(why.to_string())),
                 _ => Ok(()),

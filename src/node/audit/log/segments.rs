@@ -56,7 +56,7 @@ pub struct Segment {
     pub first: u64,
     pub path: PathBuf,
     /// The known offsets of records `first`, `first + STRIDE` and so on.
-    places: Mutex<Vec<u64>>,
+    offsets: Mutex<Vec<u64>>,
 }
 
 /// The header of a segment, stored in its first frame.
@@ -70,7 +70,7 @@ pub struct Head {
 impl Segment {
     /// Refers to the segment in a directory that starts at position `first`.
     pub fn new(folder: &Path, first: u64) -> Self {
-        Self { first, path: folder.join(name(first)), places: Mutex::default() }
+        Self { first, path: folder.join(name(first)), offsets: Mutex::default() }
     }
 
     /// Opens the file to read it.
@@ -116,9 +116,9 @@ impl Segment {
     pub fn note(&self, position: u64, offset: u64) {
         let number = position - self.first;
         if number.is_multiple_of(STRIDE) {
-            let mut places = self.places.lock();
-            if number / STRIDE == places.len() as u64 {
-                places.push(offset);
+            let mut offsets = self.offsets.lock();
+            if number / STRIDE == offsets.len() as u64 {
+                offsets.push(offset);
             }
         }
     }
@@ -126,14 +126,14 @@ impl Segment {
     /// Returns the position and offset of the nearest indexed record at or before `position`.
     fn near(&self, position: u64, file: &File) -> io::Result<(u64, u64)> {
         let number = (position - self.first) / STRIDE;
-        let mut places = self.places.lock();
-        if places.is_empty() {
+        let mut offsets = self.offsets.lock();
+        if offsets.is_empty() {
             let mut frames = Frames::from(file, 0);
             frames.advance()?;
-            places.push(frames.offset);
+            offsets.push(frames.offset);
         }
-        let at = usize::try_from(number).unwrap_or(usize::MAX).min(places.len() - 1);
-        Ok((self.first + at as u64 * STRIDE, places[at]))
+        let at = usize::try_from(number).unwrap_or(usize::MAX).min(offsets.len() - 1);
+        Ok((self.first + at as u64 * STRIDE, offsets[at]))
     }
 
     /// Calls `each` for the records in `from..end`, until it returns false.
@@ -237,8 +237,8 @@ impl Segments {
         Ok(records)
     }
 
-    /// Calls `each` for the records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is any.
-    /// Skips deleted records.
+    /// Calls `each` for the records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is
+    /// any. Skips deleted records.
     ///
     /// # Errors
     /// `Damaged` for a damaged record.

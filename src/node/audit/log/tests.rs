@@ -14,7 +14,7 @@ use tokio::task::coop;
 use tokio::time::{Instant, sleep};
 
 use super::disk::Disk;
-use super::{GATHERING, Log, Owner, frame, segments};
+use super::{Log, MAX_BATCH_DELAY, Owner, frame, segments};
 use crate::audit::error::AuditError;
 use crate::audit::{merkle, record};
 use crate::storage::codec;
@@ -321,10 +321,10 @@ async fn sync_waits_briefly_for_announced_records() {
     let begun = Instant::now();
     let _never_comes = log.announce().unwrap();
     append(&log).await.unwrap();
-    assert!(syncs(2) && begun.elapsed() >= GATHERING);
+    assert!(syncs(2) && begun.elapsed() >= MAX_BATCH_DELAY);
     let begun = Instant::now();
     append(&log).await.unwrap();
-    assert!(syncs(3) && begun.elapsed() < GATHERING, "a record was waited for twice");
+    assert!(syncs(3) && begun.elapsed() < MAX_BATCH_DELAY, "a record was waited for twice");
     log.close();
     assert!(matches!(log.announce(), Err(AuditError::Closed(_))));
 }
@@ -336,10 +336,10 @@ async fn sync_waits_again_while_most_announced_records_are_missing() {
     let first = log.announce().unwrap();
     log.append(access()).unwrap();
     // By now the batch waits only for the first one.
-    sleep(GATHERING / 4).await;
+    sleep(MAX_BATCH_DELAY / 4).await;
     let two = [log.announce().unwrap(), log.announce().unwrap()];
     drop(first);
-    sleep(GATHERING / 4).await;
+    sleep(MAX_BATCH_DELAY / 4).await;
     assert_eq!(log.segments().size(), 0, "two records were announced and one had arrived");
     log.append(access()).unwrap();
     let begun = Instant::now();

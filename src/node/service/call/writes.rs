@@ -17,7 +17,7 @@ use crate::raft::Error;
 use crate::service::access_record::AccessRecordBuilder;
 use crate::service::caller::Caller;
 use crate::service::dispatch::IMPORT;
-use crate::service::refusal::{self, Asked};
+use crate::service::refusal::{self, WriteRequest};
 use crate::service::status;
 use crate::service::write_audit::WriteAudit;
 
@@ -26,28 +26,28 @@ impl Call {
     /// decided, so the result is the same on every node. Returns the reply and the registry's revision after the command.
     ///
     /// # Errors
-    /// The reason why the command was rejected. See also [`Error`] and [`Call::spend`].
+    /// The reason why the command was rejected. See also [`Error`] and [`Call::charge_quota`].
     pub(in crate::service) async fn write(
         &self,
         context: Option<RequestContext>,
         op: Op,
     ) -> Result<(reply::Reply, u64), Status> {
         let command = Command { context, op: Some(op), ..Command::default() };
-        let Reply { reply, revision } = self.known(self.applied(command).await?);
+        let Reply { reply, revision } = self.hide_uids(self.applied(command).await?);
         match reply {
             Some(reply::Reply::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
             Some(reply) => Ok((reply, revision)),
-            None => Err(status::broken("a command has no reply")),
+            None => Err(status::internal_bug("a command has no reply")),
         }
     }
 
     async fn applied(&self, command: Command) -> Result<Reply, Status> {
-        let (audit, asked) = (WriteAudit::of(&command), Asked::of(&command));
-        let command = match self.licensed(command, asked.as_ref()).await {
+        let (audit, asked) = (WriteAudit::of(&command), WriteRequest::of(&command));
+        let command = match self.check_budgets(command, asked.as_ref()).await {
             Ok(command) => command,
-            Err(why) => return self.answered(audit, None, Err(why)).await,
+            Err(why) => return self.audit_and_redact(audit, None, Err(why)).await,
         };
-        if audit.stands_alone {
+        if audit.has_no_history {
             // Spawned, so that the write is audited even if the caller disconnects.
             let (shared, connection, method) = (self.shared.clone(), self.connection.clone(), self.method);
             let deadline = self.deadline;
@@ -60,26 +60,26 @@ impl Call {
             return writing.await.unwrap_or_else(|_| Err(status::stopping()));
         }
         let written = match self.method {
-            IMPORT => self.write_when_taken(command).await,
+            IMPORT => self.write_with_backpressure(command).await,
             _ => self.within(self.writing(command, self.deadline)).await,
         };
-        self.answered(audit, asked, written).await
+        self.audit_and_redact(audit, asked, written).await
     }
 
     /// Removes the uids from a reply if the caller is an agency that identifies people only by tokens.
-    fn known(&self, reply: Reply) -> Reply {
+    fn hide_uids(&self, reply: Reply) -> Reply {
         let Caller::Known(Principal::Agency(id)) = self.caller() else { return reply };
         let policies = self.shared.node.policies().unwrap_or_default();
         let is_by_tokens = policies.agency(id).is_some_and(|agency| policies.knows_by_tokens_alone(agency));
         if is_by_tokens { refusal::without_uids(reply) } else { reply }
     }
 
-    /// Audits the outcome of a write where required, including the people that a rejection refers to. Returns the outcome, reduced
-    /// to what the caller may learn.
-    async fn answered(
+    /// Audits the outcome of a write where required, including the people that a rejection refers to. Returns the outcome,
+    /// reduced to what the caller may learn.
+    async fn audit_and_redact(
         &self,
         audit: WriteAudit,
-        asked: Option<Asked>,
+        asked: Option<WriteRequest>,
         written: Result<Reply, Status>,
     ) -> Result<Reply, Status> {
         let (reply, asked) = match (written, asked) {
@@ -94,7 +94,7 @@ impl Call {
         let call = self.detached();
         let telling = tokio::spawn(async move {
             let seen = AccessRecordBuilder::default();
-            let told = call.told(asked, &reply, &seen).await;
+            let told = call.redacted_reply(asked, &reply, &seen).await;
             let seen = std::mem::take(&mut *seen.record());
             // Record the reason that the caller receives, not the full one: this record is disclosed to the data subject, and
             // therefore also to the agency that requests the disclosure for them.
@@ -109,18 +109,18 @@ impl Call {
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
-    pub(in crate::service) async fn write_unlicensed(
+    pub(in crate::service) async fn write_internal(
         &self,
         command: Command,
     ) -> Result<Option<reply::Reply>, Status> {
         Ok(self.within(self.writing(command, self.deadline)).await?.reply)
     }
 
-    /// As [`Call::write_unlicensed`], with the default deadline instead of this call's.
+    /// As [`Call::write_internal`], with the default deadline instead of this call's.
     ///
     /// # Errors
     /// See [`crate::raft::Error`].
-    pub(in crate::service) fn write_regardless(
+    pub(in crate::service) fn write_with_default_deadline(
         &self,
         command: Command,
     ) -> BoxFuture<'static, Result<Option<reply::Reply>, Status>> {
@@ -139,13 +139,13 @@ impl Call {
 
     /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring
     /// authorization.
-    async fn licensed(&self, command: Command, asked: Option<&Asked>) -> Result<Command, Status> {
+    async fn check_budgets(&self, command: Command, asked: Option<&WriteRequest>) -> Result<Command, Status> {
         let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(command) };
         if let Some(asked) = asked {
-            Box::pin(self.may_guess(asked)).await?;
+            Box::pin(self.check_guess_budget(asked)).await?;
         }
         let policies = self.shared.node.policies()?;
-        self.spend(policies.agency(id), asked.map_or(1, Asked::writes)).await?;
+        self.charge_quota(policies.agency(id), asked.map_or(1, WriteRequest::writes)).await?;
         Ok(Command { licensed: true, ..command })
     }
 
@@ -165,7 +165,7 @@ impl Call {
 
     /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
     /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
-    async fn write_when_taken(&self, command: Command) -> Result<Reply, Status> {
+    async fn write_with_backpressure(&self, command: Command) -> Result<Reply, Status> {
         let limits = &self.shared.limits;
         let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);
         loop {

@@ -49,13 +49,13 @@ pub struct Envelopes {
     max_bytes: usize,
     translate: Translate,
     /// The bytes received so far of the next envelope.
-    begun: BytesMut,
+    partial: BytesMut,
 }
 
 impl Envelopes {
     /// Creates a translator that rejects messages longer than `max_bytes`.
     pub fn new(max_bytes: usize, translate: Translate) -> Self {
-        Self { max_bytes, translate, begun: BytesMut::new() }
+        Self { max_bytes, translate, partial: BytesMut::new() }
     }
 
     /// Consumes a chunk, and returns the translation of every envelope that the chunk completes.
@@ -63,9 +63,9 @@ impl Envelopes {
     /// # Errors
     /// When an envelope is too long or compressed, or its translation fails.
     pub fn translate(&mut self, piece: &[u8]) -> Result<Bytes, Status> {
-        self.begun.put_slice(piece);
+        self.partial.put_slice(piece);
         let mut done = BytesMut::new();
-        while let Some((&[flags, length @ ..], rest)) = self.begun.split_first_chunk::<PREFIX>() {
+        while let Some((&[flags, length @ ..], rest)) = self.partial.split_first_chunk::<PREFIX>() {
             let length = u32::from_be_bytes(length) as usize;
             if length > self.max_bytes {
                 return Err(too_long());
@@ -78,7 +78,7 @@ impl Envelopes {
             if rest.len() < length {
                 break;
             }
-            let envelope = self.begun.split_to(PREFIX + length);
+            let envelope = self.partial.split_to(PREFIX + length);
             put(&mut done, 0, |to| (self.translate)(&envelope[PREFIX..], to))?;
         }
         Ok(done.freeze())
@@ -89,7 +89,7 @@ impl Envelopes {
     /// # Errors
     /// `FIELD_INVALID` for an incomplete envelope.
     pub fn end(&self) -> Result<(), Status> {
-        if self.begun.is_empty() {
+        if self.partial.is_empty() {
             return Ok(());
         }
         let detail =

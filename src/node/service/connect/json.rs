@@ -38,8 +38,9 @@ fn request<Q: Message + DeserializeOwned>(text: &[u8], to: &mut BytesMut) -> Res
 }
 
 fn answer<A: Message + Default + Serialize>(message: &[u8], to: &mut BytesMut) -> Result<(), Status> {
-    let message = A::decode(message).map_err(|_| status::broken("an answer is not protobuf"))?;
-    serde_json::to_writer(to.writer(), &message).map_err(|_| status::broken("an answer has no JSON form"))
+    let message = A::decode(message).map_err(|_| status::internal_bug("an answer is not protobuf"))?;
+    serde_json::to_writer(to.writer(), &message)
+        .map_err(|_| status::internal_bug("an answer has no JSON form"))
 }
 
 /// Lists each method's path and messages.

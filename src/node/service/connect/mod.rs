@@ -209,8 +209,9 @@ impl Format {
             return Err(status);
         }
         let framed = body.to_bytes();
-        let message =
-            framed.get(PREFIX..).ok_or_else(|| status::broken("a method answered without a message"))?;
+        let message = framed
+            .get(PREFIX..)
+            .ok_or_else(|| status::internal_bug("a method answered without a message"))?;
         match self.json {
             None => Ok(framed.slice_ref(message)),
             Some(messages) => {
@@ -231,7 +232,7 @@ impl Format {
             Some(refused) => Body::new(Full::new(error::end_of_stream(&refused))),
             None => {
                 let envelopes = self.json.map(|messages| Envelopes::new(usize::MAX, messages.answer));
-                Body::new(Answers { body, envelopes, ended: false })
+                Body::new(StreamingResponse { body, envelopes, ended: false })
             }
         };
         Response::from_parts(head, body)
@@ -252,29 +253,29 @@ async fn framed(body: Body, max_bytes: usize, translate: Translate) -> Result<Fr
 }
 
 /// The body of a streaming response. It ends with the status in an envelope instead of in HTTP trailers.
-struct Answers {
+struct StreamingResponse {
     body: Body,
     /// Translates to JSON.
     envelopes: Option<Envelopes>,
     ended: bool,
 }
 
-impl Answers {
+impl StreamingResponse {
     /// Translates the next frame of the gRPC response. The final status is returned as `Err`, even if it is OK.
     fn next(&mut self, frame: Option<Result<Frame<Bytes>, Status>>) -> Result<Bytes, Status> {
-        let frame = frame.ok_or_else(|| status::broken("a stream ended without a status"))??;
+        let frame = frame.ok_or_else(|| status::internal_bug("a stream ended without a status"))??;
         match (frame.into_data(), &mut self.envelopes) {
             (Ok(answers), None) => Ok(answers),
             (Ok(answers), Some(envelopes)) => envelopes.translate(&answers),
             (Err(frame), _) => {
                 let status = frame.trailers_ref().and_then(Status::from_header_map);
-                Err(status.unwrap_or_else(|| status::broken("a stream ended without a status")))
+                Err(status.unwrap_or_else(|| status::internal_bug("a stream ended without a status")))
             }
         }
     }
 }
 
-impl http_body::Body for Answers {
+impl http_body::Body for StreamingResponse {
     type Data = Bytes;
     type Error = Status;
 

@@ -13,7 +13,7 @@ use tonic::Status;
 
 use crate::service::call::Call;
 use crate::service::lookup::Lookup;
-use crate::service::read::{Found, valid_key};
+use crate::service::read::{ResolvedPerson, valid_key};
 
 /// The fields shown for each member of a household.
 const MEMBER_FIELDS: [PersonField; 5] = [
@@ -48,7 +48,7 @@ async fn attributes(
     let fields = access::fields(&request.fields)?;
     let need = |licence: &Licence| licence.may_read(&fields, "fields");
     let view = call.read(request.options.as_ref(), need).await?;
-    let Found { person, resolution } = view.only(&key, "key")?;
+    let ResolvedPerson { person, resolution } = view.single_person(&key, "key")?;
     call.access_record.set_fields(&fields);
     Ok(ReadPersonAttributesResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
@@ -68,7 +68,7 @@ async fn attribute_set(
     let set = access::set_of(code, view.procedure(code))?;
     let fields: Vec<PersonField> = set.fields().collect();
     view.licence().may_read(&fields, "context.procedure_code")?;
-    let Found { person, resolution } = view.only(&key, "key")?;
+    let ResolvedPerson { person, resolution } = view.single_person(&key, "key")?;
     call.access_record.set_fields(&fields);
     Ok(ReadAttributeSetResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
@@ -82,7 +82,7 @@ async fn household(call: &Lookup, request: ReadHouseholdRequest) -> Result<ReadH
     let key = valid_key(request.key, "key")?;
     let need = |licence: &Licence| licence.may_read(&MEMBER_FIELDS, "");
     let view = call.read(request.options.as_ref(), need).await?;
-    let person = view.only(&key, "key")?.person;
+    let person = view.single_person(&key, "key")?.person;
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     call.access_record.set_fields(&MEMBER_FIELDS);
     let residence_file_no = person.residence_file_no;

@@ -73,7 +73,7 @@ async fn newest(call: &Lookup, node_id: u64) -> Result<Checkpoint, Status> {
 /// Returns a node's log and its newest checkpoint. Fails unless this node has all records that the checkpoint covers.
 async fn provable(call: &Lookup, node_id: u64) -> Result<(Arc<Segments>, Checkpoint), Status> {
     let audit = call.audit()?.clone();
-    let segments = looked_up(move || audit.segments_of(node_id)).await?;
+    let segments = read_log_blocking(move || audit.segments_of(node_id)).await?;
     let segments = segments.ok_or_else(|| unknown("node_id", "this node has no copy of that node's log"))?;
     let checkpoint = newest(call, node_id).await?;
     if checkpoint.size > segments.size() {
@@ -92,14 +92,15 @@ async fn inclusion(call: &Lookup, request: ProveInclusionRequest) -> Result<Prov
     if position >= size || position < segments.first() {
         return Err(unknown("position", "there is no such record, or it has been deleted"));
     }
-    let looked = looked_up(move || {
+    let looked = read_log_blocking(move || {
         let path = merkle::inclusion(position, size, |level, index| segments.tree.subtree(level, index))?;
         let record = segments.read(position, 0)?.into_iter().next().map(|(_, record)| record);
         Ok((record.unwrap_or_default(), path))
     });
     let (found, path) = looked.await?;
-    let record = record::decode(&found, node_id, position)
-        .map_err(|detail| status::broken(&format!("audit record {position} of node {node_id}: {detail}")))?;
+    let record = record::decode(&found, node_id, position).map_err(|detail| {
+        status::internal_bug(&format!("audit record {position} of node {node_id}: {detail}"))
+    })?;
     for person in &record.persons {
         call.access_record.add_person(person.uid, person.merged_from);
     }
@@ -123,7 +124,7 @@ async fn consistency(
     if earlier > size {
         return Err(unknown("earlier_size", "no checkpoint covers that size"));
     }
-    let path = looked_up(move || {
+    let path = read_log_blocking(move || {
         Ok(merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?)
     });
     let path = merkle::to_bytes(&path.await?);
@@ -131,13 +132,13 @@ async fn consistency(
 }
 
 /// Reads a log on a thread that may block on the disk.
-async fn looked_up<T: Send + 'static>(
+async fn read_log_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
 ) -> Result<T, Status> {
     let done =
-        machine::blocking(work).await.map_err(|_| status::broken("the thread of a lookup panicked"))?;
+        machine::blocking(work).await.map_err(|_| status::internal_bug("the thread of a lookup panicked"))?;
     done.map_err(|error| {
         tracing::error!(%error, "a read of the audit log failed");
-        status::unrecorded()
+        status::audit_unavailable()
     })
 }

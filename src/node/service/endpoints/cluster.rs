@@ -27,28 +27,28 @@ service! {
     order init(InitRequest) -> InitResponse = init;
     order add_node(AddNodeRequest) -> AddNodeResponse = async |order, it| {
         check_address(&it.peer_address, "peer_address")?;
-        Ok(AddNodeResponse { member: order.lead(Op::Add(it)).await?.added })
+        Ok(AddNodeResponse { member: order.run_on_leader(Op::Add(it)).await?.added })
     };
     order promote(PromoteRequest) -> PromoteResponse = async |order, it| {
         check_node_id(it.node_id)?;
-        order.lead(Op::Promote(it)).await?;
+        order.run_on_leader(Op::Promote(it)).await?;
         Ok(PromoteResponse {})
     };
     order remove_node(RemoveNodeRequest) -> RemoveNodeResponse = async |order, it| {
         check_node_id(it.node_id)?;
-        order.lead(Op::Remove(it)).await?;
+        order.run_on_leader(Op::Remove(it)).await?;
         Ok(RemoveNodeResponse {})
     };
     order move_node(MoveNodeRequest) -> MoveNodeResponse = async |order, it| {
         check_node_id(it.node_id)?;
         check_address(&it.peer_address, "peer_address")?;
-        Ok(MoveNodeResponse { member: order.lead(Op::Relocate(it)).await?.added })
+        Ok(MoveNodeResponse { member: order.run_on_leader(Op::Relocate(it)).await?.added })
     };
     order transfer_leadership(TransferLeadershipRequest) -> TransferLeadershipResponse = async |order, it| {
-        Ok(TransferLeadershipResponse { leader_id: order.lead(Op::Transfer(it)).await?.leader_id })
+        Ok(TransferLeadershipResponse { leader_id: order.run_on_leader(Op::Transfer(it)).await?.leader_id })
     };
     order raise_level(RaiseLevelRequest) -> RaiseLevelResponse = async |order, it| {
-        Ok(RaiseLevelResponse { level: order.lead(Op::Raise(it)).await?.level })
+        Ok(RaiseLevelResponse { level: order.run_on_leader(Op::Raise(it)).await?.level })
     };
     order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
         order.within(async { order.node.replica()?.hold_everywhere().await }).await
@@ -68,26 +68,26 @@ service! {
 }
 
 /// An operator's call: the node and the deadline. Unlike a [`Call`], it bypasses admission control.
-pub(super) struct Order {
+pub(super) struct AdminCall {
     node: Arc<Node>,
     deadline: Instant,
 }
 
 impl Shared {
-    async fn carry_out<Q, A>(
+    async fn serve_admin<Q, A>(
         &self,
         request: Request<Q>,
-        serve: impl AsyncFnOnce(&Order, Q) -> Result<A, Status>,
+        serve: impl AsyncFnOnce(&AdminCall, Q) -> Result<A, Status>,
     ) -> Result<Response<A>, Status> {
         let deadline = deadline::of(request.metadata(), &self.limits)?;
-        let order = Order { node: self.node.clone(), deadline };
+        let order = AdminCall { node: self.node.clone(), deadline };
         serve(&order, request.into_inner()).await.map(Response::new)
     }
 }
 
-impl Order {
+impl AdminCall {
     /// Has the leader execute an operation.
-    async fn lead(&self, op: Op) -> Result<AdminResponse, Status> {
+    async fn run_on_leader(&self, op: Op) -> Result<AdminResponse, Status> {
         let request = AdminRequest { op: Some(op) };
         let response = self.within(self.node.admin(request, self.deadline)).await?;
         if response.refused.is_empty() {
@@ -105,7 +105,7 @@ impl Order {
     }
 }
 
-async fn init(order: &Order, request: InitRequest) -> Result<InitResponse, Status> {
+async fn init(order: &AdminCall, request: InitRequest) -> Result<InitResponse, Status> {
     let addresses = request.peer_addresses;
     for (position, address) in addresses.iter().enumerate() {
         check_address(address, &format!("peer_addresses[{position}]"))?;
@@ -114,7 +114,7 @@ async fn init(order: &Order, request: InitRequest) -> Result<InitResponse, Statu
     Ok(InitResponse { cluster_id, members })
 }
 
-async fn statuses(order: &Order, request: StatusRequest) -> Result<StatusResponse, Status> {
+async fn statuses(order: &AdminCall, request: StatusRequest) -> Result<StatusResponse, Status> {
     let node = &order.node;
     let nodes = if request.local_only {
         vec![node.status()]
@@ -124,7 +124,7 @@ async fn statuses(order: &Order, request: StatusRequest) -> Result<StatusRespons
     Ok(StatusResponse { cluster_id: node.about().cluster_id, nodes })
 }
 
-async fn digest(order: &Order, request: DigestRequest) -> Result<DigestResponse, Status> {
+async fn digest(order: &AdminCall, request: DigestRequest) -> Result<DigestResponse, Status> {
     let digest = order.within(order.node.digest(request.at_least_revision, order.deadline)).await?;
     Ok(DigestResponse {
         revision: digest.revision,
@@ -136,8 +136,8 @@ async fn digest(order: &Order, request: DigestRequest) -> Result<DigestResponse,
 }
 
 async fn recovery(call: &Call, _: ReadRecoveryRequest) -> Result<ReadRecoveryResponse, Status> {
-    let stand = call.policies().await?;
-    let Some(recovery) = stand.policies().recovery() else { return Ok(ReadRecoveryResponse::default()) };
+    let view = call.policies().await?;
+    let Some(recovery) = view.policies().recovery() else { return Ok(ReadRecoveryResponse::default()) };
     let forks = recovery.lineage.iter().flat_map(|lineage| &lineage.forks);
     let ended = forks.map(|fork| EndedCluster {
         cluster_id: fork.cluster_id.clone(),

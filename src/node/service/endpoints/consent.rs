@@ -48,7 +48,7 @@ async fn change(call: &Call, context: RequestContext, op: Op) -> Result<ConsentR
             in_force: policy::in_force(&consent, now_ms()),
             consent: Some(consent),
         }),
-        _ => Err(status::broken("the reply to a change of a consent has the wrong kind")),
+        _ => Err(status::internal_bug("the reply to a change of a consent has the wrong kind")),
     }
 }
 
@@ -68,7 +68,7 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
         let hidden = |why: Status| if why.code() == Code::Internal { why } else { unknown() };
         view.record(consent.person_uid, "consent_id").map_err(hidden)?;
     }
-    view.shows(consent.person_uid);
+    view.record_shown_person(consent.person_uid);
     let in_force = policy::in_force(&consent, now_ms());
     let consent = ConsentRecord { person_uid: view.licence().known(consent.person_uid), ..consent };
     Ok(ConsentResponse { meta: Some(call.meta_of_read(&view, 0)), consent: Some(consent), in_force })
@@ -77,7 +77,7 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
 async fn listed(call: &Lookup, request: ListConsentsRequest) -> Result<ListConsentsResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let view = call.read(None, |licence| licence.may(Operation::GrantConsent, "")).await?;
-    let person = view.only(&key, "key")?.person;
+    let person = view.single_person(&key, "key")?.person;
     let mut consents = view.consents_of(person.uid)?;
     consents.iter_mut().for_each(|consent| consent.person_uid = view.licence().known(consent.person_uid));
     let answer =

@@ -71,7 +71,7 @@ async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCred
     let key = valid_key(request.key, "key")?;
     let need = |licence: &Licence| licence.may_read(&[PersonField::Credentials], "");
     let view = call.read(request.options.as_ref(), need).await?;
-    let person = view.only(&key, "key")?.person;
+    let person = view.single_person(&key, "key")?.person;
     call.access_record.set_fields(&[PersonField::Credentials]);
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     Ok(ReadCredentialsResponse { meta, credentials: view.licence().visible(person).credentials })
@@ -82,7 +82,7 @@ async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result
     let key = valid_key(request.key, "key")?;
     let need = |licence: &Licence| licence.may_read(&[PersonField::EidAccount], "");
     let view = call.read(request.options.as_ref(), need).await?;
-    let person = view.only(&key, "key")?.person;
+    let person = view.single_person(&key, "key")?.person;
     call.access_record.set_fields(&[PersonField::EidAccount]);
     let refuse = |reason, detail: &str| Err(view.refusal(&rejection(reason, "key", detail)));
     let Some(account) = person.eid_account.filter(|account| account.level() != EidLevel::Unspecified) else {

@@ -1,14 +1,14 @@
 //! The gRPC services, one module each. The parent module does the work that precedes and follows every method.
 
-/// Implements a service from a table of its methods. The request and response types are taken from the service's package. The kind
-/// of a method determines the arguments of its handler:
+/// Implements a service from a table of its methods. The request and response types are taken from the service's package. The
+/// kind of a method determines the arguments of its handler:
 ///
 /// | kind | handler |
 /// |---|---|
 /// | `read` | takes a `Lookup`, whose caller is already identified, and the request (see `Shared::lookup`) |
 /// | `write` | takes the request and returns the write to apply (see `write::one`) |
 /// | `call` | takes the `Call` and the request |
-/// | `order` | takes the operator's `Order` and the request (see `cluster`) |
+/// | `order` | takes the operator's `AdminCall` and the request (see `cluster`) |
 ///
 /// Methods that fit none of these kinds follow the table, in braces.
 macro_rules! service {
@@ -53,7 +53,7 @@ macro_rules! answer {
         $shared.answer($request, $function).await
     };
     (order, $shared:ident, $request:ident, $function:expr) => {
-        $shared.carry_out($request, $function).await
+        $shared.serve_admin($request, $function).await
     };
 }
 

@@ -50,18 +50,18 @@ pub(super) async fn changed(call: &Call, op: Op) -> Result<PutPolicyResponse, St
             tracing::info!(changed, by, "policies changed");
             Ok(PutPolicyResponse { meta: Some(call.meta_of_write(revision, 0)), changed })
         }
-        _ => Err(status::broken("the reply to a change of policies has the wrong kind")),
+        _ => Err(status::internal_bug("the reply to a change of policies has the wrong kind")),
     }
 }
 
 async fn in_force(call: &Call, _: ReadPoliciesRequest) -> Result<ReadPoliciesResponse, Status> {
-    let stand = call.policies().await?;
-    let policies = stand.policies();
+    let view = call.policies().await?;
+    let policies = view.policies();
     Ok(ReadPoliciesResponse {
         agencies: policies.agencies().cloned().collect(),
         procedures: policies.procedures(),
         policies: policies.policies().cloned().collect(),
-        meta: Some(stand.meta),
+        meta: Some(view.meta),
     })
 }
 
@@ -80,12 +80,12 @@ async fn explained(call: &Call, request: ExplainRequest) -> Result<ExplainRespon
             "required: the agency whose call is to be explained",
         ));
     }
-    let stand = call.policies().await?;
+    let view = call.policies().await?;
     let consent = match context.legal_basis() {
-        LegalBasis::Consent => stand.consent(&context.consent_id)?,
+        LegalBasis::Consent => view.consent(&context.consent_id)?,
         _ => None,
     };
-    let told = policy::explain(stand.policies(), agency, &request, |_| consent, now_ms());
-    debug_assert_eq!(told.permitted, told.reason() == ErrorReason::Unspecified);
-    Ok(ExplainResponse { meta: Some(stand.meta), ..told })
+    let explanation = policy::explain(view.policies(), agency, &request, |_| consent, now_ms());
+    debug_assert_eq!(explanation.permitted, explanation.reason() == ErrorReason::Unspecified);
+    Ok(ExplainResponse { meta: Some(view.meta), ..explanation })
 }

@@ -11,7 +11,8 @@ impl LicensedView {
         self.now.as_ref().unwrap_or(&self.state).revision()
     }
 
-    /// Returns the changes after revision `after`, up to `until`. The registry must have reached `until` when this view was created.
+    /// Returns the changes after revision `after`, up to `until`. The registry must have reached `until` when this view
+    /// was created.
     ///
     /// # Errors
     /// See [`ReadError`].

@@ -48,10 +48,10 @@ impl dispatch::Gatekeeper for Open {
         Ok(())
     }
 
-    fn sign(&self, _: Option<RequiredRole>, _: &mut HeaderMap) {}
+    fn add_response_headers(&self, _: Option<RequiredRole>, _: &mut HeaderMap) {}
 
     fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>> {
-        Box::pin(async { Err(status::unsigned()) })
+        Box::pin(async { Err(status::receipt_unavailable()) })
     }
 
     fn refused(&self, _: &'static str, _: &dispatch::ConnectionContext, _: &Status) {}

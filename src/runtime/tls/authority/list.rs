@@ -25,7 +25,8 @@ pub struct Listed {
     pub revoked: bool,
 }
 
-/// Lists the certificates under a CA root directory or in a subject's directory. Each CA precedes the certificates of its subjects.
+/// Lists the certificates under a CA root directory or in a subject's directory. Each CA precedes the certificates of
+/// its subjects.
 ///
 /// # Errors
 /// When there are no certificates, or one is unreadable.

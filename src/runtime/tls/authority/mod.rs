@@ -45,7 +45,7 @@ use super::{Circle, Principal};
 pub use list::{Listed, list};
 pub use replace::Step;
 use signer::Signer;
-use store::{Secrecy, at, certificate, entries, read, unusable, write};
+use store::{Visibility, at, certificate, entries, read, unusable, write};
 
 const AUTHORITY_KEY: &str = "authority.key";
 const REPLACED: &str = "replaced";
@@ -114,7 +114,7 @@ pub struct Authority {
     circle: Circle,
     folder: PathBuf,
     /// The CA bundle that subjects trust, as PEM: the current CA and, during a rotation, the other one.
-    believed: String,
+    trusted_bundle: String,
     signer: Signer,
     /// The outgoing CA, while certificates that it signed are still in use.
     previous: Option<Signer>,
@@ -143,8 +143,8 @@ impl Authority {
         fs::create_dir_all(folder).map_err(at(folder))?;
         let (key, certificate) = Signer::make(circle, days).map_err(unusable(&path))?;
         // Write the key first, because a certificate without its key would be useless.
-        write(&path, &key, Secrecy::Private)?;
-        write(&folder.join(AUTHORITY), &certificate, Secrecy::Public)?;
+        write(&path, &key, Visibility::Private)?;
+        write(&folder.join(AUTHORITY), &certificate, Visibility::Public)?;
         Self::open(root, circle)
     }
 
@@ -156,16 +156,16 @@ impl Authority {
         let folder = root.join(circle.name());
         let key = read(&folder.join(AUTHORITY_KEY))?;
         let path = folder.join(AUTHORITY);
-        let believed = read(&path)?;
-        let signer = Signer::among(&believed, &key).map_err(unusable(&path))?;
+        let trusted_bundle = read(&path)?;
+        let signer = Signer::among(&trusted_bundle, &key).map_err(unusable(&path))?;
         let previous = match replace::previous_key(&folder)? {
             // Until the step `switch` is complete, both files have the same key.
             Some(previous) if previous != key => {
-                Some(Signer::among(&believed, &previous).map_err(unusable(&path))?)
+                Some(Signer::among(&trusted_bundle, &previous).map_err(unusable(&path))?)
             }
             _ => None,
         };
-        Ok(Self { circle, folder, believed, signer, previous })
+        Ok(Self { circle, folder, trusted_bundle, signer, previous })
     }
 
     /// The CA's expiry, in seconds since 1970-01-01T00:00:00Z. No certificate that it issues is valid beyond that.
@@ -174,8 +174,8 @@ impl Authority {
     }
 
     /// Issues a certificate with a new key to a subject, valid for this number of days, and returns the subject's directory.
-    /// `hosts` are the DNS names and IP addresses that clients use for a node. The subject's previous certificate stays valid until
-    /// it expires or is revoked.
+    /// `hosts` are the DNS names and IP addresses that clients use for a node. The subject's previous certificate stays valid
+    /// until it expires or is revoked.
     ///
     /// # Errors
     /// When the name is not allowed in a certificate, the CA has expired, or the directory cannot be written.
@@ -183,8 +183,9 @@ impl Authority {
         self.issue_into(self.folder.join(holder.folder()), holder, hosts, days, None)
     }
 
-    /// Issues a certificate for the key in a signing request (PKCS #10, PEM). The private key stays with the subject, so it is not
-    /// in the directory. Only the public key is taken from the request. The arguments determine the names in the certificate.
+    /// Issues a certificate for the key in a signing request (PKCS #10, PEM). The private key stays with the subject, so it
+    /// is not in the directory. Only the public key is taken from the request. The arguments determine the names in the
+    /// certificate.
     ///
     /// # Errors
     /// When the request is invalid, or its key is not accepted; otherwise as [`Authority::issue`].
@@ -212,14 +213,14 @@ impl Authority {
         fs::create_dir_all(&folder).map_err(at(&folder))?;
         let (certificate, key) = self.signer.sign(&params, theirs).map_err(unusable(&path))?;
         self.keep_replaced(&path)?;
-        write(&folder.join(AUTHORITY), &self.believed, Secrecy::Public)?;
+        write(&folder.join(AUTHORITY), &self.trusted_bundle, Visibility::Public)?;
         let key_path = folder.join(KEY);
         match key {
-            Some(key) => write(&key_path, &key, Secrecy::Private)?,
+            Some(key) => write(&key_path, &key, Visibility::Private)?,
             None if key_path.exists() => fs::remove_file(&key_path).map_err(at(&key_path))?,
             None => {}
         }
-        write(&path, &certificate, Secrecy::Public)?;
+        write(&path, &certificate, Visibility::Public)?;
         self.copy_revocations_to(&folder)?;
         Ok(folder)
     }
@@ -291,7 +292,8 @@ impl Authority {
         store::holders(&self.folder)
     }
 
-    /// Archives a certificate that is about to be replaced, so that it can still be revoked. Deletes expired ones from the archive.
+    /// Archives a certificate that is about to be replaced, so that it can still be revoked. Deletes expired ones from
+    /// the archive.
     fn keep_replaced(&self, path: &Path) -> Result<()> {
         if !path.exists() {
             return Ok(());
@@ -307,7 +309,7 @@ impl Authority {
         let folder = self.folder.join(REPLACED);
         fs::create_dir_all(&folder).map_err(at(&folder))?;
         let name = format!("{:x}.pem", parsed.tbs_certificate.serial);
-        write(&folder.join(name), &read(path)?, Secrecy::Public)
+        write(&folder.join(name), &read(path)?, Visibility::Public)
     }
 
     /// The replaced certificates.

@@ -13,7 +13,7 @@
 use std::path::Path;
 
 use super::signer::Signer;
-use super::store::{Secrecy, at, certificate, read, remove, unusable, write};
+use super::store::{Visibility, at, certificate, read, remove, unusable, write};
 use super::{AUTHORITY_KEY, Authority, AuthorityError, CERTIFICATE, Result};
 use crate::tls::files::{AUTHORITY, REVOKED};
 use crate::tls::{Circle, Principal};
@@ -57,7 +57,7 @@ impl Authority {
         let is_turn_of = |why| Err(AuthorityError::OutOfOrder { folder: authority.folder.clone(), why });
         match step {
             Step::Announce if next.exists() => {
-                authority.believe(&authority.believed).map(|()| Some(Vec::new()))
+                authority.distribute_bundle(&authority.trusted_bundle).map(|()| Some(Vec::new()))
             }
             Step::Announce if previous.exists() => {
                 is_turn_of("a replacement is in progress: the next step is finish")
@@ -66,7 +66,7 @@ impl Authority {
             Step::Switch if next.exists() => {
                 // Copy the old key before replacing it, so that there is a usable key at all times.
                 let key = authority.folder.join(AUTHORITY_KEY);
-                write(&previous, &read(&key)?, Secrecy::Private)?;
+                write(&previous, &read(&key)?, Visibility::Private)?;
                 std::fs::rename(&next, &key).map_err(at(&key))?;
                 Self::open(root, circle)?.reissue_all(days).map(Some)
             }
@@ -86,8 +86,8 @@ impl Authority {
     fn announce(&self, next: &Path, days: u32) -> Result<()> {
         let (key, certificate) = Signer::make(self.circle, days).map_err(unusable(next))?;
         // Publish the certificate first, because an unused trusted CA does less harm than a key that no node trusts.
-        self.believe(&format!("{}{certificate}", self.signer.pem))?;
-        write(next, &key, Secrecy::Private)
+        self.distribute_bundle(&format!("{}{certificate}", self.signer.pem))?;
+        write(next, &key, Visibility::Private)
     }
 
     /// True if any subject's current certificate was signed by another CA.
@@ -115,7 +115,7 @@ impl Authority {
     }
 
     fn finish(&self, previous: &Path) -> Result<()> {
-        self.believe(&self.signer.pem)?;
+        self.distribute_bundle(&self.signer.pem)?;
         if self.folder.join(REVOKED).exists() {
             self.publish(std::iter::once(&self.signer), &[])?;
         }
@@ -123,8 +123,8 @@ impl Authority {
     }
 
     /// Writes this CA bundle to the CA's directory and to every subject's directory.
-    fn believe(&self, authorities: &str) -> Result<()> {
+    fn distribute_bundle(&self, authorities: &str) -> Result<()> {
         let mut folders = std::iter::once(self.folder.clone()).chain(self.folders()?);
-        folders.try_for_each(|folder| write(&folder.join(AUTHORITY), authorities, Secrecy::Public))
+        folders.try_for_each(|folder| write(&folder.join(AUTHORITY), authorities, Visibility::Public))
     }
 }

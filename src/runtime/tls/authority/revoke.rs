@@ -10,13 +10,13 @@ use x509_parser::prelude::FromDer as _;
 use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate};
 
 use super::signer::{Signer, instant};
-use super::store::{Secrecy, certificate, read, unusable, write};
+use super::store::{Visibility, certificate, read, unusable, write};
 use super::{Authority, AuthorityError, CERTIFICATE, DAY, Result};
 use crate::tls::Principal;
 use crate::tls::files::{self, REVOKED};
 
 /// The nominal validity of a revocation list. The next list replaces it sooner, and nodes accept an expired list.
-const LIST_HOLDS: u64 = 10 * 365 * DAY;
+const CRL_VALIDITY: u64 = 10 * 365 * DAY;
 
 impl Authority {
     /// Revokes all of a subject's certificates that may still be valid, and copies the new lists to every subject's directory.
@@ -59,7 +59,7 @@ impl Authority {
             }
             lists += &signed(signer, entries).map_err(unusable(&path))?;
         }
-        write(&path, &lists, Secrecy::Public)?;
+        write(&path, &lists, Visibility::Public)?;
         self.folders()?.iter().try_for_each(|folder| self.copy_revocations_to(folder))
     }
 
@@ -88,7 +88,7 @@ impl Authority {
 
     pub(super) fn copy_revocations_to(&self, folder: &Path) -> Result<()> {
         let path = self.folder.join(REVOKED);
-        if path.exists() { write(&folder.join(REVOKED), &read(&path)?, Secrecy::Public) } else { Ok(()) }
+        if path.exists() { write(&folder.join(REVOKED), &read(&path)?, Visibility::Public) } else { Ok(()) }
     }
 }
 
@@ -103,7 +103,7 @@ fn signed(signer: &Signer, revoked: Vec<RevokedCertParams>) -> std::result::Resu
     let now = files::now();
     let list = CertificateRevocationListParams {
         this_update: instant(now).into(),
-        next_update: instant(now + LIST_HOLDS).into(),
+        next_update: instant(now + CRL_VALIDITY).into(),
         crl_number: SerialNumber::from(now),
         issuing_distribution_point: None,
         revoked_certs: revoked,

@@ -17,7 +17,7 @@ use crate::tls::files::{self, ANY_NODE, dns_name};
 use crate::tls::{Circle, Principal};
 
 /// Certificates are backdated by an hour to allow for clock skew between nodes.
-const BEFORE: u64 = 3600;
+const BACKDATE_SECONDS: u64 = 3600;
 /// Length of a serial number. Each certificate has a new one, even for the same key.
 const SERIAL: usize = 16;
 /// The last line of a certificate in PEM.
@@ -128,7 +128,7 @@ fn params(names: Vec<SanType>, common_name: &str, until: u64) -> Result<Certific
     let mut params = CertificateParams::new(Vec::<String>::new()).map_err(|error| error.to_string())?;
     params.subject_alt_names = names;
     params.distinguished_name.push(DnType::CommonName, common_name);
-    params.not_before = instant(files::now().saturating_sub(BEFORE)).into();
+    params.not_before = instant(files::now().saturating_sub(BACKDATE_SECONDS)).into();
     params.not_after = instant(until).into();
     let mut serial = [0; SERIAL];
     SystemRandom::new().fill(&mut serial).map_err(|_| "the system provides no random numbers".to_owned())?;

@@ -13,7 +13,7 @@ use crate::tls::files;
 
 /// Who may read a file.
 #[derive(Clone, Copy)]
-pub(super) enum Secrecy {
+pub(super) enum Visibility {
     Public,
     Private,
 }
@@ -37,14 +37,14 @@ pub(super) fn certificate(path: &Path) -> Result<CertificateDer<'static>> {
 }
 
 /// Writes a file atomically. A private file is not readable by other users at any time.
-pub(super) fn write(path: &Path, text: &str, secrecy: Secrecy) -> Result<()> {
+pub(super) fn write(path: &Path, text: &str, secrecy: Visibility) -> Result<()> {
     let written = || {
         let folder = path.parent().unwrap_or(Path::new("."));
         // Temporary files have mode 0600.
         let mut file = tempfile::NamedTempFile::new_in(folder)?;
         file.write_all(text.as_bytes())?;
         file.as_file().sync_all()?;
-        if let Secrecy::Public = secrecy {
+        if let Visibility::Public = secrecy {
             file.as_file().set_permissions(Permissions::from_mode(0o644))?;
         }
         file.persist(path).map_err(|error| error.error)

@@ -34,7 +34,7 @@ async fn authorities_with_the_same_name_have_separate_revocation_lists() {
     }
     second.issue(&Principal::node("central-2"), &[], 10).unwrap();
     first.revoke(&Principal::node("revoked")).unwrap();
-    let both = first.believed.clone() + &second.believed;
+    let both = first.trusted_bundle.clone() + &second.trusted_bundle;
     for folder in [node(&ours, "central-1"), node(&ours, "revoked"), node(&theirs, "central-2")] {
         fs::write(folder.join(AUTHORITY), &both).unwrap();
         fs::copy(ours.path().join("peers/revoked.pem"), folder.join("revoked.pem")).unwrap();
@@ -233,7 +233,7 @@ fn invalid_request_is_refused_with_the_reason() {
     sign(RSA_REQUEST).unwrap();
     for (text, why) in [
         ("", "no signing request in PEM"),
-        (authority.believed.as_str(), "not a signing request (PKCS #10)"),
+        (authority.trusted_bundle.as_str(), "not a signing request (PKCS #10)"),
         (WEAK_REQUEST, "fewer than 2048 bits"),
         // One flipped bit in the name.
         (

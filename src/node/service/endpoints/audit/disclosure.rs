@@ -10,8 +10,8 @@ use dancu_proto::registry::{
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
-use super::history::{gathered, limit, limit_to, place, read, records_of, token};
-use super::looked_up;
+use super::history::{fetch_all_logs, limit, limit_to, place, read, records_of, token};
+use super::read_log_blocking;
 use crate::audit::archive::RecordPosition;
 use crate::audit::{Audit, AuditError};
 use crate::service::lookup::Lookup;
@@ -29,9 +29,9 @@ pub async fn to_person(
     let (limit, after) = (limit(request.limit)?, place(&request.page)?);
     let view = call.read(None, |licence| licence.may(Operation::DiscloseAccesses, "")).await?;
     let uids = records_of(&view, &key)?;
-    let (audit, coverage) = gathered(call).await?;
+    let (audit, coverage) = fetch_all_logs(call).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
-    let found = looked_up(move || {
+    let found = read_log_blocking(move || {
         let mut found = disclosed(&audit, &uids, after, (limit + 1, max_bytes), now_ms)?;
         found.iter_mut().for_each(|access| limit_to(access, &uids));
         Ok(found)

@@ -11,7 +11,7 @@ use dancu_proto::registry::{
 use futures::stream::{self, BoxStream, StreamExt};
 use tonic::Status;
 
-use super::{looked_up, provable, requested_node};
+use super::{provable, read_log_blocking, requested_node};
 use crate::audit::{Segments, checkpoint};
 use crate::service::lookup::Lookup;
 
@@ -28,7 +28,7 @@ pub async fn parts(
     let (segments, newest) = provable(call, node_id).await?;
     let first = request.from.max(segments.first()).min(newest.size);
     let (folder, log) = (call.audit()?.folder_of(node_id), segments.clone());
-    let read = looked_up(move || Ok((log.tree.frontier(first)?, checkpoint::kept(&folder)?))).await?;
+    let read = read_log_blocking(move || Ok((log.tree.frontier(first)?, checkpoint::kept(&folder)?))).await?;
     let (before, kept) = read;
     let start = ExportStart {
         cluster_id: newest.cluster_id.clone(),
@@ -62,7 +62,7 @@ impl State {
             return Ok(part.map(|part| (part, self)));
         }
         let (segments, from) = (self.segments.clone(), self.next);
-        let read = looked_up(move || segments.read(from, CHUNK_BYTES)).await?;
+        let read = read_log_blocking(move || segments.read(from, CHUNK_BYTES)).await?;
         let records: Vec<_> = read
             .into_iter()
             .filter(|(position, _)| *position < end)

@@ -10,7 +10,7 @@ use dancu_proto::registry::{
 use prost::Message;
 use tonic::Status;
 
-use super::looked_up;
+use super::read_log_blocking;
 use crate::audit::archive::RecordPosition;
 use crate::audit::{Audit, AuditError, record};
 use crate::service::lookup::Lookup;
@@ -42,9 +42,9 @@ pub async fn of_person(
     let (limit, after) = (limit(request.limit)?, place(&request.page)?);
     let view = call.read(request.options.as_ref(), |_| Ok(())).await?;
     let uids = records_of(&view, &key)?;
-    let (audit, coverage) = gathered(call).await?;
+    let (audit, coverage) = fetch_all_logs(call).await?;
     let max_bytes = call.max_message_bytes() / 2;
-    let page = looked_up(move || {
+    let page = read_log_blocking(move || {
         let places = audit.archive().index()?.of_persons(&uids, after, limit + 1)?;
         let mut page = read(&audit, &places, limit, (limit, max_bytes), |_| true)?;
         page.accesses.iter_mut().for_each(|access| limit_to(access, &uids));
@@ -59,7 +59,7 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
     let person = match key.key {
         // A uid identifies one record, even if that record has been merged.
         Some(Key::PersonUid(uid)) => view.record(uid, "key")?,
-        _ => view.only(key, "key")?.person,
+        _ => view.single_person(key, "key")?.person,
     };
     let mut uids = view.merged_into(&person)?;
     uids.push(person.uid);
@@ -78,9 +78,9 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
         // Results are ordered newest first, so this skips all records at or after `until_ms`.
         after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: u64::MAX });
     }
-    let (audit, coverage) = gathered(call).await?;
+    let (audit, coverage) = fetch_all_logs(call).await?;
     let max_bytes = call.max_message_bytes() / 2;
-    let page = looked_up(move || {
+    let page = read_log_blocking(move || {
         let mut places = audit.archive().index()?.all(after, MAX_SEARCHED + 1)?;
         places.retain(|place| place.time_ms >= request.from_ms);
         read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), |access| fits(&request, access))
@@ -103,7 +103,7 @@ fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
 }
 
 /// Fetches new records from the reachable nodes. Returns the audit trail and how much of each node's log this node has.
-pub(super) async fn gathered(call: &Lookup) -> Result<(Arc<Audit>, Vec<LogCoverage>), Status> {
+pub(super) async fn fetch_all_logs(call: &Lookup) -> Result<(Arc<Audit>, Vec<LogCoverage>), Status> {
     let audit = call.audit()?.clone();
     let coverage = call.fetch_audit().await?;
     Ok((audit, coverage))
@@ -151,7 +151,8 @@ pub(super) fn limit(asked: u32) -> Result<usize, Status> {
     }
 }
 
-/// Encodes a page token, which is the position after which the next page starts. It contains nothing that the caller has not seen.
+/// Encodes a page token, which is the position after which the next page starts. It contains nothing that the caller
+/// has not seen.
 pub(super) fn token(last: Option<RecordPosition>) -> Vec<u8> {
     let numbers = last.map(|place| [place.time_ms, place.node_id, place.position]);
     numbers.into_iter().flatten().flat_map(u64::to_be_bytes).collect()

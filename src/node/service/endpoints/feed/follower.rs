@@ -22,15 +22,15 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::Status;
 
 use super::message;
-use crate::service::dispatch::{ConnectionContext, FOLLOW, Record};
+use crate::service::dispatch::{CallTimer, ConnectionContext, FOLLOW};
 use crate::service::{Shared, status};
 
 /// The longest wait for a change. A consumer receives a message at least once a second, and this leaves time to build it.
-const QUIET: Duration = Duration::from_millis(800);
+const MAX_IDLE: Duration = Duration::from_millis(800);
 
 /// An up-to-date stream waits this long per stream open at this node, so that more changes are batched into one message. A write
 /// then costs the node no more with a hundred feeds than with ten, but is delivered slightly later.
-const SHARE: Duration = Duration::from_millis(1);
+const BATCH_DELAY_PER_STREAM: Duration = Duration::from_millis(1);
 
 /// A stream that is more than this many revisions behind skips the batching delay.
 const BACKLOG: u64 = 100;
@@ -100,20 +100,20 @@ impl Followers {
 }
 
 /// The permits that a stream holds: one from its connection's limit and one from its agency's.
-type Places = (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>);
+type Permits = (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>);
 
 /// Returns the stream of a feed's messages. Each message is built when the stream is polled.
 pub fn messages(
     shared: Arc<Shared>,
     connection: Arc<ConnectionContext>,
-    places: Places,
+    permits: Permits,
     request: FollowRequest,
 ) -> BoxStream<'static, Result<FollowResponse, Status>> {
     let progress = shared.followers.begin(&request.feed, &shared.metrics);
     let due = Instant::now();
     let parts = VecDeque::new();
     let follower =
-        Follower { shared, connection, request, progress, parts, due, has_more: false, _places: places };
+        Follower { shared, connection, request, progress, parts, due, has_more: false, _permits: permits };
     stream::try_unfold(follower, Follower::next).boxed()
 }
 
@@ -129,14 +129,14 @@ struct Follower {
     due: Instant,
     /// Whether the stream is so far behind that its next scan skips the batching delay.
     has_more: bool,
-    _places: Places,
+    _permits: Permits,
 }
 
 impl Follower {
     async fn next(mut self) -> Result<Option<(FollowResponse, Self)>, Status> {
         let stopping = self.shared.stopping.clone();
         let message = stopping.run_until_cancelled(self.message()).await.ok_or_else(status::stopping)??;
-        self.due = Instant::now() + QUIET;
+        self.due = Instant::now() + MAX_IDLE;
         self.progress.sent(&message);
         Ok(Some((message, self)))
     }
@@ -153,12 +153,13 @@ impl Follower {
             let in_snapshot = message.complete_revision == 0;
             if !message.items.is_empty() || in_snapshot || Instant::now() >= self.due {
                 self.parts = message::split(message, before.as_ref(), self.shared.limits.max_message_bytes);
-                return self.parts.pop_front().ok_or_else(|| status::broken("a message has no parts"));
+                return self.parts.pop_front().ok_or_else(|| status::internal_bug("a message has no parts"));
             }
         }
     }
 
-    /// Waits until the registry has changed or a message is due. A stream that is catching up only pauses to yield to other calls.
+    /// Waits until the registry has changed or a message is due. A stream that is catching up only pauses to yield to
+    /// other calls.
     async fn something_to_send(&self) {
         // If the node has no registry, building the message fails, after the context has been validated.
         let Ok(mut applied) = self.shared.node.applied() else { return };
@@ -173,13 +174,13 @@ impl Follower {
             // A timeout counts as a change.
             let _ = timeout_at(self.due, changed).await;
             let streams = u32::try_from(self.shared.metrics.feed_followers.get()).unwrap_or(u32::MAX);
-            sleep_until(self.due.min(Instant::now() + SHARE.saturating_mul(streams))).await;
+            sleep_until(self.due.min(Instant::now() + BATCH_DELAY_PER_STREAM.saturating_mul(streams))).await;
         }
     }
 
     async fn made(&self) -> Result<FollowResponse, Status> {
         let (connection, request) = (self.connection.clone(), self.request.clone());
         let made = self.shared.lookup_part(FOLLOW, connection, request, message::next);
-        Record::of_part(&self.shared.metrics, FOLLOW, made).await.map(|(message, _)| message)
+        CallTimer::measure_part(&self.shared.metrics, FOLLOW, made).await.map(|(message, _)| message)
     }
 }

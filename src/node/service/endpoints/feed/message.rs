@@ -1,5 +1,5 @@
-//! Builds one message of a change feed. A message contains a page of a snapshot, the changes after the cursor, or the people whose
-//! consents have begun or ended.
+//! Builds one message of a change feed. A message contains a page of a snapshot, the changes after the cursor, or the people
+//! whose consents have begun or ended.
 //!
 //! Each message is built from a linearizable read, so it reflects every acknowledged policy change.
 
@@ -82,7 +82,7 @@ struct Page<'a> {
 impl Page<'_> {
     fn after(&self, start: Start) -> Result<FollowResponse, Status> {
         let made = match start {
-            Start::Resume(cursor) => self.go_on(cursor),
+            Start::Resume(cursor) => self.resume(cursor),
             Start::Snapshot(reason) => self.first_page(reason),
         };
         let made = match made {
@@ -107,7 +107,7 @@ impl Page<'_> {
         Ok(FollowResponse { snapshot: reason.into(), ..self.snapshot(cursor)? })
     }
 
-    fn go_on(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+    fn resume(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
         // This cluster continues the revisions of its ancestors, so their cursors stay valid.
         let cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
         if cursor.next_uid != 0 {
@@ -144,7 +144,7 @@ impl Page<'_> {
         for uid in people {
             items.extend(self.scope.item_by_consent(uid, self.view)?);
         }
-        items.iter().for_each(|item| self.view.shows(item.person_uid));
+        items.iter().for_each(|item| self.view.record_shown_person(item.person_uid));
         let cursor = match next {
             Some(uid) => FeedCursor { consents_until: Some(until), next_consent_uid: uid, ..cursor },
             None => FeedCursor { consents: Some(until), consents_until: None, next_consent_uid: 0, ..cursor },
@@ -171,7 +171,7 @@ impl Page<'_> {
         let mut items = Vec::new();
         for change in versions {
             if let Some(item) = self.scope.item(change, self.view)? {
-                self.view.shows(item.person_uid);
+                self.view.record_shown_person(item.person_uid);
                 items.push(item);
             }
         }

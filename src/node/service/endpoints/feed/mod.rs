@@ -7,8 +7,8 @@
 //! | `message.rs` | one message: reads the people and changes after the cursor |
 //! | `turns.rs` | schedules the reads of all streams |
 //!
-//! A node keeps no state for a consumer except the open stream. It reads each message from the registry only when the consumer can
-//! accept it, so a slow consumer uses no extra memory and a disconnected consumer costs nothing.
+//! A node keeps no state for a consumer except the open stream. It reads each message from the registry only when the
+//! consumer can accept it, so a slow consumer uses no extra memory and a disconnected consumer costs nothing.
 
 mod follower;
 mod message;
@@ -28,8 +28,8 @@ use super::policy::put;
 use crate::service::call::Call;
 use crate::service::{dispatch, status};
 
-/// The maximum number of streams per agency at one node: two for each feed, because a lost connection holds on to its stream until
-/// the loss is detected.
+/// The maximum number of streams per agency at one node: two for each feed, because a lost connection holds on to its stream
+/// until the loss is detected.
 pub(in crate::service) const STREAMS: usize = 32;
 
 service! {
@@ -48,7 +48,7 @@ service! {
 
         async fn follow(&self, request: Request<FollowRequest>) -> Result<Response<Self::FollowStream>, Status> {
             let (connection, place) = dispatch::begin_stream(request.extensions())?;
-            let share = self.feed_streams.place(&connection.caller);
+            let share = self.feed_streams.try_acquire(&connection.caller);
             let share = share.ok_or_else(|| status::too_many_streams(STREAMS))?;
             let places = (place, share);
             Ok(Response::new(follower::messages(self.0.clone(), connection, places, request.into_inner())))
@@ -57,11 +57,11 @@ service! {
 }
 
 async fn listed(call: &Call, _: ListFeedsRequest) -> Result<ListFeedsResponse, Status> {
-    let stand = call.policies().await?;
+    let view = call.policies().await?;
     let status = |feed: &Feed| FeedStatus {
         feed: Some(feed.clone()),
         followers: call.shared.followers.of(&feed.name),
     };
-    let feeds = stand.policies().feeds().map(status).collect();
-    Ok(ListFeedsResponse { meta: Some(stand.meta), feeds })
+    let feeds = view.policies().feeds().map(status).collect();
+    Ok(ListFeedsResponse { meta: Some(view.meta), feeds })
 }

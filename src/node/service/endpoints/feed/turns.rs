@@ -40,7 +40,7 @@ impl Turns {
     ) -> Result<T, Status> {
         let lane = if catches_up { &self.catching_up } else { &self.live };
         let turn =
-            timeout_at(deadline, lane.clone().lock_owned()).await.map_err(|_| status::out_of_time())?;
+            timeout_at(deadline, lane.clone().lock_owned()).await.map_err(|_| status::deadline_exceeded())?;
         let shared = self.pace.clone();
         let done = background::run(move || {
             let _turn = turn;
@@ -52,7 +52,7 @@ impl Turns {
             *shared.lock() = pace;
             done
         });
-        done.await.unwrap_or_else(|_| Err(status::broken("the thread of a feed panicked")))
+        done.await.unwrap_or_else(|_| Err(status::internal_bug("the thread of a feed panicked")))
     }
 }
 

@@ -1,8 +1,8 @@
 //! FindPersons, which searches for people by name. All pages of a search show the same revision.
 //!
-//! The first page uses the requested read mode, which defaults to a staleness of at most five seconds. The next-page token carries
-//! that page's revision, and later pages are read as of it. Each page reads a bounded number of index rows, so a search for a
-//! common name in a small administrative unit may return a page with few or no people that is not the last.
+//! The first page uses the requested read mode, which defaults to a staleness of at most five seconds. The next-page token
+//! carries that page's revision, and later pages are read as of it. Each page reads a bounded number of index rows, so a
+//! search for a common name in a small administrative unit may return a page with few or no people that is not the last.
 //!
 //! An agency that is limited to certain provinces must not learn about people elsewhere, not even from the positions in page
 //! tokens. Its pages therefore read more index rows, and its tokens hold the position of the last person that it may see.
@@ -116,7 +116,7 @@ impl Search {
                     if hits.len() == self.limit || bytes > self.max_bytes && !hits.is_empty() {
                         return Ok((hits, goes_on));
                     }
-                    view.shows(uid);
+                    view.record_shown_person(uid);
                     hits.push(hit);
                 }
                 goes_on = Some(here);

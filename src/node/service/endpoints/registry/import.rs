@@ -7,10 +7,10 @@
 //! chunk 4          └ in flight ─┘  │  │
 //! ```
 //!
-//! The node reads a chunk from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender to the
-//! speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not abort a chunk.
-//! The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable, and the client resumes
-//! after them on a new stream.
+//! The node reads a chunk from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender
+//! to the speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not
+//! abort a chunk. The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable,
+//! and the client resumes after them on a new stream.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
 use crate::service::caller::Caller;
-use crate::service::dispatch::{ConnectionContext, IMPORT, Record};
+use crate::service::dispatch::{CallTimer, ConnectionContext, IMPORT};
 use crate::service::{Shared, status, write};
 
 /// The maximum number of chunks in flight, both per stream and across all streams of a node.
@@ -66,7 +66,7 @@ pub fn answers(
 }
 
 fn died() -> Status {
-    status::broken("the task of an import chunk panicked")
+    status::internal_bug("the task of an import chunk panicked")
 }
 
 /// Reads and checks the chunks of one stream.
@@ -139,7 +139,7 @@ impl Chunk {
         let turn = gone.run_until_cancelled(imports.acquire()).await;
         let Some(Ok(_turn)) = turn else { return Err(status::stopping()) };
         let metrics = self.shared.metrics.clone();
-        Record::of_part(&metrics, IMPORT, self.apply()).await
+        CallTimer::measure_part(&metrics, IMPORT, self.apply()).await
     }
 
     /// Leaves validation of the people to the state machine, which rejects them individually. One bad record therefore does not

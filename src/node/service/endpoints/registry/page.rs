@@ -27,8 +27,8 @@ const BODY: usize = 1 + 8 + 8 + 4 + 1 + 1 + 8;
 pub struct Page {
     /// The revision of the first page.
     pub revision: u64,
-    /// Always `u64::MAX` in new tokens. Older releases stored the time of the first page here, together with a revision that may be
-    /// later than that time.
+    /// Always `u64::MAX` in new tokens. Older releases stored the time of the first page here, together with a revision that
+    /// may be later than that time.
     pub instant_ms: u64,
     /// The last index key read.
     pub after: NameCursor,

@@ -13,12 +13,12 @@ use prost::Message;
 use tonic::Status;
 
 use crate::service::lookup::Lookup;
-use crate::service::read::{Found, LicensedView, lookup, shown, valid_key};
+use crate::service::read::{LicensedView, ResolvedPerson, lookup, shown, valid_key};
 
 pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPersonResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
-    let Found { person, resolution } = view.only(&key, "key")?;
+    let ResolvedPerson { person, resolution } = view.single_person(&key, "key")?;
     let meta = call.meta_of_read(&view, person.record_revision);
     let person = view.shown(person, request.options.as_ref());
     Ok(ReadPersonResponse { meta: Some(meta), person: Some(person), resolution: Some(resolution) })
@@ -31,7 +31,7 @@ pub async fn batch(
 ) -> Result<BatchReadPersonsResponse, Status> {
     validate::keys(&request.keys)?;
     let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
-    call.spend(view.licence().agency(), request.keys.len() as u64 - 1).await?;
+    call.charge_quota(view.licence().agency(), request.keys.len() as u64 - 1).await?;
     let meta = call.meta_of_read(&view, 0);
     let max_bytes = call.max_message_bytes();
     let results = call.run_batch(move || {
@@ -65,7 +65,7 @@ pub async fn history(
     let person = match &key.key {
         // A uid identifies one record, even a merged one. Any other key resolves to the person's surviving record.
         Some(Key::PersonUid(uid)) => view.record(*uid, "key")?,
-        _ => view.only(&key, "key")?.person,
+        _ => view.single_person(&key, "key")?.person,
     };
     let meta = call.meta_of_read(&view, person.record_revision);
     let max_bytes = call.max_message_bytes() / 2;
@@ -112,7 +112,7 @@ fn result(
     options: Option<&ReadOptions>,
 ) -> Result<PersonResult, Status> {
     Ok(match lookup(view, Some(key), field)? {
-        Ok(Found { person, resolution }) => {
+        Ok(ResolvedPerson { person, resolution }) => {
             let person = view.shown(person, options);
             PersonResult { result: Some(person_result::Result::Person(person)), resolution: Some(resolution) }
         }

@@ -34,16 +34,16 @@ const POPULATIONS: usize = 8;
 const MONTHS: usize = 240;
 
 /// A result, or the number of records read so far.
-pub(super) type Counted<T> = Result<T, u64>;
+pub(super) type ResultOrProgress<T> = Result<T, u64>;
 
 /// This node's running count and cached results.
 pub(in crate::service) struct Counting {
     /// Has one permit, because running two counts concurrently would not finish either of them sooner.
     turn: Arc<Semaphore>,
     progress: Progress,
-    populations: Kept<u64, Population>,
+    populations: ResultCache<u64, Population>,
     /// Keyed by month and, for the current month, also by revision.
-    events: Kept<(Month, u64), Events>,
+    events: ResultCache<(Month, u64), Events>,
 }
 
 impl Counting {
@@ -52,8 +52,8 @@ impl Counting {
         Arc::new(Self {
             turn: Arc::new(Semaphore::new(1)),
             progress: Progress { stopping, metrics, read: AtomicU64::new(0) },
-            populations: Kept::new(POPULATIONS),
-            events: Kept::new(MONTHS),
+            populations: ResultCache::new(POPULATIONS),
+            events: ResultCache::new(MONTHS),
         })
     }
 
@@ -64,7 +64,7 @@ impl Counting {
     pub async fn population(
         self: &Arc<Self>,
         view: LicensedView,
-    ) -> Result<Counted<Arc<Population>>, Status> {
+    ) -> Result<ResultOrProgress<Arc<Population>>, Status> {
         let (revision, counting) = (view.revision(), self.clone());
         let view = view.of_fields(scan::fields());
         let count = move || {
@@ -85,7 +85,7 @@ impl Counting {
         view: LicensedView,
         months: Vec<Month>,
         present: Month,
-    ) -> Result<Counted<Vec<(Month, Arc<Events>)>>, Status> {
+    ) -> Result<ResultOrProgress<Vec<(Month, Arc<Events>)>>, Status> {
         let revision = view.revision();
         let key = move |month: Month| (month, if month < present { 0 } else { revision });
         let (counting, asked) = (self.clone(), months.clone());
@@ -105,7 +105,7 @@ impl Counting {
         &self,
         known: impl Fn() -> Option<T>,
         count: impl FnOnce() -> Result<(), Status> + Send + 'static,
-    ) -> Result<Counted<T>, Status> {
+    ) -> Result<ResultOrProgress<T>, Status> {
         let deadline = Instant::now() + WAIT;
         if let Some(found) = known() {
             return Ok(Ok(found));
@@ -129,7 +129,7 @@ impl Counting {
         match timeout_at(deadline, counted).await {
             Err(_) => Ok(Err(self.progress.so_far())),
             Ok(Ok(done)) => done.map(|()| known().ok_or_else(|| self.progress.so_far())),
-            Ok(Err(_)) => Err(status::broken("the thread of a count panicked")),
+            Ok(Err(_)) => Err(status::internal_bug("the thread of a count panicked")),
         }
     }
 }
@@ -168,12 +168,12 @@ impl Progress {
 }
 
 /// An LRU cache of results. The least recently used entry comes first.
-struct Kept<K, V> {
+struct ResultCache<K, V> {
     most: usize,
     results: Mutex<VecDeque<(K, Arc<V>)>>,
 }
 
-impl<K: Copy + PartialEq, V> Kept<K, V> {
+impl<K: Copy + PartialEq, V> ResultCache<K, V> {
     fn new(most: usize) -> Self {
         Self { most, results: Mutex::default() }
     }
@@ -205,8 +205,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_used_longest_ago_are_forgotten() {
-        let kept = Kept::new(2);
+    fn least_recently_used_result_is_evicted() {
+        let kept = ResultCache::new(2);
         kept.keep(10_u64, "ten");
         kept.keep(20, "twenty");
         assert_eq!(kept.get(10).as_deref(), Some(&"ten"));

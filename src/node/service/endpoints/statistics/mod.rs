@@ -48,8 +48,12 @@ async fn population(call: &Lookup, asked: CountPopulationRequest) -> Result<Coun
     };
     let (state, ages_on) = state?;
     let of_month = start_of_month(options, asked.ages_on);
-    let question =
-        Question { exact: asked.exact, counted: &FIELDS, is_of_month: of_month.is_some(), field: "options" };
+    let question = CountQuery {
+        exact: asked.exact,
+        counted: &FIELDS,
+        is_of_month: of_month.is_some(),
+        field: "options",
+    };
     let (mut view, figures) = question.view(call, &state).await?;
     let mut ages_on = ages_on;
     if let (Figures::Large(_), Some(month)) = (&figures, of_month) {
@@ -64,7 +68,7 @@ async fn population(call: &Lookup, asked: CountPopulationRequest) -> Result<Coun
         Ok(people) => {
             // This takes tens of milliseconds, so it must not block other calls.
             let counts = machine::blocking(move || people.table(ages_on, &by, &figures)).await;
-            let counts = counts.map_err(|_| status::broken("the thread of a table panicked"))?;
+            let counts = counts.map_err(|_| status::internal_bug("the thread of a table panicked"))?;
             CountPopulationResponse { counts, ..answer }
         }
         Err(still_counting) => CountPopulationResponse { still_counting, ..answer },
@@ -76,8 +80,12 @@ async fn events(call: &Lookup, asked: CountEventsRequest) -> Result<CountEventsR
     let (first, last) = period(&asked, present)?;
     let end = if last == present { ReadOptions::default() } else { state_at(last.next()) };
     let end = ReadOptions { unit_edition: asked.unit_edition, ..end };
-    let question =
-        Question { exact: asked.exact, counted: &EVENT_FIELDS, is_of_month: last < present, field: "until" };
+    let question = CountQuery {
+        exact: asked.exact,
+        counted: &EVENT_FIELDS,
+        is_of_month: last < present,
+        field: "until",
+    };
     let (view, figures) = question.view(call, &end).await?;
     let by = Grouping::new(&asked.by, end.unit_edition(), Subject::Events, &figures);
     let by = by?;
@@ -91,7 +99,7 @@ async fn events(call: &Lookup, asked: CountEventsRequest) -> Result<CountEventsR
 }
 
 /// The properties of a request that determine which results the caller may get.
-struct Question {
+struct CountQuery {
     /// Whether the caller requested exact counts.
     exact: bool,
     /// The fields that are counted.
@@ -102,7 +110,7 @@ struct Question {
     field: &'static str,
 }
 
-impl Question {
+impl CountQuery {
     /// Returns the state to count, and the kind of results that the caller may get.
     async fn view(&self, call: &Lookup, options: &ReadOptions) -> Result<(LicensedView, Figures), Status> {
         if self.exact && call.caller().is_operator() {
@@ -110,7 +118,7 @@ impl Question {
                 "operators get published figures: exact ones are for agencies that are licensed for them";
             return Err(rejection(ErrorReason::OperationNotPermitted, "exact", detail).into());
         }
-        let view = call.read(Some(options), |licence| self.may_be_asked(licence)).await?;
+        let view = call.read(Some(options), |licence| self.authorize(licence)).await?;
         call.access_record.set_fields(self.counted);
         call.access_record.set_result(if self.exact { "EXACT" } else { "PUBLISHED" });
         let provinces = || view.licence().provinces().map(str::to_owned).collect();
@@ -124,7 +132,7 @@ impl Question {
 
     /// Two exact counts on either side of a single change reveal what changed, and for whom. A caller may therefore choose an
     /// arbitrary point in time only if it may also read the counted fields in the records.
-    fn may_be_asked(&self, licence: &Licence) -> Result<(), Rejection> {
+    fn authorize(&self, licence: &Licence) -> Result<(), Rejection> {
         if !self.exact {
             return Ok(());
         }

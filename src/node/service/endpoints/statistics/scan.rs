@@ -19,7 +19,7 @@ use crate::service::status;
 const PAGE: ScanLimit = ScanLimit { people: 1000, bytes: usize::MAX };
 
 /// Reading one change needs several random reads, and costs as much as reading this many people sequentially.
-const CHANGE: u64 = 10;
+const CHANGE_COST: u64 = 10;
 
 /// Why a count ended early.
 pub(super) enum Interrupted {
@@ -58,20 +58,20 @@ pub(super) fn population(
 ) -> Result<Population, Interrupted> {
     let is_near = |(known, people): &(u64, Arc<Population>)| {
         let changes = known.abs_diff(view.revision());
-        *known <= view.newest_revision() && changes.saturating_mul(CHANGE) <= people.total()
+        *known <= view.newest_revision() && changes.saturating_mul(CHANGE_COST) <= people.total()
     };
     if let Some((known, people)) = nearest.filter(is_near) {
-        match moved(view, known, Population::clone(&people), progress) {
+        match apply_changes(view, known, Population::clone(&people), progress) {
             // The history in between has been deleted.
             Err(Interrupted::Read(ReadError::AsOf(_))) => {}
             done => return done,
         }
     }
-    everybody(view, progress)
+    scan_all_people(view, progress)
 }
 
 /// Scans all people with one thread per CPU. Each thread repeatedly takes the next block of uids.
-fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Interrupted> {
+fn scan_all_people(view: &LicensedView, progress: &Progress) -> Result<Population, Interrupted> {
     let block = PAGE.people as u64;
     let next = AtomicU64::new(1);
     let count_blocks = || -> Result<Population, Interrupted> {
@@ -105,7 +105,7 @@ fn everybody(view: &LicensedView, progress: &Progress) -> Result<Population, Int
 }
 
 /// Applies the changes between a known revision and the view's, in either direction.
-fn moved(
+fn apply_changes(
     view: &LicensedView,
     known: u64,
     mut people: Population,

@@ -11,9 +11,9 @@ use tonic::Status;
 
 use super::receipts::{self, Unsigned};
 use crate::service::access_record::AccessRecordBuilder;
-use crate::service::budget::{self, Wrong};
+use crate::service::budget::{self, FailedAttempts};
 use crate::service::lookup::Lookup;
-use crate::service::read::{self, Found, LicensedView};
+use crate::service::read::{self, LicensedView, ResolvedPerson};
 use crate::service::status;
 
 /// Verifies claims about one person.
@@ -31,9 +31,13 @@ pub async fn verify(call: &Lookup, request: VerifyRequest) -> Result<Unsigned, S
 }
 
 /// Returns the response for one person, and the failed attempts in it.
-fn answer(call: &Lookup, view: &LicensedView, subject: &Subject) -> Result<(VerifyResponse, Wrong), Status> {
+fn answer(
+    call: &Lookup,
+    view: &LicensedView,
+    subject: &Subject,
+) -> Result<(VerifyResponse, FailedAttempts), Status> {
     let key = status::required(subject.key.as_ref(), "subject.key")?;
-    let Found { person, resolution } = view.only(key, "subject.key")?;
+    let ResolvedPerson { person, resolution } = view.single_person(key, "subject.key")?;
     let (verdicts, all_match, wrong) =
         compare_within_budget(view, &person, &subject.claims)?.map_err(|refused| view.refusal(&refused))?;
     call.access_record.set_verdicts(person.uid, &verdicts);
@@ -48,13 +52,14 @@ pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<
     let claims = || request.subjects.iter().flat_map(|subject| &subject.claims);
     let need = |licence: &Licence| licence.may_verify_some(claims(), "subjects");
     let view = call.read(request.options.as_ref(), need).await?;
-    call.spend(view.licence().agency(), request.subjects.len() as u64 - 1).await?;
+    call.charge_quota(view.licence().agency(), request.subjects.len() as u64 - 1).await?;
     let view = view.of_fields(matching::fields_of(claims()));
     let licence = view.licence().clone();
     let meta = call.meta_of_read(&view, 0);
     let access_record = call.access_record.clone();
     let results = call.run_batch(move || {
-        let (mut results, mut wrong) = (Vec::with_capacity(request.subjects.len()), Wrong::default());
+        let (mut results, mut wrong) =
+            (Vec::with_capacity(request.subjects.len()), FailedAttempts::default());
         for (position, subject) in request.subjects.iter().enumerate() {
             let (uid, result, more) = result(&view, &access_record, subject, position)?;
             wrong = wrong.and(more);
@@ -80,14 +85,14 @@ fn result(
     access_record: &AccessRecordBuilder,
     subject: &Subject,
     position: usize,
-) -> Result<(u64, SubjectResult, Wrong), Status> {
+) -> Result<(u64, SubjectResult, FailedAttempts), Status> {
     let found = match read::lookup(view, subject.key.as_ref(), "key")? {
-        Err(why) => return Ok((0, missing(position, why), Wrong::default())),
+        Err(why) => return Ok((0, missing(position, why), FailedAttempts::default())),
         Ok(found) => found,
     };
-    let Found { person, resolution } = found;
+    let ResolvedPerson { person, resolution } = found;
     let (verdicts, all_match, wrong) = match compare_within_budget(view, &person, &subject.claims)? {
-        Err(why) => return Ok((person.uid, missing(position, why), Wrong::default())),
+        Err(why) => return Ok((person.uid, missing(position, why), FailedAttempts::default())),
         Ok(judged) => judged,
     };
     access_record.set_verdicts(person.uid, &verdicts);
@@ -114,7 +119,7 @@ fn missing(position: usize, why: Rejection) -> SubjectResult {
 pub async fn charge_wrong_claims(
     call: &Lookup,
     view: &LicensedView,
-    wrong: Wrong,
+    wrong: FailedAttempts,
 ) -> Result<Option<GuessBudget>, Status> {
     let counted = call.charge(view.licence(), wrong).await?;
     match counted.refused.values().next() {
@@ -124,7 +129,7 @@ pub async fn charge_wrong_claims(
 }
 
 /// The verdicts on a person, whether all of them are MATCH, and the failed attempts.
-type Judged = (Vec<AttributeVerdict>, bool, Wrong);
+type Comparison = (Vec<AttributeVerdict>, bool, FailedAttempts);
 
 /// Compares claims about a person, provided that the agency has guess budget left.
 ///
@@ -134,15 +139,15 @@ pub fn compare_within_budget(
     view: &LicensedView,
     person: &Person,
     claims: &[Claim],
-) -> Result<Result<Judged, Rejection>, Status> {
+) -> Result<Result<Comparison, Rejection>, Status> {
     // Check before comparing, because the duration of the comparison would leak information.
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
     let (verdicts, all_match) = compare(view, person, claims);
-    let mut wrong = Wrong::default();
+    let mut wrong = FailedAttempts::default();
     if verdicts.iter().any(|verdict| verdict.verdict() == Verdict::NoMatch) {
-        match view.known_of(person.uid)? {
+        match view.earlier_attempts(person.uid)? {
             Ok(known) => wrong.note(person.uid, claims, &verdicts, &known),
             Err(refused) => return Ok(Err(refused)),
         }

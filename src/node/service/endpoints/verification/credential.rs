@@ -40,7 +40,8 @@ pub async fn verify(
         Err(other) => return Err(view.refusal(&other)),
     };
     let held = holder.person.credential(named.r#type, &named.number);
-    let held = held.ok_or_else(|| status::broken("a credential leads to a person who does not have it"))?;
+    let held =
+        held.ok_or_else(|| status::internal_bug("a credential leads to a person who does not have it"))?;
     let verdict = credential::verdict(held, &on);
     let (holder_verdicts, all_match, wrong) =
         claims::compare_within_budget(&view, &holder.person, &request.holder_claims)?

@@ -8,7 +8,7 @@ use dancu_proto::registry::{
 use tonic::Status;
 
 use super::claims;
-use crate::service::budget::Wrong;
+use crate::service::budget::FailedAttempts;
 use crate::service::lookup::Lookup;
 use crate::service::read::valid_key;
 
@@ -26,17 +26,18 @@ pub async fn verify(
     let attributes = [Attribute::ResidenceFileNo, Attribute::HouseholdRole];
     let need = |licence: &Licence| licence.may_verify(&attributes[..1 + usize::from(asks_role)], "");
     let view = call.read(request.options.as_ref(), need).await?;
-    let person = view.only(&person, "person")?.person;
-    let other = view.only(&other, "other")?.person;
+    let person = view.single_person(&person, "person")?.person;
+    let other = view.single_person(&other, "other")?.person;
     // A failed attempt counts against both people's budgets. Otherwise one of them could be tested against everyone else.
-    let known_of = |one: &Person| view.known_of(one.uid)?.map_err(|refused| view.refusal(&refused));
-    let known = [known_of(&person)?, known_of(&other)?];
+    let earlier_attempts =
+        |one: &Person| view.earlier_attempts(one.uid)?.map_err(|refused| view.refusal(&refused));
+    let known = [earlier_attempts(&person)?, earlier_attempts(&other)?];
     let same_household = together(&person, &other);
     let verdicts = [has_role(&person, role), has_role(&other, other_role)];
     let asked = verdicts.into_iter().filter(|verdict| *verdict != Verdict::Unspecified);
     let all_match = asked.chain([same_household]).all(|verdict| verdict == Verdict::Match);
     call.access_record.set_result(same_household.as_str_name());
-    let mut wrong = Wrong::default();
+    let mut wrong = FailedAttempts::default();
     if verdicts.into_iter().chain([same_household]).any(|verdict| verdict == Verdict::NoMatch) {
         let claim = budget::digest_of_household(person.uid, other.uid, [role, other_role]);
         for (one, known) in [&person, &other].into_iter().zip(&known) {

@@ -1,5 +1,5 @@
-//! VerifyIdentifierLink, which checks whether two identity numbers belong to the same person, and ResolveIdentifier, which returns
-//! the numbers that replaced a personal id.
+//! VerifyIdentifierLink, which checks whether two identity numbers belong to the same person, and ResolveIdentifier, which
+//! returns the numbers that replaced a personal id.
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::{Licence, budget};
@@ -14,9 +14,9 @@ use dancu_proto::registry::{
 use tonic::Status;
 
 use super::claims;
-use crate::service::budget::Wrong;
+use crate::service::budget::FailedAttempts;
 use crate::service::lookup::Lookup;
-use crate::service::read::Found;
+use crate::service::read::ResolvedPerson;
 
 /// Checks whether a CMND number and a personal id belong to the same person. An unassigned number yields NOT_LINKED, not an
 /// error.
@@ -29,7 +29,7 @@ pub async fn link(
     let need = |licence: &Licence| licence.may_verify(&[Attribute::OldIdNumber], "old_id_number");
     let view = call.read(request.options.as_ref(), need).await?;
     let key = Key::PersonalId(request.personal_id).into();
-    let Found { person, resolution } = match view.person(&key, "personal_id")? {
+    let ResolvedPerson { person, resolution } = match view.person(&key, "personal_id")? {
         Ok(found) => found,
         Err(nobody) if nobody.reason() == ErrorReason::PersonNotFound => {
             let meta = Some(call.meta_of_read(&view, 0));
@@ -39,12 +39,12 @@ pub async fn link(
         }
         Err(refused) => return Err(view.refusal(&refused)),
     };
-    let known = view.known_of(person.uid)?.map_err(|refused| view.refusal(&refused))?;
-    let mut wrong = Wrong::default();
+    let known = view.earlier_attempts(person.uid)?.map_err(|refused| view.refusal(&refused))?;
+    let mut wrong = FailedAttempts::default();
     let link = if person.old_id_numbers.contains(&request.old_id_number) {
         // A number that several people hold does not identify any of them.
         let number = Alias::OldId(request.old_id_number);
-        if view.is_of_one_person(&number)? { IdentifierLink::Linked } else { IdentifierLink::Ambiguous }
+        if view.has_single_holder(&number)? { IdentifierLink::Linked } else { IdentifierLink::Ambiguous }
     } else {
         let claim = Claim {
             attribute: Attribute::OldIdNumber.into(),
@@ -74,8 +74,8 @@ pub async fn resolve(
     };
     let view = call.read(request.options.as_ref(), need).await?;
     let key = Key::PersonalId(request.personal_id.clone()).into();
-    let Found { person, .. } = view.only(&key, "personal_id")?;
-    let (status, chain) = fate(&person, &request.personal_id);
+    let ResolvedPerson { person, .. } = view.single_person(&key, "personal_id")?;
+    let (status, chain) = status_and_successors(&person, &request.personal_id);
     call.access_record.set_result(status.as_str_name());
     Ok(ResolveIdentifierResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
@@ -87,7 +87,7 @@ pub async fn resolve(
 
 /// The status of one of a person's numbers, and its successors. A record lists its cancelled numbers in the order of their
 /// cancellation; the active one follows them.
-fn fate(person: &Person, number: &str) -> (IdentifierStatus, Vec<String>) {
+fn status_and_successors(person: &Person, number: &str) -> (IdentifierStatus, Vec<String>) {
     if person.personal_id == number {
         return (IdentifierStatus::Active, Vec::new());
     }
@@ -118,7 +118,10 @@ mod tests {
             (person(&["a", "b"], ""), "b", IdentifierStatus::Cancelled, vec![]),
         ];
         for (person, number, status, chain) in cases {
-            assert_eq!(fate(&person, number), (status, chain.iter().map(ToString::to_string).collect()));
+            assert_eq!(
+                status_and_successors(&person, number),
+                (status, chain.iter().map(ToString::to_string).collect())
+            );
         }
     }
 }

@@ -34,8 +34,8 @@ service! {
     read verify_household(VerifyHouseholdRequest) -> VerifyHouseholdResponse = household::verify;
     {
         async fn verify(&self, request: Request<VerifyRequest>) -> Result<Response<VerifyResponse>, Status> {
-            let (unsealed, position) = self.lookup_placed(request, claims::verify).await?;
-            unsealed.sealed(position).map(Response::new)
+            let (unsigned, position) = self.lookup_with_position(request, claims::verify).await?;
+            unsigned.with_signed_receipt(position).map(Response::new)
         }
 
         type VerifyStreamStream = BoxStream<'static, Result<VerifyStreamResponse, Status>>;

@@ -39,12 +39,12 @@ impl Unsigned {
     ///
     /// # Errors
     /// `RECEIPT_UNAVAILABLE` if there is no audit record for the receipt to refer to.
-    pub fn sealed(self, position: Option<u64>) -> Result<VerifyResponse, Status> {
+    pub fn with_signed_receipt(self, position: Option<u64>) -> Result<VerifyResponse, Status> {
         let Self { mut answer, draft, level } = self;
         let Some(draft) = draft else { return Ok(answer) };
-        let position = position.ok_or_else(status::unsigned)?;
+        let position = position.ok_or_else(status::receipt_unavailable)?;
         let signed = draft.sign(&Answered { response: &answer, position, level });
-        answer.receipt = Some(signed.ok_or_else(status::unsigned)?);
+        answer.receipt = Some(signed.ok_or_else(status::receipt_unavailable)?);
         Ok(answer)
     }
 }

@@ -7,9 +7,9 @@
 //! request 4  └─── in flight ───┘ │ │
 //! ```
 //!
-//! Each request is handled like a separate call, with its own read, its own (default) deadline and its own permit. All requests
-//! run in the stream's task, and concurrent linearizable reads share a ReadIndex round. Throughput therefore depends on the window
-//! of 64 requests and not on the round-trip time.
+//! Each request is handled like a separate call, with its own read, its own (default) deadline and its own permit. All
+//! requests run in the stream's task, and concurrent linearizable reads share a ReadIndex round. Throughput therefore depends
+//! on the window of 64 requests and not on the round-trip time.
 //!
 //! The node reads a request from the stream only when it has buffer space for the response, so HTTP/2 flow control slows down a
 //! client that sends faster than it reads. A failed request gets an error message as its response, and the stream continues. The
@@ -27,7 +27,7 @@ use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
 use super::claims;
-use crate::service::dispatch::{self, ConnectionContext, Record, VERIFY_STREAM};
+use crate::service::dispatch::{self, CallTimer, ConnectionContext, VERIFY_STREAM};
 use crate::service::lookup::Lookup;
 use crate::service::{Shared, status};
 
@@ -47,8 +47,9 @@ pub fn answers(
     let reader = Reader { shared: shared.clone(), requests, answers, _place: place };
     let serving = tokio::spawn(serve(shared, connection, reader, Span::current()));
     // Without this, a stream whose task panicked would look complete.
-    let died = stream::once(serving)
-        .filter_map(async |ended| ended.err().map(|_| Err(status::broken("the task of a stream panicked"))));
+    let died = stream::once(serving).filter_map(async |ended| {
+        ended.err().map(|_| Err(status::internal_bug("the task of a stream panicked")))
+    });
     ReceiverStream::new(ready).chain(died).boxed()
 }
 
@@ -92,7 +93,8 @@ async fn answer(
     request: VerifyStreamRequest,
 ) -> VerifyStreamResponse {
     let sequence = request.sequence;
-    let answer = Record::of_part(&shared.metrics, VERIFY_STREAM, one(shared, connection, request)).await;
+    let answer =
+        CallTimer::measure_part(&shared.metrics, VERIFY_STREAM, one(shared, connection, request)).await;
     // A request's error is sent as a message, because a gRPC status would end the stream.
     let result = answer.map_or_else(|status| Answer::Error(status::within_stream(&status)), Answer::Response);
     VerifyStreamResponse { sequence, result: Some(result) }
@@ -106,6 +108,6 @@ async fn one(
     let serve = async |call: &Lookup, asked: VerifyStreamRequest| {
         claims::verify(call, status::required(asked.request, "request")?).await
     };
-    let (unsealed, position) = shared.lookup_part(VERIFY_STREAM, connection, request, serve).await?;
-    unsealed.sealed(position)
+    let (unsigned, position) = shared.lookup_part(VERIFY_STREAM, connection, request, serve).await?;
+    unsigned.with_signed_receipt(position)
 }

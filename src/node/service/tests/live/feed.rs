@@ -27,14 +27,14 @@ fn feed(fields: &[PersonField]) -> Feed {
 
 /// A consumer's copy, maintained as the API describes.
 #[derive(Default)]
-struct Held {
+struct ConsumerCopy {
     people: std::collections::BTreeMap<u64, (String, u32)>,
     snapshots: u32,
     cursor: Option<FeedCursor>,
     complete_revision: u64,
 }
 
-impl Held {
+impl ConsumerCopy {
     fn take(&mut self, message: FollowResponse) {
         self.snapshots += u32::from(message.snapshot != 0);
         for item in message.items {
@@ -96,7 +96,7 @@ impl Server {
 }
 
 /// Takes messages until the copy is complete up to a revision.
-async fn take_until(messages: &mut Streaming<FollowResponse>, held: &mut Held, revision: u64) {
+async fn take_until(messages: &mut Streaming<FollowResponse>, held: &mut ConsumerCopy, revision: u64) {
     while held.complete_revision < revision {
         held.take(messages.message().await.unwrap().unwrap());
     }
@@ -109,7 +109,7 @@ async fn feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor() {
     for serial in 1..=3 {
         server.create(&format!("r{serial}"), person(serial)).await.unwrap();
     }
-    let (mut held, mut messages) = (Held::default(), server.follow(None).await);
+    let (mut held, mut messages) = (ConsumerCopy::default(), server.follow(None).await);
     take_until(&mut messages, &mut held, 3).await;
     assert_eq!((held.names(), held.snapshots), (vec!["Thúy"; 3], 1));
     let renamed = server.rename("r4", 2, "Hoa").await;
@@ -122,7 +122,7 @@ async fn feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor() {
     take_until(&mut messages, &mut held, renamed).await;
     assert_eq!((held.names(), held.snapshots), (vec!["Thúy", "Hoa", "Mai"], 1));
     // A second consumer of the feed receives everything too.
-    let (mut second, mut its_messages) = (Held::default(), server.follow(None).await);
+    let (mut second, mut its_messages) = (ConsumerCopy::default(), server.follow(None).await);
     take_until(&mut its_messages, &mut second, renamed).await;
     assert_eq!(second.names(), held.names());
     // A message comes even without changes.
@@ -149,7 +149,7 @@ async fn snapshot_restarts_for_an_unusable_cursor() {
     let server = Server::ready(LimitsConfig::default()).await;
     server.put_feed(&[PersonField::BirthName]).await;
     server.create("r1", person(1)).await.unwrap();
-    let (mut held, mut messages) = (Held::default(), server.follow(None).await);
+    let (mut held, mut messages) = (ConsumerCopy::default(), server.follow(None).await);
     take_until(&mut messages, &mut held, 1).await;
     let cursor = held.cursor.clone().unwrap();
     let reason = async |cursor: FeedCursor| {
@@ -181,7 +181,7 @@ async fn snapshot_restarts_for_an_unusable_cursor() {
 }
 
 /// The first message of a stream after a cursor.
-async fn next_after(server: &Server, held: &Held) -> FollowResponse {
+async fn next_after(server: &Server, held: &ConsumerCopy) -> FollowResponse {
     server.follow(held.cursor.clone()).await.message().await.unwrap().unwrap()
 }
 
@@ -194,7 +194,7 @@ async fn interrupted_snapshot_continues_unless_the_feed_was_narrowed() {
     for serial in 1..=40 {
         server.create(&format!("r{serial}"), person(serial)).await.unwrap();
     }
-    let mut held = Held::default();
+    let mut held = ConsumerCopy::default();
     held.take(next_after(&server, &held).await);
     let first = held.people.len() as u64;
     assert!((1..20).contains(&first) && held.complete_revision == 0, "{first} people in the first message");
@@ -217,13 +217,13 @@ async fn snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor() 
     let server = Server::ready_with(LimitsConfig::default(), HistoryConfig { retention_ms: 1 }).await;
     server.put_feed(&[PersonField::BirthName]).await;
     server.create("r1", person(1)).await.unwrap();
-    let mut held = Held::default();
+    let mut held = ConsumerCopy::default();
     held.take(next_after(&server, &held).await);
     let first_kept = server.rename("r2", 1, "Hoa").await;
     // The leader deletes the first version.
     eventually(|| async { next_after(&server, &held).await.snapshot() == SnapshotReason::Compacted }).await;
     let cursor = held.cursor.clone().map(|cursor| FeedCursor { revision: first_kept, ..cursor });
-    assert_eq!(next_after(&server, &Held { cursor, ..Held::default() }).await.snapshot, 0);
+    assert_eq!(next_after(&server, &ConsumerCopy { cursor, ..ConsumerCopy::default() }).await.snapshot, 0);
     held.take(next_after(&server, &held).await);
     assert_eq!((held.names(), held.snapshots, held.complete_revision), (vec!["Hoa"], 2, first_kept));
     server.shutdown().await;
@@ -250,7 +250,7 @@ async fn feed_by_consent_drops_people_after_their_consents_end() {
         consents.grant(GrantConsentRequest { context, key, consent: Some(consent) }).await.unwrap();
     }
     server.create("r4", person(4)).await.unwrap();
-    let (mut held, mut messages) = (Held::default(), server.follow(None).await);
+    let (mut held, mut messages) = (ConsumerCopy::default(), server.follow(None).await);
     take_until(&mut messages, &mut held, 4).await;
     assert!(
         held.people.contains_key(&1) && !held.people.contains_key(&4),

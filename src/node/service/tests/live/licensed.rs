@@ -1,5 +1,5 @@
-//! Tests what agencies with narrow permissions can learn. The list of methods comes from the API descriptors, so a new method fails
-//! these tests until it has a request in `licensed/questions.rs`.
+//! Tests what agencies with narrow permissions can learn. The list of methods comes from the API descriptors, so a new method
+//! fails these tests until it has a request in `licensed/questions.rs`.
 
 mod answers;
 mod questions;
@@ -196,7 +196,7 @@ async fn withheld_verdicts_are_not_recorded() {
 
 /// Covers the dates of documents and marriages, and the phone numbers, of people whose records the agency may not read.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn writes_tell_no_fields_beside_those_of_their_licence() {
+async fn writes_reveal_no_fields_outside_the_permissions() {
     let server = Server::ready(LimitsConfig::default()).await;
     let issued_on = Some(PartialDate { year: 2020, month: 1, day: 1 });
     let card = Credential {
@@ -227,7 +227,8 @@ async fn writes_tell_no_fields_beside_those_of_their_licence() {
     let context = Some(context("w-2"));
     let refused = registry.commit_event(CommitEventRequest { context, event }).await.unwrap_err();
     assert!(refused.message().contains("counts as a wrong claim"), "{refused:?}");
-    // The real reason was a plausibility warning. The audit record must not show it, because agencies that disclose accesses see it.
+    // The real reason was a plausibility warning. The audit record must not show it, because agencies that disclose
+    // accesses see it.
     let recorded = server.accesses().pop().unwrap();
     assert_eq!(recorded.reason(), ErrorReason::EventConflict, "{recorded:?}");
 
@@ -243,7 +244,7 @@ async fn writes_tell_no_fields_beside_those_of_their_licence() {
 
 /// The record gives the wife's name but no id, so whether a marriage is consistent with the record reveals that name.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refused_marriage_that_tells_a_name_counts_as_a_guess() {
+async fn rejected_marriage_that_reveals_a_name_counts_as_a_guess() {
     let server = Server::ready(LimitsConfig::default()).await;
     let name = "Trần Thị Mai".to_owned();
     let wife = RelatedPerson { kind: RelationKind::Spouse.into(), name, ..RelatedPerson::default() };

@@ -1,4 +1,5 @@
-//! Tests with a second node: adding it after an interrupted attempt, its permissions, and a cluster in which one node has stopped.
+//! Tests with a second node: adding it after an interrupted attempt, its permissions, and a cluster in which one node
+//! has stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -132,8 +133,8 @@ async fn failed_init_names_the_missing_nodes() {
     server.shutdown().await;
 }
 
-/// ReadIndex rounds that continued after the node stopped would pass commit indexes to a terminated Raft instance, which logs that
-/// as an error.
+/// ReadIndex rounds that continued after the node stopped would pass commit indexes to a terminated Raft instance, which logs
+/// that as an error.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopped_node_sends_no_more_read_rounds() {
     let server = Server::ready(LimitsConfig::default()).await;
@@ -158,29 +159,29 @@ async fn removed_node_refuses_at_once_with_the_reason() {
     assert_eq!(node.serves_stale(), Ok(()));
 
     // A read that waits for a leader ends as soon as the node learns of its removal.
-    let patience = Duration::from_secs(60);
+    let read_timeout = Duration::from_secs(60);
     let reading = {
         let node = node.clone();
         tokio::spawn(async move {
             let begun = Instant::now();
-            while node.read(ReadMode::Linearizable, Instant::now() + patience).await.is_ok() {}
+            while node.read(ReadMode::Linearizable, Instant::now() + read_timeout).await.is_ok() {}
             begun.elapsed()
         })
     };
     server.admin().remove_node(RemoveNodeRequest { node_id: added.node_id }).await.unwrap();
-    assert!(reading.await.unwrap() < patience, "the read went on until its deadline");
+    assert!(reading.await.unwrap() < read_timeout, "the read went on until its deadline");
     eventually(|| async { node.readiness().is_err_and(|why| why.contains("removed from the cluster")) })
         .await;
     assert!(node.serves_stale().is_err());
-    for mode in [ReadMode::Linearizable, ReadMode::BoundedStale(patience), ReadMode::AtLeast(1)] {
-        let refused = node.read(mode, Instant::now() + patience).await.err();
+    for mode in [ReadMode::Linearizable, ReadMode::BoundedStale(read_timeout), ReadMode::AtLeast(1)] {
+        let refused = node.read(mode, Instant::now() + read_timeout).await.err();
         assert_eq!(refused, Some(Error::Removed));
     }
     let status = node.status();
     assert_eq!(status.state(), NodeState::OutOfService);
     assert!(status.problem.contains("removed from the cluster"), "{}", status.problem);
     let remove = AdminRequest { op: Some(Op::Remove(RemoveNodeRequest { node_id: 1 })) };
-    let refused = node.admin(remove, Instant::now() + patience).await.unwrap_err();
+    let refused = node.admin(remove, Instant::now() + read_timeout).await.unwrap_err();
     assert!(refused.to_string().contains("removed from the cluster"), "{refused}");
     node.stop().await;
     server.shutdown().await;
@@ -258,8 +259,8 @@ async fn unknown_entry_kind_stops_the_node_once_committed() {
     server.shutdown().await;
 }
 
-/// Without announcements, the log would sync for only a few responses at a time. That merely reduces throughput, so other tests
-/// would not notice. Runs on one thread, so that requests are served in order.
+/// Without announcements, the log would sync for only a few responses at a time. The only symptom would be lower
+/// throughput. Runs on one thread, so that requests are served in order.
 #[tokio::test]
 async fn running_lookup_is_announced_to_the_audit_log_and_a_batch_is_not() {
     let leader = Server::ready(LimitsConfig::default()).await;

@@ -129,7 +129,8 @@ async fn record_is_shown_in_either_edition_and_stored_unchanged() {
     let refusal = server.read(id(1), unknown).await;
     refused(refusal, "FIELD_INVALID", "options.unit_edition", Code::InvalidArgument);
 
-    // Hà Nội in either edition matches, as do the district and commune that contain Phúc Xá. Sub-units and units elsewhere do not.
+    // Hà Nội in either edition matches, as do the district and commune that contain Phúc Xá. Sub-units and units
+    // elsewhere do not.
     for (code, edition, hits) in [
         ("01", V63, 1),
         ("01", V34, 1),

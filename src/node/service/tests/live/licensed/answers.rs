@@ -27,7 +27,7 @@ const OWN: [&str; 13] = [
 ];
 
 /// Renders a response without the fields that always differ. Batches and streams carry their rejections inside the response.
-pub fn in_words(
+pub fn normalized(
     types: &Types,
     method: &str,
     answer: Result<Option<Bytes>, Status>,
@@ -123,7 +123,7 @@ fn flat(at: &str, json: &Value) -> String {
 }
 
 /// The lines of a response that are not in the other response.
-pub fn told(answer: &Result<String, String>, other: &Result<String, String>) -> String {
+pub fn lines_only_in(answer: &Result<String, String>, other: &Result<String, String>) -> String {
     let (Ok(text) | Err(text)) = answer;
     let (Ok(there) | Err(there)) = other;
     text.lines().filter(|line| !there.lines().any(|it| it == *line)).collect::<Vec<_>>().join("\n")

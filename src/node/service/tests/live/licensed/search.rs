@@ -28,9 +28,9 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::answers::{REFUSED, UNCHANGED, WRITTEN, changed, in_words, limit, told};
+use super::answers::{REFUSED, UNCHANGED, WRITTEN, changed, limit, lines_only_in, normalized};
 use super::questions::{About, by_uid, fresh, questions, with_receipt};
-use super::types::{Known, Types, with_field_of};
+use super::types::{KnownValues, Types, with_field_of};
 use super::{raw, *};
 use crate::testing::defect::Defect;
 
@@ -38,7 +38,7 @@ use crate::testing::defect::Defect;
 const SEEDS: u64 = 300;
 
 /// Regression seeds, each of which once found a leak.
-const FOUND: [u64; 1] = [3_965_978_201];
+const REGRESSION_SEEDS: [u64; 1] = [3_965_978_201];
 
 /// The number of requests per seed.
 const QUESTIONS: usize = 12;
@@ -55,7 +55,7 @@ const NUMBERS: [PersonField; 3] =
 const NONE: &str = "no case";
 
 /// The outcome of a seed: the documented exception by which two responses differed, if any, or the description of a leak.
-type Found = Result<Option<&'static str>, String>;
+type SeedOutcome = Result<Option<&'static str>, String>;
 
 /// Two registries, and the agency's connection to each.
 struct Registers {
@@ -70,7 +70,7 @@ struct Registers {
 /// The test case of a seed.
 struct Case {
     about: About,
-    known: Known,
+    known: KnownValues,
     /// The field that differs.
     hidden: PersonField,
 }
@@ -150,7 +150,7 @@ impl Registers {
             let like = Person { personal_id: String::new(), credentials: Vec::new(), ..person.clone() };
             let mut texts = Types::texts(&plain, hidden as u32);
             texts.extend(["01", "001", "VN", "HS001", "birth_date", "gender"].map(str::to_owned));
-            let known = Known { numbers: vec![uid, uid, other, revision, revision - 1, 1], texts };
+            let known = KnownValues { numbers: vec![uid, uid, other, revision, revision - 1, 1], texts };
             return Some(Case { about: About { uid, other, like, revision }, known, hidden });
         }
         panic!("seed {seed}: no other value of any field is valid")
@@ -204,7 +204,7 @@ impl Registers {
     }
 
     /// Sends the requests of one seed to both registries and compares the responses.
-    async fn search(&mut self, seed: u64) -> Found {
+    async fn search(&mut self, seed: u64) -> SeedOutcome {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let Some(Case { about, known, hidden }) = self.people(seed, &mut random).await else {
             return Ok(Some(NONE));
@@ -216,7 +216,7 @@ impl Registers {
         let counts = FIELDS.iter().all(|field| policy.read().any(|read| read == *field));
         let (one, other) = tokio::join!(self.followed(0, about.revision), self.followed(1, about.revision));
         if one != other {
-            let [one, other] = [told(&one, &other), told(&other, &one)];
+            let [one, other] = [lines_only_in(&one, &other), lines_only_in(&other, &one)];
             return Err(format!(
                 "seed {seed}: the feed tells {hidden:?}\n{one}\n--- other\n{other}\n--- {policy:?}"
             ));
@@ -242,8 +242,8 @@ impl Registers {
             self.by_token += u64::from(messages[0] != message && one.is_ok());
             // Each feed message is audited, and the number of messages depends on timing.
             let is_repeated = method == "Audit/DiscloseAccesses"
-                && told(&one, &other).is_empty()
-                && told(&other, &one).is_empty();
+                && lines_only_in(&one, &other).is_empty()
+                && lines_only_in(&other, &one).is_empty();
             if one == other || is_repeated {
                 has_written |= one.as_ref().is_ok_and(|text| changed(text));
                 continue;
@@ -262,8 +262,8 @@ impl Registers {
                 format!(
                     "seed {seed}: {method} {why}: {hidden:?} of person {}\n{request}\n--- one\n{}\n--- other\n{}\n--- {policy:?}",
                     about.uid,
-                    told(&one, &other),
-                    told(&other, &one)
+                    lines_only_in(&one, &other),
+                    lines_only_in(&other, &one)
                 )
             });
         }
@@ -312,7 +312,7 @@ impl Registers {
         while method.starts_with("Statistics/") && self.is_counting(method, &answer) {
             answer = raw::call(&self.agencies[n].channel, &path, message.to_vec().into()).await;
         }
-        in_words(&self.types, method, answer)
+        normalized(&self.types, method, answer)
     }
 
     fn is_counting(&self, method: &str, answer: &Result<Option<bytes::Bytes>, Status>) -> bool {
@@ -421,7 +421,7 @@ async fn licence_tells_no_field_that_it_does_not_name() {
     };
     let mut registers = Registers::ready().await;
     let (mut limits, mut leak) = (BTreeMap::<_, u64>::new(), None);
-    let found = FOUND.into_iter().filter(|_| many >= SEEDS);
+    let found = REGRESSION_SEEDS.into_iter().filter(|_| many >= SEEDS);
     for seed in found.chain(first..first + many) {
         match registers.search(seed).await {
             Ok(None) => continue,

@@ -49,7 +49,7 @@ async fn why(agency: &Licensed, whose: Key) -> (String, String, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn token_names_a_person_for_one_agency_alone() {
+async fn token_identifies_a_person_for_one_agency_only() {
     let server = Server::ready(LimitsConfig::default()).await;
     let (uid, _) = server.create("w-1", person(1)).await.unwrap();
     server.create("w-2", person(2)).await.unwrap();
@@ -118,8 +118,8 @@ async fn token_follows_merges_and_ends_with_the_licence() {
             }
         );
     }
-    let told = policies.read_policies(dancu_proto::registry::ReadPoliciesRequest {}).await.unwrap();
-    assert_eq!(told.into_inner().agencies, [agency()], "no key is shown");
+    let listed = policies.read_policies(dancu_proto::registry::ReadPoliciesRequest {}).await.unwrap();
+    assert_eq!(listed.into_inner().agencies, [agency()], "no key is shown");
     server.put(shop(), Agency { policies: Vec::new(), ..agency() }).await;
     server.put(shop(), agency()).await;
     assert_eq!(why(&one, by_token(&first)).await.0, "PERSON_NOT_FOUND");

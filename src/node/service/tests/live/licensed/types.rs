@@ -22,7 +22,7 @@ pub struct Types {
 
 /// Values that a caller may know.
 #[derive(Default)]
-pub struct Known {
+pub struct KnownValues {
     /// Uids and revisions.
     pub numbers: Vec<u64>,
     /// Names, ids and codes.
@@ -127,11 +127,17 @@ impl Types {
     }
 
     /// A request with one value changed, added or missing.
-    pub fn varied(&self, method: &str, message: &[u8], known: &Known, random: &mut ChaCha8Rng) -> Vec<u8> {
+    pub fn varied(
+        &self,
+        method: &str,
+        message: &[u8],
+        known: &KnownValues,
+        random: &mut ChaCha8Rng,
+    ) -> Vec<u8> {
         self.vary(&self.methods[method].0, message, known, random)
     }
 
-    fn vary(&self, name: &str, message: &[u8], known: &Known, random: &mut ChaCha8Rng) -> Vec<u8> {
+    fn vary(&self, name: &str, message: &[u8], known: &KnownValues, random: &mut ChaCha8Rng) -> Vec<u8> {
         let Some(described) = self.messages.get(name) else { return message.to_vec() };
         let mut parts = parts(message);
         if name.ends_with(".RequestContext") {
@@ -167,7 +173,7 @@ impl Types {
         joined(parts)
     }
 
-    fn value(&self, field: &FieldDescriptorProto, known: &Known, random: &mut ChaCha8Rng) -> Part {
+    fn value(&self, field: &FieldDescriptorProto, known: &KnownValues, random: &mut ChaCha8Rng) -> Part {
         let number = field.number() as u32;
         let varint = |value: u64| {
             let mut encoded = Vec::new();
