@@ -16,10 +16,13 @@ use dancu_runtime::machine::now_ms;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::file_failure;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, bar_style, grouped, table, yes_or_no};
 use dancu_ui::time::{self, ago};
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
+
+use crate::m;
 
 /// Age of the latest recovery point at which a backup counts as stale. It is higher than the thresholds of the node and of the
 /// alert, because this machine's clock may be skewed.
@@ -111,10 +114,11 @@ impl Opener {
     /// If the file cannot be read or does not contain a key.
     pub fn key(&self) -> Result<PrivateKey, Failure> {
         let text = std::fs::read_to_string(&self.key).map_err(|error| match error.kind() {
-            ErrorKind::PermissionDenied => Failure::Input(format!(
-                "cannot read {}: only its owner may. Run this command as root: what it makes belongs to the user of the data folder",
-                self.key.display()
-            )),
+            ErrorKind::PermissionDenied => {
+                let error = "only its owner may. Run this command as root: \
+                             what it makes belongs to the user of the data folder";
+                Failure::Input(localize(m::FileUnreadable { path: self.key.display(), error }))
+            }
             _ => file_failure("read", &self.key, &error),
         })?;
         let key = PrivateKey::parse(&text);
@@ -274,7 +278,7 @@ fn status_text(status: &ArchiveStatus) -> String {
     rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
     rows.extend(status.complaints.iter().map(|complaint| row("PROBLEM", complaint_text(complaint))));
     rows.push(row("last drill", status.drill.as_ref().map_or("never".to_owned(), drill_text)));
-    table(&["", time::TIME], rows)
+    table(&["", tr(time::TIME)], rows)
 }
 
 fn drill_text(drill: &DrillResult) -> String {

@@ -5,12 +5,13 @@ use std::process::ExitCode;
 use dancu_proto::registry::{ConsentRecord, ConsentResponse, PersonField};
 use dancu_ui::connect::{Connect, Whom};
 use dancu_ui::json::word;
-use dancu_ui::language::tr;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table, yes_or_no};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use super::register::field;
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -105,12 +106,12 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
 
 /// Returns the hint that is shown when the outcome of a write is unknown.
 fn retry_hint() -> String {
-    tr("repeat the same command: a recorded or withdrawn consent does not change").to_owned()
+    localize(m::CONSENT_RETRY)
 }
 
 fn show(answer: &ConsentResponse, output: &Output) -> Result<ExitCode, Failure> {
     let consent = answer.consent.clone().unwrap_or_default();
-    let state = tr(if answer.in_force { "it holds now" } else { "it does not hold now" });
+    let state = tr(if answer.in_force { m::CONSENT_IN_FORCE } else { m::CONSENT_NOT_IN_FORCE });
     output.result(
         || json!({ "consent": consent_json(&consent), "in_force": answer.in_force }),
         || format!("{}\n{state}", text(std::slice::from_ref(&consent))),
@@ -152,7 +153,15 @@ fn text(consents: &[ConsentRecord]) -> String {
         ]
     };
     table(
-        &["consent", "agency", "purposes", "fields", "from (UTC+7)", "until", "withdrawn"],
+        &[
+            tr(m::COLUMN_CONSENT),
+            tr(m::COLUMN_AGENCY),
+            tr(m::COLUMN_PURPOSES),
+            tr(m::COLUMN_FIELDS),
+            tr(m::COLUMN_FROM),
+            tr(m::COLUMN_UNTIL),
+            tr(m::COLUMN_WITHDRAWN),
+        ],
         consents.iter().map(row).collect(),
     )
 }

@@ -1,7 +1,8 @@
 //! Customizes clap's help and error output.
 //!
 //! The help lists the commands in groups, and a command's own options before the shared ones. Clap only has English messages, so
-//! for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from their kind and context.
+//! for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from their kind and context. The help
+//! texts themselves, and the errors of value parsers, are already in the reader's language.
 
 use std::error::Error;
 use std::ffi::OsString;
@@ -11,38 +12,38 @@ use std::process::ExitCode;
 use clap::builder::{PossibleValue, Resettable, StyledStr, Styles};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use dancu_lists::import;
-use dancu_ui::language::{fill, is_vietnamese, told, tr, word};
+use dancu_ui::language::{Text, is_vietnamese, localize, tr, word};
 use dancu_ui::options::CONNECTION;
 
-/// The help heading for the claim options of `dancu verify`.
-pub const CLAIMS: &str = "Claims, at least one";
+use crate::m;
 
-/// The groups of commands.
-const GROUPS: [(&str, &[&str]); 5] = [
-    (
-        "Clusters",
-        &["node", "cluster", "console", "recover", "backup", "restore", "certs", "dev", "demo", "bench"],
-    ),
-    ("Whole populations", &["generate", "import", "load"]),
-    (
-        "The register",
-        &[
-            "person",
-            "event",
-            "uin",
-            "credential",
-            "eid",
-            "household",
-            "attributes",
-            "procedures",
-            "unit",
-            "stats",
-        ],
-    ),
-    ("Access control and audit", &["policy", "consent", "feed", "audit"]),
-    ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
-];
+/// The groups of commands, with their titles.
+fn groups() -> [(&'static str, &'static [&'static str]); 5] {
+    [
+        (
+            "Clusters",
+            &["node", "cluster", "console", "recover", "backup", "restore", "certs", "dev", "demo", "bench"],
+        ),
+        ("Whole populations", &["generate", "import", "load"]),
+        (
+            tr(m::HELP_GROUP_REGISTER),
+            &[
+                "person",
+                "event",
+                "uin",
+                "credential",
+                "eid",
+                "household",
+                "attributes",
+                "procedures",
+                "unit",
+                "stats",
+            ],
+        ),
+        ("Access control and audit", &["policy", "consent", "feed", "audit"]),
+        ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
+    ]
+}
 
 /// Groups the commands in the help, with ungrouped ones last, and hides empty default values.
 pub fn arranged(command: Command) -> Command {
@@ -53,18 +54,23 @@ pub fn arranged(command: Command) -> Command {
     grouped(with_each_arg(command, &shown))
 }
 
+/// Joins the summary of a command and its details into the description for the long help.
+pub fn paragraphs(summary: Text, details: Text) -> String {
+    format!("{}\n\n{}", tr(summary), tr(details))
+}
+
 /// Applies `change` to every option and argument, including those of subcommands.
 pub fn with_each_arg(command: Command, change: &dyn Fn(Arg) -> Arg) -> Command {
     command.mut_args(change).mut_subcommands(|subcommand| with_each_arg(subcommand, change))
 }
 
-/// Translates the help of all commands and options into the user's language.
+/// Replaces the English that clap adds to the help, if the reader's language is another one.
 pub fn translated(command: Command) -> Command {
     if !is_vietnamese() {
         return command;
     }
     let version = Arg::new("version").short('V').long("version").action(ArgAction::Version);
-    let command = command.disable_version_flag(true).arg(version.help("Print version"));
+    let command = command.disable_version_flag(true).arg(version.help(tr(m::HELP_VERSION_OPTION)));
     let mut command = grouped(translate_command(command));
     // Clap adds the `help` subcommand only when the command is built.
     command.build();
@@ -73,15 +79,15 @@ pub fn translated(command: Command) -> Command {
 
 /// Translates a command and its subcommands, replacing each of clap's built-in English strings.
 fn translate_command(command: Command) -> Command {
-    let texts = [command.get_about(), command.get_long_about(), command.get_after_long_help()];
-    let [about, long_about, after] = texts.map(|text| Resettable::from(text.map(translate_paragraphs)));
     let template =
         format!("{{about-with-newline}}\n{} {{usage}}\n\n{{all-args}}{{after-help}}", usage_heading());
     let help = Arg::new("help").short('h').long("help").action(ArgAction::Help).display_order(usize::MAX);
-    let help = help.help("Print help: -h in short, --help in full").help_heading(None);
+    let help = help.help(tr(m::HELP_HELP_OPTION)).help_heading(None);
     let command = command.disable_help_flag(true).arg(help);
-    let command = command.about(about).long_about(long_about).after_long_help(after).help_template(template);
-    let command = command.subcommand_help_heading(tr("Commands")).subcommand_value_name(tr("COMMAND"));
+    let command = command.help_template(template);
+    let command = command
+        .subcommand_help_heading(tr(m::HELP_COMMANDS))
+        .subcommand_value_name(tr(m::HELP_COMMAND_PLACEHOLDER));
     // Clap orders headings by their first argument, and `mut_arg` moves an argument to the end.
     let mut args: Vec<Arg> = command.get_arguments().cloned().collect();
     args.sort_by_key(|arg| (arg.get_help_heading().is_some(), !arg.is_positional()));
@@ -91,14 +97,15 @@ fn translate_command(command: Command) -> Command {
     args.iter().enumerate().fold(command, translate).mut_subcommands(translate_command)
 }
 
-/// Translates the heading and help of an argument. `place` fixes the order of positional arguments, which clap would otherwise
-/// sort like options when they have a custom heading.
+/// Translates the heading and the annotations of an argument. `place` fixes the order of positional arguments, which clap
+/// would otherwise sort like options when they have a custom heading.
 fn translated_arg(arg: Arg, place: usize) -> Arg {
     let notes = [possible_values_text(&arg), notes(&arg)].concat();
-    let with_notes = |text| StyledStr::from(format!("{}{notes}", translate_paragraphs(text)));
+    let with_notes = |text: &StyledStr| StyledStr::from(format!("{text}{notes}"));
     let [help, long_help] = [arg.get_help(), arg.get_long_help()].map(|text| text.map(with_notes));
-    let usual = if arg.is_positional() { "Arguments" } else { "Options" };
-    let heading = [CONNECTION, CLAIMS].into_iter().find(|own| arg.get_help_heading() == Some(own));
+    let usual = if arg.is_positional() { m::HELP_ARGUMENTS } else { m::HELP_OPTIONS };
+    let heading =
+        [CONNECTION, m::HELP_CLAIMS].into_iter().find(|own| arg.get_help_heading() == Some(tr(*own)));
     let arg = if arg.is_positional() { arg.display_order(place) } else { arg };
     let arg = arg
         .help_heading(tr(heading.unwrap_or(usual)))
@@ -111,32 +118,25 @@ fn translated_arg(arg: Arg, place: usize) -> Arg {
 
 fn usage_heading() -> String {
     let style = *Styles::default().get_usage();
-    format!("{style}{}:{style:#}", tr("Usage"))
+    format!("{style}{}:{style:#}", tr(m::HELP_USAGE))
 }
 
 /// Formats the environment variable and the default value of an option.
 fn notes(arg: &Arg) -> String {
     let variable = arg.get_env().map(|name| {
         let value = std::env::var_os(name).unwrap_or_default();
-        fill("[env: {}]", &[&format!("{}={}", name.display(), value.display())])
+        localize(m::HelpEnvironment { assignment: format!("{}={}", name.display(), value.display()) })
     });
     let defaults = arg.get_default_values().iter().filter(|_| !arg.is_hide_default_value_set());
-    let defaults = defaults.map(|value| fill("[default: {}]", &[&value.display()]));
+    let defaults = defaults.map(|value| localize(m::HelpDefault { value: value.display() }));
     variable.into_iter().chain(defaults).flat_map(|note| [" ".to_owned(), note]).collect()
 }
 
 fn with_help_command(command: Command) -> Command {
     command.mut_subcommands(|command| match command.get_name() {
-        "help" => command.about(tr("Print the help of a command")),
+        "help" => command.about(tr(m::HELP_HELP_COMMAND)),
         _ => with_help_command(command),
     })
-}
-
-/// Translates each paragraph that has a translation. The example of an import mapping is replaced as a whole.
-fn translate_paragraphs(text: &StyledStr) -> StyledStr {
-    let [english, vietnamese] = import::EXAMPLES;
-    let text = text.to_string().replace(english.trim_end(), vietnamese.trim_end());
-    text.split("\n\n").map(tr).collect::<Vec<_>>().join("\n\n").into()
 }
 
 /// Formats the possible values of an option, with their translations.
@@ -171,20 +171,20 @@ fn in_words(error: clap::Error) -> String {
     }
     let Some(usage_error) = usage_error(&error) else { return translate_placeholder(&error.render()) };
     let style = *Styles::default().get_error();
-    let mut paragraphs = vec![format!("{style}{}:{style:#} {usage_error}", tr("error"))];
+    let mut paragraphs = vec![format!("{style}{}:{style:#} {usage_error}", tr(m::USAGE_ERROR))];
     paragraphs.extend(tips(&error).map(|tip| format!("  {tip}")));
     if let Some(ContextValue::StyledStr(usage)) = error.get(ContextKind::Usage) {
         // Replace the first word, which is clap's English heading.
         let usage = translate_placeholder(usage);
         paragraphs.extend(usage.split_once(' ').map(|(_, usage)| format!("{} {usage}", usage_heading())));
     }
-    paragraphs.push(fill("For more, try {}.", &[&"'--help'"]));
+    paragraphs.push(localize(m::UsageSeeHelp { option: "'--help'" }));
     paragraphs.join("\n\n") + "\n"
 }
 
 /// Translates the `[OPTIONS]` placeholder in a usage line, for which clap has no setting.
 fn translate_placeholder(text: &StyledStr) -> String {
-    text.ansi().to_string().replace("[OPTIONS]", tr("[OPTIONS]"))
+    text.ansi().to_string().replace("[OPTIONS]", tr(m::HELP_OPTIONS_PLACEHOLDER))
 }
 
 /// Returns the translated message of a usage error, or `None` if the error is a request for help or the version.
@@ -192,26 +192,26 @@ fn usage_error(error: &clap::Error) -> Option<String> {
     use ContextKind::{InvalidArg, InvalidSubcommand, InvalidValue, PriorArg};
     let [arg, value, command, prior] = [InvalidArg, InvalidValue, InvalidSubcommand, PriorArg]
         .map(|kind| error.get(kind).map(ToString::to_string).unwrap_or_default());
-    let why = error.source().map(|why| format!(": {}", told(&why.to_string()))).unwrap_or_default();
+    let why = error.source().map(|why| format!(": {why}")).unwrap_or_default();
     Some(match error.kind() {
         ErrorKind::DisplayHelp
         | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
         | ErrorKind::DisplayVersion => return None,
-        ErrorKind::MissingRequiredArgument => fill("these are missing: {}", &[&arg]),
-        ErrorKind::MissingSubcommand => fill("'{}' needs a command", &[&command]),
-        ErrorKind::InvalidSubcommand => fill("there is no command '{}'", &[&command]),
-        ErrorKind::UnknownArgument => fill("there is no argument or option '{}'", &[&arg]),
-        ErrorKind::InvalidValue if value.is_empty() => fill("'{}' needs a value", &[&arg]),
+        ErrorKind::MissingRequiredArgument => localize(m::UsageMissingArguments { arguments: arg }),
+        ErrorKind::MissingSubcommand => localize(m::UsageMissingCommand { command }),
+        ErrorKind::InvalidSubcommand => localize(m::UsageUnknownCommand { command }),
+        ErrorKind::UnknownArgument => localize(m::UsageUnknownArgument { argument: arg }),
+        ErrorKind::InvalidValue if value.is_empty() => localize(m::UsageMissingValue { argument: arg }),
         ErrorKind::InvalidValue | ErrorKind::ValueValidation | ErrorKind::TooManyValues => {
-            fill("the value '{}' is not valid for '{}'", &[&value, &arg]) + &why
+            localize(m::UsageInvalidValue { value, argument: arg }) + &why
         }
-        ErrorKind::ArgumentConflict if arg == prior => fill("'{}' may be given only once", &[&arg]),
+        ErrorKind::ArgumentConflict if arg == prior => localize(m::UsageRepeated { argument: arg }),
         ErrorKind::ArgumentConflict => {
-            let other = if prior.is_empty() { tr("the other options") } else { &prior };
-            fill("'{}' cannot be used with {}", &[&(arg + &command), &other])
+            let other = if prior.is_empty() { tr(m::USAGE_OTHER_OPTIONS) } else { &prior };
+            localize(m::UsageConflict { argument: arg + &command, other })
         }
-        ErrorKind::InvalidUtf8 => tr("the command line is not UTF-8").to_owned(),
-        _ => fill("'{}' is not written as its usage says", &[&arg]),
+        ErrorKind::InvalidUtf8 => localize(m::USAGE_NOT_UNICODE),
+        _ => localize(m::UsageMalformed { argument: arg }),
     })
 }
 
@@ -223,9 +223,9 @@ fn tips(error: &clap::Error) -> impl Iterator<Item = String> {
     let escaped = said(ContextKind::InvalidArg).map(|arg| format!("'-- {arg}'"));
     let escaped = escaped.filter(|it| said(ContextKind::Suggested).is_some_and(|tips| tips.contains(it)));
     let tips = [
-        valid.map(|valid| fill("possible are: {}", &[&valid])),
-        similar.into_iter().find_map(said).map(|similar| fill("did you mean {}?", &[&similar])),
-        escaped.map(|escaped| fill("to give it as a value, write {}", &[&escaped])),
+        valid.map(|valid| localize(m::UsagePossibleValues { values: valid })),
+        similar.into_iter().find_map(said).map(|similar| localize(m::UsageSimilar { similar })),
+        escaped.map(|escaped| localize(m::UsageEscape { escaped })),
     ];
     tips.into_iter().flatten()
 }
@@ -255,18 +255,18 @@ fn grouped(command: Command) -> Command {
     let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
     let known: Vec<&str> = shown.map(Command::get_name).collect();
     let width = known.iter().map(|name| name.len()).max().unwrap_or_default();
-    let grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+    let grouped: Vec<&str> = groups().into_iter().flat_map(|(_, names)| names).copied().collect();
     let others: Vec<&str> = known.into_iter().filter(|name| !grouped.contains(name)).collect();
     let mut text = String::new();
-    for (title, names) in GROUPS.into_iter().chain([("Others", others.as_slice())]) {
+    for (title, names) in groups().into_iter().chain([("Others", others.as_slice())]) {
         let about = |name: &&str| command.find_subcommand(name)?.get_about().map(ToString::to_string);
         let lines = names.iter().filter_map(|name| Some(format!("  {name:width$}  {}\n", about(name)?)));
         let lines: String = lines.collect();
         if !lines.is_empty() {
-            text += &format!("\n{}:\n{lines}", tr(title));
+            text += &format!("\n{title}:\n{lines}");
         }
     }
-    let (usage, options) = (usage_heading(), tr("Options"));
+    let (usage, options) = (usage_heading(), tr(m::HELP_OPTIONS));
     command.help_template(format!("{{about}}\n\n{usage} {{usage}}\n{text}\n{options}:\n{{options}}\n"))
 }
 
@@ -285,17 +285,21 @@ mod tests {
 
     #[test]
     fn help_of_clerk_commands_is_translated() {
-        fn missing(command: &Command) -> Vec<String> {
-            let helps = command.get_arguments().filter_map(Arg::get_help);
-            let texts = command.get_about().into_iter().chain(helps).map(ToString::to_string);
-            let own = texts.filter(|text| within(Language::Vi, || tr(text) == text));
-            own.chain(command.get_subcommands().flat_map(missing)).collect()
+        /// The description of a command and the help of each argument, each with the name of its owner.
+        fn texts(command: &Command) -> Vec<(String, String)> {
+            let name = command.get_name();
+            let text = |text: Option<&StyledStr>| text.map(ToString::to_string).unwrap_or_default();
+            let help = |arg: &Arg| (format!("{name} {}", arg.get_id()), text(arg.get_help()));
+            let own = command.get_arguments().map(help).chain([(name.to_owned(), text(command.get_about()))]);
+            own.chain(command.get_subcommands().flat_map(texts)).collect()
         }
-        let command = crate::command();
-        let clerks =
-            GROUPS.iter().filter(|(title, _)| *title == "The register").flat_map(|(_, names)| *names);
-        for name in clerks.chain(&["verify", "link"]) {
-            let missing = missing(command.find_subcommand(name).expect("it is a command"));
+        let commands = [Language::En, Language::Vi].map(|language| within(language, crate::command));
+        let (_, register) = groups().into_iter().find(|(_, names)| names.contains(&"person")).unwrap();
+        for name in register.iter().chain(&["verify", "link"]) {
+            let [english, vietnamese] = commands
+                .each_ref()
+                .map(|command| texts(command.find_subcommand(name).expect("it is a command")));
+            let missing: Vec<_> = english.iter().filter(|text| vietnamese.contains(text)).collect();
             assert!(missing.is_empty(), "{name}: {missing:#?}");
         }
     }

@@ -23,7 +23,7 @@
 //! unit       looks up administrative units
 //! lab/       local test clusters, benchmarks and synthetic data
 //!
-//! help             groups and translates `dancu --help`
+//! help             arranges `dancu --help`, and translates what clap adds to it
 //! man              generates man pages and shell completions
 //! serving          runs one node in this process
 //! service_manager  reports the node's state to systemd
@@ -66,6 +66,11 @@ mod stats;
 mod unit;
 mod verify;
 
+/// The messages of this crate, generated from `locales/`.
+mod m {
+    include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+}
+
 use std::process::ExitCode;
 use std::thread::available_parallelism;
 
@@ -73,7 +78,7 @@ use clap::builder::Resettable;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use dancu_console as console;
 use dancu_lists::{check, import};
-use dancu_ui::language;
+use dancu_ui::language::{self, Language, tr, within};
 use dancu_ui::output::Output;
 pub use dancu_ui::{Failure, json};
 
@@ -83,12 +88,10 @@ use self::lab::{bench, demo, dev, generate};
 #[derive(Parser)]
 #[command(name = "dancu", version, max_term_width = 110)]
 struct Cli {
-    /// Print results as JSON
-    #[arg(long, global = true, display_order = 1000)]
+    #[arg(long, global = true, display_order = 1000, help = tr(m::HELP_JSON))]
     json: bool,
-    /// Language of results, messages and the help for clerks [default: by the locale of the terminal]
-    #[arg(long, global = true, display_order = 1001)]
-    lang: Option<language::Language>,
+    #[arg(long, global = true, display_order = 1001, help = tr(m::HELP_LANG))]
+    lang: Option<language::LanguageName>,
     #[command(subcommand)]
     command: Command,
 }
@@ -133,14 +136,9 @@ enum Command {
     Load(load::Args),
     #[command(flatten)]
     Register(register::Command),
-    /// Compare a list of people with the register, and write it again with a verdict for each cell
-    ///
-    /// Exit codes: 0 if the register agrees with every row, otherwise 1. Repeat the command after an interruption to continue.
+    #[command(about = tr(m::HELP_CHECK), long_about = help::paragraphs(m::HELP_CHECK, m::HELP_CHECK_DETAILS))]
     Check(Box<check::Args>),
-    /// Verify claims about a person
-    ///
-    /// Exit codes: 0 if all match; 1 if one does not match, or the register has no value for it; 2 without an answer: a
-    /// malformed claim or command line, an unknown person, or no node that answers.
+    #[command(about = tr(m::HELP_VERIFY), long_about = help::paragraphs(m::HELP_VERIFY, m::HELP_VERIFY_DETAILS))]
     Verify(Box<verify::Args>),
     /// Read the audit trail, and verify its integrity
     #[command(subcommand)]
@@ -157,16 +155,16 @@ enum Command {
     /// Verify the receipt of a verification; without the cluster if the keys are available
     #[command(subcommand)]
     Receipt(Box<receipt::Command>),
-    /// Count people, births, deaths, marriages and moves, by province, gender and age
+    #[command(about = tr(m::HELP_STATS))]
     Stats(Box<stats::Args>),
-    /// Look up an administrative unit, and convert it to the other edition: dancu unit 24 --edition v63 --to v34
+    #[command(about = tr(m::HELP_UNIT))]
     Unit(unit::Args),
     /// Write the man pages and shell completions of this program
     #[command(hide = true)]
     Man(man::Args),
 }
 
-/// Builds the clap definition of the command line.
+/// Builds the clap definition of the command line, in the reader's language.
 fn command() -> clap::Command {
     help::arranged(Cli::command())
 }
@@ -187,7 +185,7 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(code) => code,
         Err(failure) => {
-            eprintln!("dancu: {}", language::told(&failure.to_string()));
+            eprintln!("dancu: {failure}");
             ExitCode::from(failure.code())
         }
     }
@@ -250,7 +248,7 @@ fn run(cli: Cli) -> Result<ExitCode, Failure> {
             Command::Receipt(command) => receipt::run(*command, &output).await,
             Command::Stats(args) => stats::run(*args, &output).await,
             Command::Unit(args) => unit::run(args, &output).await,
-            Command::Man(args) => man::run(&args, command()),
+            Command::Man(args) => man::run(&args, within(Language::En, command)),
         }
     })
 }
@@ -262,6 +260,12 @@ mod tests {
     #[test]
     fn command_line_is_well_formed() {
         command().debug_assert();
+    }
+
+    #[test]
+    fn translations_have_no_english_words() {
+        let found = language::spelling::english_words_in(&m::CATALOG);
+        assert!(found.is_empty(), "{found:#?}");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use dancu_proto::registry::{Receipt, ReceiptVerdict, VerifyReceiptResponse};
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::{create_private, file_failure};
 use dancu_ui::json::word;
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, line as print, table, yes_or_no};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
@@ -16,6 +17,8 @@ use serde_json::{Value, json};
 use super::fetch;
 pub use dancu_node::receipt::KEYS_PATH;
 use dancu_node::receipt::{Checked, Content, KeySet, Opened, check};
+
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -158,7 +161,7 @@ fn checked_text(checked: &Checked) -> String {
         ]
     };
     let shown = table(
-        &["claim", "verdict", "strength", "precision", "opened"],
+        &[tr(m::COLUMN_CLAIM), tr(m::COLUMN_VERDICT), tr(m::COLUMN_STRENGTH), "precision", "opened"],
         content.verdicts.iter().enumerate().map(row).collect(),
     );
     let whole = opened.iter().filter(|opened| opened.verdict.is_none());

@@ -13,11 +13,13 @@ use dancu_proto::cluster::{EndedCluster, LostChange, Member, ReadRecoveryRespons
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine;
 use dancu_ui::connect::Connect;
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, asked, grouped, table};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use self::nodes::{Folder, Nodes};
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -245,7 +247,10 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
     }
     text.push_str("Since then there were these changes:\n");
     let row = |change: &LostChange| vec![change.kind.clone(), change.id.clone(), change.what.clone()];
-    text.push_str(&table(&["kind", "id", "change"], recovery.lost_changes.iter().map(row).collect()));
+    text.push_str(&table(
+        &[tr(m::COLUMN_KIND), tr(m::COLUMN_ID), tr(m::COLUMN_CHANGE)],
+        recovery.lost_changes.iter().map(row).collect(),
+    ));
     text
 }
 

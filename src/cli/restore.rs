@@ -6,12 +6,14 @@ use std::process::ExitCode;
 
 use dancu_node::backup::{Place, Point, Source, Target, Withdrawn};
 use dancu_node::raft::restoration;
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, grouped, shell_word, table};
 use dancu_ui::{Failure, time};
 use serde_json::json;
 
 use super::backup::{Opener, restore_bar, show_progress};
 use super::load::first_node;
+use crate::m;
 
 /// Options of the restore.
 #[derive(clap::Args)]
@@ -139,8 +141,10 @@ fn ambiguous_source_text(from: &str, found: &mut [Candidate], words: &[String]) 
         });
         vec![it.cluster_id.clone(), until, revision, it.before.clone().unwrap_or_default()]
     };
-    let rows =
-        table(&["cluster", "until (UTC+7)", "revision", "went on from"], found.iter().map(row).collect());
+    let rows = table(
+        &["cluster", "until (UTC+7)", tr(m::COLUMN_REVISION), "went on from"],
+        found.iter().map(row).collect(),
+    );
     // Drop any existing `--cluster` option: that cluster does not cover the target.
     let named = words.iter().position(|word| word == "--cluster");
     let is_kept = |at: usize| named.is_none_or(|named| at != named && at != named + 1);

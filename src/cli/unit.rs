@@ -9,24 +9,23 @@ use dancu_domain::text;
 use dancu_domain::units::{self, FormerName};
 use dancu_proto::registry::{Unit, UnitEdition};
 use dancu_ui::connect::Connect;
-use dancu_ui::language::fill;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
 use dancu_ui::{Failure, json};
 use serde_json::{Value, json};
+
+use crate::m;
 
 /// Options of the command.
 #[derive(clap::Args)]
 pub struct Args {
     #[command(flatten)]
     connect: Connect,
-    /// Code of the unit: 2 digits for a province, 3 for a district of v63, 5 for a commune. Or its name, in whole or in
-    /// part, also without diacritics; or an address, as in "P. Hoàn Kiếm, Hà Nội"
+    #[arg(help = tr(m::HELP_UNIT_ARGUMENT))]
     unit: String,
-    /// Edition of the code. It is required, because seven province codes name different provinces in the two editions
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_UNIT_EDITION))]
     edition: Option<UnitEdition>,
-    /// Show the units of this edition that overlap the unit
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_UNIT_TO))]
     to: Option<UnitEdition>,
 }
 
@@ -39,7 +38,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     if !args.unit.bytes().all(|byte| byte.is_ascii_digit()) {
         return find_by_name(&args.unit, edition, output);
     }
-    let needed = || Failure::Input("a code needs its edition: --edition v63 or --edition v34".to_owned());
+    let needed = || Failure::Input(localize(m::UNIT_EDITION_REQUIRED));
     let (client, edition) = (args.connect.client()?, edition.ok_or_else(needed)?);
     let (from, units) = match args.to {
         None => (client.unit(args.unit, edition).await?.unit, Vec::new()),
@@ -77,7 +76,7 @@ fn find_by_name(name: &str, edition: Option<UnitEdition>, output: &Output) -> Re
             .collect();
     }
     if wanted.is_empty() || found.is_empty() {
-        return Err(Failure::Negative(format!("no unit is called {name}")));
+        return Err(Failure::Negative(localize(m::UnitNotFound { name })));
     }
     output.result(|| json!({ "units": found.iter().map(unit_json).collect::<Vec<_>>() }), || rows(&found))
 }
@@ -90,13 +89,23 @@ fn former_names(unit: &Unit) -> &'static [FormerName] {
 fn rows<'a>(units: impl IntoIterator<Item = &'a Unit>) -> String {
     let row = |unit: &Unit| {
         let province = format!("{} {}", unit.province_code, unit.province_name);
-        let former =
-            former_names(unit).iter().map(|former| fill("({} until {})", &[&former.name, &former.until]));
+        let former = former_names(unit)
+            .iter()
+            .map(|former| localize(m::UnitFormerName { name: &former.name, date: &former.until }));
         let names: Vec<String> = std::iter::once(unit.name.clone()).chain(former).collect();
         let edition = json::word(unit.edition()).to_owned();
         vec![edition, unit.code.clone(), names.join(" "), unit.parent_code.clone(), province]
     };
-    table(&["edition", "code", "unit", "part of", "province"], units.into_iter().map(row).collect())
+    table(
+        &[
+            tr(m::COLUMN_EDITION),
+            tr(m::COLUMN_CODE),
+            tr(m::COLUMN_UNIT),
+            tr(m::COLUMN_PARENT_UNIT),
+            tr(m::COLUMN_PROVINCE),
+        ],
+        units.into_iter().map(row).collect(),
+    )
 }
 
 fn unit_json(unit: &Unit) -> Value {

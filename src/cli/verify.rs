@@ -13,14 +13,14 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::{resolution_text, verified};
-use dancu_ui::connect::{Connect, Freshness, Whom};
+use dancu_ui::connect::{self, Connect, Freshness, Whom};
 use dancu_ui::json::{named, whole, word};
-use dancu_ui::language::{self, fill, tr};
+use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, table};
 use serde_json::json;
 
-use super::help::CLAIMS;
 use super::receipt;
+use crate::m;
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -30,12 +30,9 @@ pub struct Args {
     whom: Whom,
     #[command(flatten)]
     freshness: Freshness,
-    /// Required match strength of texts: exact, or canonical, which ignores case, spaces and the position of the tone
-    /// mark in oa, oe and uy
-    #[arg(long, value_name = "STRENGTH", default_value = "canonical", value_parser = strength())]
+    #[arg(long, value_name = "STRENGTH", default_value = "canonical", value_parser = strength(), help = tr(m::HELP_VERIFY_REQUIRE))]
     require: MatchStrength,
-    /// Write a signed receipt of the answer to this file: see dancu receipt
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help = tr(m::HELP_VERIFY_RECEIPT))]
     receipt: Option<PathBuf>,
     #[command(flatten)]
     claims: Claims,
@@ -60,8 +57,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let claims = args.claims.list(args.require);
     if claims.is_empty() {
-        let problem = "name at least one claim, as in --name or --born: `dancu verify --help` lists them";
-        return Err(Failure::Input(problem.to_owned()));
+        return Err(Failure::Input(localize(m::VERIFY_NO_CLAIMS)));
     }
     let subject = Subject { key: Some(args.whom.key()), claims };
     let (client, options) = (args.connect.client()?, args.freshness.options());
@@ -84,115 +80,92 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let named = |v: &AttributeVerdict| language::word(word(v.attribute()));
     let uncompared: Vec<String> = answer.verdicts.iter().filter(malformed).map(named).collect();
     if !uncompared.is_empty() {
-        return Err(Failure::Input(fill("could not be compared: {}", &[&uncompared.join(", ")])));
+        return Err(Failure::Input(localize(m::VerifyNotCompared { attributes: uncompared.join(", ") })));
     }
     Ok(code)
 }
 
 fn answer_text(answer: &VerifyResponse) -> String {
     let row = |v: &AttributeVerdict| {
-        let told = [word(v.attribute()), word(v.verdict()), word(v.strength())].map(language::word);
-        told.into_iter().chain([note(v)]).collect()
+        let words = [word(v.attribute()), word(v.verdict()), word(v.strength())].map(language::word);
+        words.into_iter().chain([note(v)]).collect()
     };
-    let shown = table(&["claim", "verdict", "strength", "note"], answer.verdicts.iter().map(row).collect());
-    let all = if answer.all_match { "all claims match" } else { "NOT all claims match" };
+    let shown = table(
+        &[tr(m::COLUMN_CLAIM), tr(m::COLUMN_VERDICT), tr(m::COLUMN_STRENGTH), tr(m::COLUMN_NOTE)],
+        answer.verdicts.iter().map(row).collect(),
+    );
+    let all = if answer.all_match { m::VERIFY_MATCH } else { m::VERIFY_MISMATCH };
     let token = answer.resolution.iter().map(|how| &how.token).filter(|token| !token.is_empty());
-    let token: String = token.map(|token| fill("\ntoken: {}", &[token])).collect();
+    let token: String = token.map(|token| format!("\n{}", localize(m::VerifyToken { token }))).collect();
     format!("{shown}\n{}{token}", tr(all))
 }
 
 fn note(v: &AttributeVerdict) -> String {
     let compared = match v.precision() {
-        DatePrecision::Day => tr("compared to the day"),
-        DatePrecision::Month => tr("compared to the month"),
-        DatePrecision::Year => tr("compared to the year"),
+        DatePrecision::Day => tr(m::VERIFY_PRECISION_DAY),
+        DatePrecision::Month => tr(m::VERIFY_PRECISION_MONTH),
+        DatePrecision::Year => tr(m::VERIFY_PRECISION_YEAR),
         DatePrecision::Unspecified => "",
     };
-    let said = language::told(&v.note);
-    [compared, &*said].into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
+    let said = localize(v.note_message());
+    [compared, said.as_str()].into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
 }
 
 /// The claims; at least one is required.
 #[derive(clap::Args)]
-#[command(next_help_heading = CLAIMS)]
+#[command(next_help_heading = tr(m::HELP_CLAIMS))]
 struct Claims {
-    /// Whole name: family, middle, given
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_PERSON_FIND_NAME))]
     name: Option<String>,
-    /// Family name
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_FAMILY))]
     family: Option<String>,
-    /// Middle name; "" for none
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_MIDDLE))]
     middle: Option<String>,
-    /// Given name
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_GIVEN))]
     given: Option<String>,
-    /// Another name
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_OTHER_NAME))]
     other_name: Option<String>,
-    /// Date of birth: 1990-05-17, 1990-05 or 1990
-    #[arg(long)]
+    #[arg(long, value_parser = connect::date, help = tr(m::HELP_PERSON_FIND_BORN))]
     born: Option<PartialDate>,
-    /// Minimum age in years, on the day of --on
-    #[arg(long, value_name = "YEARS", requires = "on")]
+    #[arg(long, value_name = "YEARS", requires = "on", help = tr(m::HELP_VERIFY_AGE_AT_LEAST))]
     age_at_least: Option<u32>,
-    /// The day of --age-at-least, for example 2026-01-31
-    #[arg(long, value_name = "DATE", requires = "age_at_least")]
+    #[arg(long, value_name = "DATE", requires = "age_at_least", value_parser = connect::date, help = tr(m::HELP_VERIFY_ON))]
     on: Option<PartialDate>,
-    /// Gender
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_GENDER))]
     gender: Option<Gender>,
-    /// Active personal id, 12 digits
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", help = tr(m::HELP_VERIFY_PERSONAL_ID))]
     personal_id: Option<String>,
-    /// One of the CMND numbers, 9 digits
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", help = tr(m::HELP_VERIFY_OLD_ID_NUMBER))]
     old_id_number: Option<String>,
-    /// Nationality, two letters
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_NATIONALITY))]
     nationality: Option<String>,
-    /// Ethnicity, its code or its name
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_ETHNICITY))]
     ethnicity: Option<String>,
-    /// Religion, its code
-    #[arg(long, value_name = "CODE")]
+    #[arg(long, value_name = "CODE", help = tr(m::HELP_VERIFY_RELIGION))]
     religion: Option<String>,
-    /// Blood type
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_BLOOD_TYPE))]
     blood_type: Option<BloodType>,
-    /// Marital status
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_MARITAL_STATUS))]
     marital_status: Option<MaritalStatus>,
-    /// Whether the person is alive
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_VERIFY_STATUS))]
     status: Option<PhysicalStatusKind>,
-    /// Place of birth, for example "phường Hoàn Kiếm, Hà Nội", 00070@v34, or a country, as in FR
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_BIRTH_PLACE))]
     birth_place: Option<Address>,
-    /// Place of the birth registration, in the same form
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_BIRTH_REGISTRATION))]
     birth_registration: Option<Address>,
-    /// Place of origin, in the same form
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_ORIGIN))]
     origin: Option<Address>,
-    /// Permanent residence, in the same form; a larger unit matches too
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_RESIDENCE))]
     residence: Option<Address>,
-    /// Current residence, in the same form
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_CURRENT_RESIDENCE))]
     current_residence: Option<Address>,
-    /// A temporary residence, in the same form
-    #[arg(long, value_name = "PLACE", value_parser = place)]
+    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_TEMPORARY_RESIDENCE))]
     temporary_residence: Option<Address>,
-    /// Number of the residence file: the household
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", help = tr(m::HELP_VERIFY_RESIDENCE_FILE))]
     residence_file: Option<String>,
-    /// Role of the person towards the head of the household
-    #[arg(long, value_name = "ROLE")]
+    #[arg(long, value_name = "ROLE", help = tr(m::HELP_VERIFY_HOUSEHOLD_ROLE))]
     household_role: Option<HouseholdRole>,
-    /// An unlocked electronic identity account of this level or higher
-    #[arg(long, value_name = "LEVEL")]
+    #[arg(long, value_name = "LEVEL", help = tr(m::HELP_VERIFY_EID_LEVEL))]
     eid_level: Option<EidLevel>,
 }
 
@@ -251,12 +224,9 @@ fn place(text: &str) -> Result<Address, String> {
             ("", UnitEdition::Unspecified, place.trim())
         }
         None if place.bytes().all(|byte| byte.is_ascii_digit()) => {
-            return Err(
-                "expected a name, a code with its edition, as in 00070@v34, or the two letters of a country"
-                    .to_owned(),
-            );
+            return Err(localize(m::VERIFY_INVALID_PLACE));
         }
-        _ => return address(text),
+        _ => return address(text).map_err(localize),
     };
     Ok(Address {
         unit_code: unit_code.to_owned(),

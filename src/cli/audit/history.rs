@@ -13,11 +13,12 @@ use dancu_ui::audit::gaps;
 use dancu_ui::audit::words::{AccessInWords, Names};
 use dancu_ui::connect::{Connect, Whom};
 use dancu_ui::json::whole;
-use dancu_ui::language::tr;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table, table_that_fits};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
+use crate::m;
 use crate::register::Ask;
 
 /// Selects the person.
@@ -172,21 +173,21 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
         ]
     };
     let header = [
-        (time::TIME, 0),
-        ("node/record", 3),
-        ("who", 0),
-        ("basis", 2),
-        ("officer", 1),
-        ("method", 4),
-        ("purpose", 0),
-        ("what", 0),
+        (tr(time::TIME), 0),
+        (tr(m::COLUMN_AUDIT_RECORD), 3),
+        (tr(m::COLUMN_CALLER), 0),
+        (tr(m::COLUMN_BASIS), 2),
+        (tr(m::COLUMN_OFFICER), 1),
+        (tr(m::COLUMN_METHOD), 4),
+        (tr(m::COLUMN_PURPOSE), 0),
+        (tr(m::COLUMN_SUBJECT), 0),
     ];
     table_that_fits(&header, accesses.iter().map(row).collect())
 }
 
 /// Describes what the result omits: further matches, and audit records that were not searched.
 pub fn omissions_text(coverage: &[LogCoverage], more: bool) -> String {
-    let more = more.then(|| tr("there are more: --limit").to_owned());
+    let more = more.then(|| localize(m::AUDIT_MORE));
     more.into_iter().chain(gaps(coverage)).collect::<Vec<_>>().join("\n")
 }
 
@@ -229,7 +230,14 @@ fn text(accesses: &[DisclosedAccess]) -> String {
         let access = AccessInWords::of(&of.access.clone().unwrap_or_default(), &names);
         vec![access.time, access.who, access.purpose, access.basis, access.procedure, access.what]
     };
-    let header = [time::TIME, "who", "purpose", "basis", "procedure", "what"];
+    let header = [
+        tr(time::TIME),
+        tr(m::COLUMN_CALLER),
+        tr(m::COLUMN_PURPOSE),
+        tr(m::COLUMN_BASIS),
+        tr(m::COLUMN_PROCEDURE),
+        tr(m::COLUMN_SUBJECT),
+    ];
     table(&header, accesses.iter().map(row).collect())
 }
 

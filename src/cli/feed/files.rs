@@ -13,9 +13,12 @@ use dancu_node::storage::files;
 use dancu_sha256::hex;
 use dancu_ui::Failure;
 use dancu_ui::failure::{file_failure, read_text};
+use dancu_ui::language::localize;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::m;
 
 /// Name of the lock file in a command's directory.
 const LOCK: &str = "LOCK";
@@ -56,16 +59,16 @@ pub fn pretty(content: &impl Serialize) -> Vec<u8> {
 }
 
 fn write_failure(path: &Path, error: StorageError) -> Failure {
-    let path = path.display();
-    Failure::Input(match error {
-        StorageError::Io { source, .. } => format!(
-            "cannot write {path}: {source}. Allow the user of this command to write there, or name another place"
-        ),
-        StorageError::Full { .. } => {
-            format!("cannot write {path}: the disk is full. Free space on it, then run the command again")
+    let error = match error {
+        StorageError::Io { source, .. } => {
+            format!("{source}. Allow the user of this command to write there, or name another place")
         }
-        other => format!("cannot write {path}: {other}"),
-    })
+        StorageError::Full { .. } => {
+            "the disk is full. Free space on it, then run the command again".to_owned()
+        }
+        other => other.to_string(),
+    };
+    Failure::Input(localize(m::FileUnwritable { path: path.display(), error }))
 }
 
 /// Locks a directory exclusively until the returned file is dropped or the process exits.

@@ -36,6 +36,7 @@ use dancu_ui::cluster::behind;
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::read_toml;
 use dancu_ui::json::{renamed, whole, word};
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, table};
 use dancu_ui::{Failure, time};
 use prost::Message as _;
@@ -43,6 +44,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::parked::Parked;
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -215,5 +217,16 @@ fn text(all: &ListFeedsResponse) -> String {
         };
         followers.into_iter().map(move |follower| [&about[..], &follower[..]].concat()).collect::<Vec<_>>()
     });
-    table(&["feed", "agency", "provinces", "fields", "done to", "behind", "since"], rows.collect())
+    table(
+        &[
+            "feed",
+            tr(m::COLUMN_AGENCY),
+            tr(m::COLUMN_PROVINCES),
+            tr(m::COLUMN_FIELDS),
+            "done to",
+            "behind",
+            tr(m::COLUMN_SINCE),
+        ],
+        rows.collect(),
+    )
 }

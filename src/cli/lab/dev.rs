@@ -13,6 +13,7 @@ use dancu_runtime::config::{LogConfig, NodeConfig, Role};
 use dancu_runtime::telemetry;
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, shell_word, table};
 use dancu_ui::signal::stop_signal;
 use futures::future::{join_all, select_all, try_join_all};
@@ -20,6 +21,7 @@ use serde_json::json;
 
 use super::bootstrap;
 use super::fleet::{Issuer, master_key};
+use crate::m;
 use crate::serving::Serving;
 
 /// The nodes: name and role.
@@ -150,7 +152,10 @@ impl Dev<'_> {
             let grpc = config.client_listen.to_string();
             vec![config.name.clone(), role.to_owned(), grpc, http.unwrap_or_default()]
         };
-        let shown = table(&["node", "role", "gRPC", "metrics"], self.configs.iter().map(row).collect());
+        let shown = table(
+            &["node", tr(m::COLUMN_NODE_ROLE), "gRPC", "metrics"],
+            self.configs.iter().map(row).collect(),
+        );
         let first = self.configs[0].client_listen;
         let data = self.data.display();
         let Issuer { agency_folder, operator_folder, auditor_folder, .. } = &self.issuer;

@@ -36,6 +36,7 @@ use dancu_runtime::machine::{self, now_ms};
 use dancu_ui::Failure;
 use dancu_ui::connect::NAMELESS;
 use dancu_ui::json::joined;
+use dancu_ui::language::{Language, within};
 use dancu_ui::output::{Output, grouped, paragraphs, yes_or_no};
 use serde_json::json;
 
@@ -109,7 +110,8 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             let next = next_steps(&member);
             let (name, persons) = (&identity.name, grouped(*persons));
             let made = format!("{name} has {persons} people.\n{next}");
-            paragraphs(&[tally.remarks(), tally.text(), tally.causes(), made])
+            // The rest of this report is not translated.
+            within(Language::En, || paragraphs(&[tally.remarks(), tally.text(), tally.causes(), made]))
         },
     )?;
     Ok(yes_or_no(tally.rejected() == 0))

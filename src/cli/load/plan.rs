@@ -13,6 +13,7 @@ use dancu_proto::registry::RequestContext;
 use dancu_runtime::machine::now_ms;
 use dancu_ui::Failure;
 use dancu_ui::failure::{file_failure, read_text};
+use dancu_ui::language::localize;
 use serde::{Deserialize, Serialize};
 
 use super::failure;
@@ -84,7 +85,7 @@ impl Plan {
             ..RequestContext::default()
         };
         validate::context_for_write(&context(&self.agency, "load"))
-            .map_err(|why| Failure::Input(format!("--agency: {}", why.detail)))?;
+            .map_err(|why| Failure::Input(format!("--agency: {}", localize(why.message()))))?;
         let is_whole = self.files.iter().all(|file| file.state.is_some());
         let stored = match stored.filter(|stored| is_whole && stored.plan.making == self.making) {
             Some(stored) => {

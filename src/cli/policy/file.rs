@@ -17,9 +17,12 @@ use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::difference::difference;
 use dancu_ui::failure::read_toml;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
 use dancu_ui::policy::file::{File, agency_json, policy_json, procedure_json};
 use serde_json::{Value, json};
+
+use crate::m;
 
 /// Options of `apply`.
 #[derive(clap::Args)]
@@ -84,8 +87,9 @@ async fn diff_and_apply(
     output: &Output,
 ) -> Result<ExitCode, Failure> {
     let current = client.read_policies().await?;
-    let rows = change::all(&policies_of(&current), &request)
-        .map_err(|why| Failure::Input(format!("{}. Nothing was changed ({})", why.detail, why.field)))?;
+    let rows = change::all(&policies_of(&current), &request).map_err(|why| {
+        Failure::Input(format!("{}. Nothing was changed ({})", localize(why.message()), why.field))
+    })?;
     let changes = changes(&current, &rows);
     if !only_check {
         send(client, request).await?;
@@ -101,7 +105,10 @@ async fn diff_and_apply(
             let row = |(what, how): &(String, String)| vec![what.clone(), how.clone()];
             let shown = match changes.as_slice() {
                 [] => String::new(),
-                changes => table(&["what", "change"], changes.iter().map(row).collect()) + "\n",
+                changes => {
+                    table(&[tr(m::COLUMN_SUBJECT), tr(m::COLUMN_CHANGE)], changes.iter().map(row).collect())
+                        + "\n"
+                }
             };
             let done = if only_check { "nothing was changed; to be put" } else { "put" };
             format!("{shown}{done}: {put}, of which {changed} change something")

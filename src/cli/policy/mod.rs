@@ -21,9 +21,12 @@ use dancu_proto::registry::{
 use dancu_ui::Failure;
 use dancu_ui::connect::{Connect, Whom};
 use dancu_ui::json::whole;
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, table, yes_or_no};
 use dancu_ui::policy::file::{fields, operations, permissions};
 use dancu_ui::policy::show::{all_json, all_text, one_json, one_text};
+
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -50,8 +53,7 @@ pub enum Command {
         connect: Connect,
         /// Id of the agency
         agency_id: String,
-        /// The reason
-        #[arg(long)]
+        #[arg(long, help = tr(m::HELP_EID_LOCK_REASON))]
         because: String,
     },
     /// Reset the wrong claims of an agency about a person, so that it may verify them again at once
@@ -179,5 +181,5 @@ pub fn explanation_text(explanation: &ExplainResponse) -> String {
         true => "the call would pass; checks that depend on the person are not included".to_owned(),
         false => format!("the call would be refused: {}", reason(explanation)),
     };
-    format!("{}\n{verdict}", table(&["what", "passes", "because"], rows.collect()))
+    format!("{}\n{verdict}", table(&[tr(m::COLUMN_SUBJECT), "passes", "because"], rows.collect()))
 }

@@ -7,10 +7,12 @@ use dancu_proto::registry::{AttributeSet, PersonField};
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::json::{whole, word};
+use dancu_ui::language::tr;
 use dancu_ui::output::{Output, table};
 
 use super::person::print_person;
 use super::{Ask, field};
+use crate::m;
 
 /// Selects the person and the fields.
 #[derive(clap::Args)]
@@ -25,11 +27,9 @@ pub struct Args {
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 struct Which {
-    /// Code of the administrative procedure, for example 1.001612; `dancu procedures` lists them
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_ATTRIBUTES_PROCEDURE))]
     procedure: Option<String>,
-    /// Names of fields, separated by commas, for example birth_name,permanent_residence
-    #[arg(long, value_delimiter = ',', value_parser = field)]
+    #[arg(long, value_delimiter = ',', value_parser = field, help = tr(m::HELP_ATTRIBUTES_FIELDS))]
     fields: Vec<PersonField>,
 }
 
@@ -66,5 +66,8 @@ fn sets_text(sets: &[AttributeSet]) -> String {
         let fields: Vec<&str> = set.fields().map(word).collect();
         vec![set.procedure_code.clone(), set.purpose.clone(), fields.join(", ")]
     };
-    table(&["procedure", "purpose", "fields"], sets.iter().map(row).collect())
+    table(
+        &[tr(m::COLUMN_PROCEDURE), tr(m::COLUMN_PURPOSE), tr(m::COLUMN_FIELDS)],
+        sets.iter().map(row).collect(),
+    )
 }

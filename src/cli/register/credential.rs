@@ -8,25 +8,25 @@ use dancu_proto::registry::{
     Attribute, AttributeVerdict, Credential, CredentialKey, CredentialVerdict, PartialDate, RequestContext,
     VerifyCredentialRequest, VerifyCredentialResponse, WriteResponse,
 };
-use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::json::word;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
 use dancu_ui::words::in_words;
 use dancu_ui::{Failure, answer, time};
 use serde_json::{Value, json};
 
 use super::{Ask, Edit, Submit, claim, message};
+use crate::m;
 
 /// A credential, and the day on which its status changes.
 #[derive(clap::Args)]
 pub struct Change {
     #[command(flatten)]
     submit: Submit,
-    /// The credential as TYPE=NUMBER, for example driving_licence=790123456789
+    #[arg(value_parser = connect::credential_key, help = tr(m::HELP_CREDENTIAL_CHANGE_CREDENTIAL))]
     credential: CredentialKey,
-    /// First day of the new status [default: today]
-    #[arg(long)]
+    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_CHANGE_SINCE))]
     since: Option<PartialDate>,
 }
 
@@ -50,30 +50,29 @@ impl Change {
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Add a credential to a person
+    #[command(about = tr(m::HELP_CREDENTIAL_ISSUE))]
     Issue {
         #[command(flatten)]
         edit: Edit,
-        /// The credential as JSON, for example {"type": "passport", "number": "C1234567"}; @FILE, or - for standard
-        /// input
+        #[arg(help = tr(m::HELP_CREDENTIAL_ISSUE_CONTENT))]
         content: String,
     },
-    /// Replace the data of a credential, except for its status
+    #[command(about = tr(m::HELP_CREDENTIAL_UPDATE))]
     Update {
         #[command(flatten)]
         submit: Submit,
-        /// The whole credential as JSON, @FILE, or - for standard input
+        #[arg(help = tr(m::HELP_CREDENTIAL_UPDATE_CONTENT))]
         content: String,
     },
-    /// Suspend a credential temporarily
+    #[command(about = tr(m::HELP_CREDENTIAL_SUSPEND))]
     Suspend(Change),
-    /// End the suspension of a credential
+    #[command(about = tr(m::HELP_CREDENTIAL_UNSUSPEND))]
     Unsuspend(Change),
-    /// Revoke a credential permanently
+    #[command(about = tr(m::HELP_CREDENTIAL_REVOKE))]
     Revoke(Change),
-    /// List a person's credentials
+    #[command(about = tr(m::HELP_CREDENTIAL_LIST))]
     List(Ask),
-    /// Verify that a credential is in force, and claims about its holder: exit code 0 if all is confirmed, 1 if not
+    #[command(about = tr(m::HELP_CREDENTIAL_VERIFY))]
     Verify(Question),
 }
 
@@ -84,16 +83,13 @@ pub struct Question {
     connect: Connect,
     #[command(flatten)]
     freshness: Freshness,
-    /// The credential as TYPE=NUMBER, for example driving_licence=790123456789
+    #[arg(value_parser = connect::credential_key, help = tr(m::HELP_CREDENTIAL_CHANGE_CREDENTIAL))]
     credential: CredentialKey,
-    /// The day in question [default: today]
-    #[arg(long)]
+    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_VERIFY_ON))]
     on: Option<PartialDate>,
-    /// The holder's whole name: family, middle, given
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_CREDENTIAL_VERIFY_NAME))]
     name: Option<String>,
-    /// The holder's date of birth
-    #[arg(long)]
+    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_VERIFY_BORN))]
     born: Option<PartialDate>,
 }
 
@@ -126,7 +122,15 @@ async fn list(ask: Ask, output: &Output) -> Result<ExitCode, Failure> {
     let (client, key, options) = ask.parts()?;
     let answer = client.credentials(key, options).await?;
     let credentials = answer.credentials;
-    let header = ["type", "number", "class", "issued", "expires", "status", "since"];
+    let header = [
+        tr(m::COLUMN_TYPE),
+        tr(m::COLUMN_NUMBER),
+        tr(m::COLUMN_CLASS),
+        tr(m::COLUMN_ISSUED),
+        tr(m::COLUMN_EXPIRES),
+        tr(m::COLUMN_STATUS),
+        tr(m::COLUMN_SINCE),
+    ];
     let text = || table(&header, credentials.iter().map(row).collect());
     answer::print(output, answer.meta, "", || json!({ "credentials": credentials }), text)
 }
@@ -168,19 +172,19 @@ fn verified_json(answer: &VerifyCredentialResponse) -> Value {
 
 fn verified_text(answer: &VerifyCredentialResponse, on: PartialDate) -> String {
     let verdict = match answer.verdict() {
-        CredentialVerdict::InForce => fill("in force on {}", &[&on]),
-        CredentialVerdict::Unknown => tr("UNKNOWN: no such credential").to_owned(),
-        _ => fill("NOT in force on {}: {}", &[&on, &in_words(answer.verdict())]),
+        CredentialVerdict::InForce => localize(m::CredentialInForce { date: on }),
+        CredentialVerdict::Unknown => localize(m::CREDENTIAL_UNKNOWN),
+        _ => localize(m::CredentialNotInForce { date: on, verdict: in_words(answer.verdict()) }),
     };
     let class = match answer.credential_class.as_str() {
         "" => String::new(),
-        class => fill(", class {}", &[&class]),
+        class => localize(m::CredentialClass { class }),
     };
-    let expires = answer.expires_on.map(|date| fill(", until {}", &[&date]));
+    let expires = answer.expires_on.map(|date| localize(m::CredentialExpiry { date }));
     let holder = match answer.holder_verdicts.as_slice() {
         [] => String::new(),
         verdicts => {
-            let header = ["holder's", "verdict", "strength"];
+            let header = [tr(m::COLUMN_HOLDER_ATTRIBUTE), tr(m::COLUMN_VERDICT), tr(m::COLUMN_STRENGTH)];
             format!(
                 "\n{}",
                 table(&header, verdicts.iter().map(|v| holder(v).map(str::to_owned).into()).collect())

@@ -3,40 +3,43 @@
 use std::process::ExitCode;
 
 use dancu_client::Client;
-use dancu_proto::registry::{EidLevel, EidState, ErrorReason, PartialDate, ReadEidResponse};
-use dancu_ui::language::{fill, told, tr};
+use dancu_proto::registry::{
+    EidLevel, EidState, ErrorReason, PartialDate, PhysicalStatusKind, ReadEidResponse,
+};
+use dancu_ui::connect;
+use dancu_ui::json::word;
+use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::Output;
 use dancu_ui::{Failure, answer, time};
 use serde_json::json;
 
 use super::{Ask, Edit};
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Open the account, or change its level
+    #[command(about = tr(m::HELP_EID_LEVEL))]
     Level {
         #[command(flatten)]
         edit: Edit,
-        /// The level
+        #[arg(help = tr(m::HELP_EID_LEVEL_LEVEL))]
         level: EidLevel,
-        /// The day on which the age counts [default: today]
-        #[arg(long)]
+        #[arg(long, value_parser = connect::date, help = tr(m::HELP_EID_LEVEL_ON))]
         on: Option<PartialDate>,
     },
-    /// Lock the account
+    #[command(about = tr(m::HELP_EID_LOCK))]
     Lock {
         #[command(flatten)]
         edit: Edit,
-        /// The reason
-        #[arg(long)]
+        #[arg(long, help = tr(m::HELP_EID_LOCK_REASON))]
         reason: String,
     },
-    /// Unlock the account
+    #[command(about = tr(m::HELP_EID_UNLOCK))]
     Unlock(Edit),
-    /// Show the account, including a locked one
+    #[command(about = tr(m::HELP_EID_SHOW))]
     Show(Ask),
-    /// Check whether the account is usable: exit code 0 if it is, 1 if it is locked or there is none
+    #[command(about = tr(m::HELP_EID_USE))]
     Use(Ask),
 }
 
@@ -78,9 +81,14 @@ fn print_account(output: &Output, answer: ReadEidResponse) -> Result<ExitCode, F
         _ => 1,
     };
     let state = match account.state() {
-        EidState::Locked => fill("LOCKED: {}", &[&told(&account.lock_reason)]),
-        _ => tr("unlocked").to_owned(),
+        EidState::Locked => localize(m::EidLocked { reason: lock_reason(&account.lock_reason) }),
+        _ => localize(m::EID_UNLOCKED),
     };
-    let text = || fill("level {}, {}", &[&level, &state]);
+    let text = || localize(m::EidAccount { level, state });
     answer::print(output, answer.meta, "", || json!({ "eid_account": account }), text)
+}
+
+/// Translates the reason that the registry stores when a death locks an account. Any other reason is user input.
+fn lock_reason(stored: &str) -> String {
+    if stored == word(PhysicalStatusKind::Deceased) { language::word(stored) } else { stored.to_owned() }
 }

@@ -5,12 +5,14 @@ use std::process::ExitCode;
 use bytes::Bytes;
 use dancu_proto::registry::{Address, FindPersonsRequest, FindPersonsResponse, FoundPerson, PartialDate};
 use dancu_sha256::{hex, unhex};
-use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::json::word;
-use dancu_ui::language::{self, fill, tr};
+use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, table, yes_or_no};
 use dancu_ui::{Failure, answer, words};
 use serde_json::{Value, json};
+
+use crate::m;
 
 /// Options of the search.
 #[derive(clap::Args)]
@@ -19,20 +21,15 @@ pub struct Args {
     connect: Connect,
     #[command(flatten)]
     freshness: Freshness,
-    /// Whole name: family, middle, given
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_PERSON_FIND_NAME))]
     name: String,
-    /// Date of birth: 1990-05-17, 1990-05 or 1990
-    #[arg(long)]
+    #[arg(long, value_parser = connect::date, help = tr(m::HELP_PERSON_FIND_BORN))]
     born: Option<PartialDate>,
-    /// Province or commune of the permanent residence, with the edition of its code: 79@v63
-    #[arg(long, value_parser = unit)]
+    #[arg(long, value_parser = unit, help = tr(m::HELP_PERSON_FIND_UNIT))]
     unit: Option<Address>,
-    /// Maximum number of people per page, 1 to 200
-    #[arg(long, default_value_t = 50)]
+    #[arg(long, default_value_t = 50, help = tr(m::HELP_PERSON_FIND_LIMIT))]
     limit: u32,
-    /// Token of the next page, from the previous answer; all other options must stay the same
-    #[arg(long, value_parser = page, default_value = "")]
+    #[arg(long, value_parser = page, default_value = "", help = tr(m::HELP_PERSON_FIND_PAGE))]
     page: Bytes,
 }
 
@@ -54,7 +51,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let answer = args.connect.client()?.find(request).await?;
     let more = match hex(&answer.next_page).as_str() {
         "" => String::new(),
-        page => fill("there may be more: --page {}", &[&page]) + "\n",
+        page => localize(m::FindMore { page }) + "\n",
     };
     answer::print(output, answer.meta.clone(), &more, || found_json(&answer), || found_text(&answer))?;
     Ok(yes_or_no(further || !answer.persons.is_empty() || !answer.next_page.is_empty()))
@@ -62,13 +59,13 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 
 /// Parses an administrative unit code with its edition, such as `79@v63`.
 fn unit(text: &str) -> Result<Address, String> {
-    let (code, edition) = words::code_and_edition(text).ok_or("expected CODE@v63 or CODE@v34")?;
+    let (code, edition) = words::code_and_edition(text).ok_or(tr(m::FIND_INVALID_UNIT))?;
     Ok(Address { unit_code: code.to_owned(), unit_edition: edition.into(), ..Address::default() })
 }
 
 /// Parses a hexadecimal page token.
 fn page(text: &str) -> Result<Bytes, String> {
-    let expected = || "expected the page token from the previous answer".to_owned();
+    let expected = || localize(m::FIND_INVALID_PAGE);
     unhex(text).map(Bytes::from).ok_or_else(expected)
 }
 
@@ -95,9 +92,17 @@ fn found_text(answer: &FindPersonsResponse) -> String {
         let strength = language::word(word(found.name_strength()));
         vec![strength, p.uid.to_string(), p.personal_id, name, born, gender, home]
     };
-    let header = ["strength", "uid", "personal id", "name", "born", "gender", "residence"];
+    let header = [
+        tr(m::COLUMN_STRENGTH),
+        tr(m::COLUMN_UID),
+        tr(m::COLUMN_PERSONAL_ID),
+        tr(m::COLUMN_NAME),
+        tr(m::COLUMN_BIRTH_DATE),
+        tr(m::COLUMN_GENDER),
+        tr(m::COLUMN_RESIDENCE),
+    ];
     match answer.persons.as_slice() {
-        [] => tr("no people on this page").to_owned(),
+        [] => localize(m::FIND_EMPTY),
         persons => table(&header, persons.iter().map(row).collect()),
     }
 }

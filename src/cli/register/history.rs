@@ -9,14 +9,14 @@ use dancu_ui::{Failure, answer};
 use serde_json::json;
 
 use super::Ask;
+use crate::m;
 
 /// Options of the command.
 #[derive(clap::Args)]
 pub struct Args {
     #[command(flatten)]
     ask: Ask,
-    /// Maximum number of versions, up to 1,000
-    #[arg(long, default_value_t = 100)]
+    #[arg(long, default_value_t = 100, help = tr(m::HELP_PERSON_HISTORY_LIMIT))]
     limit: u32,
 }
 
@@ -34,7 +34,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let answer = client.history(key, options, wanted, 0).await?;
     let (versions, before) = answer.versions.split_at(answer.versions.len().min(args.limit as usize));
     let more = answer.more || !before.is_empty();
-    let older = if more { tr("there are older versions: raise --limit") } else { "" };
+    let older = if more { tr(m::HISTORY_MORE) } else { "" };
     let older = if more { format!("{older}\n") } else { String::new() };
     let json = || json!({ "versions": versions_json(versions), "more": more });
     answer::print(output, answer.meta, &older, json, || versions_text(versions, before.first()))

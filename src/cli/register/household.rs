@@ -6,35 +6,34 @@ use dancu_domain::matching::full_name;
 use dancu_proto::registry::{
     HouseholdMember, HouseholdRole, PersonKey, Verdict, VerifyHouseholdRequest, VerifyHouseholdResponse,
 };
-use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::json::{whole, word};
-use dancu_ui::language::{self, fill, tr};
+use dancu_ui::language::{self, Text, localize, tr};
 use dancu_ui::output::{Output, table};
 use dancu_ui::{Failure, answer};
 use serde_json::{Value, json};
 
 use super::Ask;
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// List the household that a person belongs to
+    #[command(about = tr(m::HELP_HOUSEHOLD_SHOW))]
     Show(Ask),
-    /// Verify that two people belong to one household: exit code 0 if all is confirmed, 1 if not
+    #[command(about = tr(m::HELP_HOUSEHOLD_VERIFY))]
     Verify {
         #[command(flatten)]
         connect: Connect,
         #[command(flatten)]
         freshness: Freshness,
-        /// One person: a personal id, a CMND number, uid=NUMBER or TYPE=NUMBER
+        #[arg(value_parser = connect::person_key, help = tr(m::HELP_HOUSEHOLD_VERIFY_PERSON))]
         person: PersonKey,
-        /// The other person
+        #[arg(value_parser = connect::person_key, help = tr(m::HELP_HOUSEHOLD_VERIFY_OTHER))]
         other: PersonKey,
-        /// Role of the first person towards the head
-        #[arg(long)]
+        #[arg(long, help = tr(m::HELP_HOUSEHOLD_VERIFY_ROLE))]
         role: Option<HouseholdRole>,
-        /// Role of the other person towards the head
-        #[arg(long)]
+        #[arg(long, help = tr(m::HELP_HOUSEHOLD_VERIFY_OTHER_ROLE))]
         other_role: Option<HouseholdRole>,
     },
 }
@@ -76,11 +75,17 @@ async fn show(ask: &Ask, output: &Output) -> Result<ExitCode, Failure> {
         },
         || {
             if answer.residence_file_no.is_empty() {
-                return tr("belongs to no household").to_owned();
+                return localize(m::HOUSEHOLD_NONE);
             }
-            let header = ["uid", "role", "name", "personal id", "CMND"];
+            let header = [
+                tr(m::COLUMN_UID),
+                tr(m::COLUMN_ROLE),
+                tr(m::COLUMN_NAME),
+                tr(m::COLUMN_PERSONAL_ID),
+                "CMND",
+            ];
             let shown = table(&header, answer.members.iter().map(member_row).collect());
-            format!("{}\n{shown}", fill("household {}", &[&answer.residence_file_no]))
+            format!("{}\n{shown}", localize(m::HouseholdTitle { number: &answer.residence_file_no }))
         },
     )
 }
@@ -94,13 +99,13 @@ fn member_row(member: &HouseholdMember) -> Vec<String> {
 /// Formats the requested checks and their verdicts.
 fn verified_text(answer: &VerifyHouseholdResponse) -> String {
     let all = [
-        ("same household", answer.same_household()),
-        ("role", answer.role()),
-        ("other role", answer.other_role()),
+        (m::HOUSEHOLD_CLAIM_SAME, answer.same_household()),
+        (m::HOUSEHOLD_CLAIM_ROLE, answer.role()),
+        (m::HOUSEHOLD_CLAIM_OTHER_ROLE, answer.other_role()),
     ];
     let asked = all.into_iter().filter(|(_, verdict)| *verdict != Verdict::Unspecified);
-    let row = |(question, verdict)| vec![tr(question).to_owned(), language::word(word(verdict))];
-    let shown = table(&["claim", "verdict"], asked.map(row).collect());
-    let all = if answer.all_match { "all match" } else { "NOT all match" };
+    let row = |(question, verdict): (Text, Verdict)| vec![localize(question), language::word(word(verdict))];
+    let shown = table(&[tr(m::COLUMN_CLAIM), tr(m::COLUMN_VERDICT)], asked.map(row).collect());
+    let all = if answer.all_match { m::HOUSEHOLD_MATCH } else { m::HOUSEHOLD_MISMATCH };
     format!("{shown}\n{}", tr(all))
 }

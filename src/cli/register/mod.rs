@@ -40,36 +40,33 @@ use dancu_ui::answer::written;
 use dancu_ui::connect::{Connect, Freshness, Whom};
 use dancu_ui::failure::{malformed, read_text};
 use dancu_ui::json::{self, Texts};
-use dancu_ui::language::fill;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::options::SHARED;
 use dancu_ui::output::Output;
 use serde::de::DeserializeOwned;
 
+use crate::m;
+
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Read, find, add or change people
-    #[command(subcommand)]
+    #[command(subcommand, about = tr(m::HELP_PERSON))]
     Person(person::Command),
-    /// Record a birth, death, marriage, divorce, move, correction or adoption
+    #[command(about = tr(m::HELP_EVENT))]
     Event(Box<event::Args>),
-    /// Generate, cancel, check and resolve personal ids
-    #[command(subcommand)]
+    #[command(subcommand, about = tr(m::HELP_UIN))]
     Uin(uin::Command),
-    /// Issue, change, list and verify credentials
-    #[command(subcommand)]
+    #[command(subcommand, about = tr(m::HELP_CREDENTIAL))]
     Credential(credential::Command),
-    /// Open, lock and check electronic identity accounts
-    #[command(subcommand)]
+    #[command(subcommand, about = tr(m::HELP_EID))]
     Eid(eid::Command),
-    /// Show households, and verify their members
-    #[command(subcommand)]
+    #[command(subcommand, about = tr(m::HELP_HOUSEHOLD))]
     Household(household::Command),
-    /// Verify that a CMND number and a personal id belong to one person: exit code 0 if they do, 1 if not
+    #[command(about = tr(m::HELP_LINK))]
     Link(uin::Link),
-    /// Read selected fields of a record, or those that a procedure may read
+    #[command(about = tr(m::HELP_ATTRIBUTES))]
     Attributes(attributes::Args),
-    /// List the administrative procedures and their fields
+    #[command(about = tr(m::HELP_PROCEDURES))]
     Procedures {
         #[command(flatten)]
         connect: Connect,
@@ -120,14 +117,11 @@ impl Ask {
 pub struct Submit {
     #[command(flatten)]
     connect: Connect,
-    /// Idempotency key: the write is applied at most once; repeat it to learn the outcome after a lost answer
-    #[arg(long, display_order = SHARED)]
+    #[arg(long, display_order = SHARED, help = tr(m::HELP_WRITE_REQUEST_ID))]
     request_id: Option<String>,
-    /// Confirm these doubts: signs of a mistake that a rejection named and that were checked
-    #[arg(long, value_name = "DOUBTS", value_delimiter = ',', display_order = SHARED)]
+    #[arg(long, value_name = "DOUBTS", value_delimiter = ',', display_order = SHARED, help = tr(m::HELP_WRITE_CONFIRM))]
     confirm: Vec<Doubt>,
-    /// The revision at which you saw the records: refuse to replace a value that has changed since
-    #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true, display_order = SHARED)]
+    #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true, display_order = SHARED, help = tr(m::HELP_WRITE_SEEN))]
     seen: u64,
 }
 
@@ -145,7 +139,7 @@ impl Submit {
         context.seen_revision = self.seen;
         let request_id = context.request_id.clone();
         // The request id may have been generated, so the retry hint must include it.
-        let again = || fill("repeat the command with --request-id {}", &[&request_id]);
+        let again = || localize(m::WriteRetry { request_id: &request_id });
         written(output, write(&client, context).await.map_err(|error| Failure::of_write(error, again))?)
     }
 }
@@ -178,7 +172,7 @@ pub fn claim(attribute: Attribute, value: ClaimValue) -> Claim {
 
 /// Parses the name of a person field.
 pub fn field(text: &str) -> Result<PersonField, String> {
-    json::named(text).ok_or_else(|| "a person has no such field".to_owned())
+    json::named(text).ok_or_else(|| localize(m::INPUT_UNKNOWN_FIELD))
 }
 
 /// Resolves a JSON argument: reads standard input for `-` and the file for `@FILE`, and returns anything else unchanged.
@@ -186,7 +180,7 @@ fn argument(argument: &str) -> Result<String, Failure> {
     if argument == "-" {
         let mut text = String::new();
         let read = std::io::stdin().read_to_string(&mut text);
-        return read.map(|_| text).map_err(|e| Failure::Input(format!("cannot read standard input: {e}")));
+        return read.map(|_| text).map_err(|error| Failure::Input(localize(m::InputUnreadable { error })));
     }
     match argument.strip_prefix('@') {
         None => Ok(argument.to_owned()),

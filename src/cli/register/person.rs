@@ -6,55 +6,56 @@ use dancu_proto::registry::{
     CreatePerson, KeyResolution, PatchPerson, Person, PersonKey, PersonStatus, ResponseMeta,
 };
 use dancu_ui::answer::{self, resolution_text};
+use dancu_ui::connect;
 use dancu_ui::failure::malformed;
+use dancu_ui::language::tr;
 use dancu_ui::output::Output;
 use dancu_ui::{Failure, json};
 use serde_json::{Value, json};
 
 use super::{Ask, Edit, Submit, argument, find, history};
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Print a record
+    #[command(about = tr(m::HELP_PERSON_GET))]
     Get(Ask),
-    /// Find people by name, also without diacritics, and show how closely each name matches; exit code 1 if there is
-    /// none
+    #[command(about = tr(m::HELP_PERSON_FIND))]
     Find(find::Args),
-    /// Add a person
+    #[command(about = tr(m::HELP_PERSON_CREATE))]
     Create {
         #[command(flatten)]
         submit: Submit,
-        /// The record as JSON, @FILE to read it from a file, or - for standard input
+        #[arg(help = tr(m::HELP_PERSON_CREATE_PERSON))]
         person: String,
     },
-    /// Replace the fields that the JSON contains; null clears a field
+    #[command(about = tr(m::HELP_PERSON_PATCH))]
     Patch {
         #[command(flatten)]
         edit: Edit,
-        /// The fields as JSON, @FILE to read them from a file, or - for standard input
+        #[arg(help = tr(m::HELP_PERSON_PATCH_FIELDS))]
         fields: String,
-        /// Only write if this is still the record's revision
-        #[arg(long, default_value_t = 0)]
+        #[arg(long, default_value_t = 0, help = tr(m::HELP_PERSON_PATCH_EXPECT))]
         expect: u64,
     },
-    /// Take a record out of use, or put it back into use
+    #[command(about = tr(m::HELP_PERSON_STATUS))]
     Status {
         #[command(flatten)]
         edit: Edit,
-        /// active or inactive
+        #[arg(help = tr(m::HELP_PERSON_STATUS_STATUS))]
         status: PersonStatus,
     },
-    /// Merge a duplicate into another record, to which its numbers then lead
+    #[command(about = tr(m::HELP_PERSON_MERGE))]
     Merge {
         #[command(flatten)]
         submit: Submit,
-        /// The record to keep: a personal id, a CMND number, uid=NUMBER or TYPE=NUMBER of a credential
+        #[arg(value_parser = connect::person_key, help = tr(m::HELP_PERSON_MERGE_SURVIVOR))]
         survivor: PersonKey,
-        /// The duplicate
+        #[arg(value_parser = connect::person_key, help = tr(m::HELP_PERSON_MERGE_DUPLICATE))]
         duplicate: PersonKey,
     },
-    /// List the changes of a record, newest first; with --json the complete versions
+    #[command(about = tr(m::HELP_PERSON_HISTORY))]
     History(history::Args),
 }
 

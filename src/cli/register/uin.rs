@@ -9,61 +9,58 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::{self, resolution_text};
-use dancu_ui::connect::{Connect, Freshness};
+use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::json::{whole, word};
-use dancu_ui::language::{fill, told, tr};
+use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, yes_or_no};
 use serde_json::json;
 
 use super::{Edit, Submit};
+use crate::m;
 
 /// Options for generating a number.
 #[derive(clap::Args)]
 pub struct Make {
     #[command(flatten)]
     edit: Edit,
-    /// Code of the place of birth registration, 3 digits
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_UIN_GENERATE_PLACE))]
     place: String,
 }
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Generate a personal id for a person who has none
+    #[command(about = tr(m::HELP_UIN_GENERATE))]
     Generate(Make),
-    /// Cancel a person's personal id, if there is one, and generate a new one
+    #[command(about = tr(m::HELP_UIN_REISSUE))]
     Reissue(Make),
-    /// Cancel a personal id; it still finds the person
+    #[command(about = tr(m::HELP_UIN_CANCEL))]
     Cancel {
         #[command(flatten)]
         submit: Submit,
-        /// The personal id
+        #[arg(help = tr(m::HELP_UIN_CANCEL_PERSONAL_ID))]
         personal_id: String,
     },
-    /// Check the structure of a number, without a cluster: exit code 0 if it is valid, 1 if not
+    #[command(about = tr(m::HELP_UIN_CHECK))]
     Check {
         #[command(flatten)]
         connect: Connect,
-        /// The personal id
+        #[arg(help = tr(m::HELP_UIN_CANCEL_PERSONAL_ID))]
         personal_id: String,
-        /// Birth date with which it must agree
-        #[arg(long)]
+        #[arg(long, value_parser = connect::date, help = tr(m::HELP_UIN_CHECK_BORN))]
         born: Option<PartialDate>,
-        /// Gender with which it must agree
-        #[arg(long)]
+        #[arg(long, help = tr(m::HELP_UIN_CHECK_GENDER))]
         gender: Option<Gender>,
-        /// Code of the place with which it must agree, 3 digits
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", help = tr(m::HELP_UIN_CHECK_PLACE))]
         place: String,
     },
-    /// Show whether a personal id is active, and which ids replaced it
+    #[command(about = tr(m::HELP_UIN_RESOLVE))]
     Resolve {
         #[command(flatten)]
         connect: Connect,
         #[command(flatten)]
         freshness: Freshness,
-        /// The personal id
+        #[arg(help = tr(m::HELP_UIN_CANCEL_PERSONAL_ID))]
         personal_id: String,
     },
 }
@@ -108,15 +105,19 @@ fn print_check(output: &Output, answer: &CheckUinStructureResponse) -> Result<Ex
         || whole(answer),
         || {
             let verdict = if answer.valid {
-                tr("valid structure").to_owned()
+                localize(m::UIN_VALID)
             } else {
-                fill("NOT valid: {}", &[&told(&answer.problem)])
+                localize(m::UinInvalid { cause: answer.problem_message() })
             };
             if answer.place_code.is_empty() {
                 return verdict;
             }
             let place = [answer.place_code.as_str(), &answer.place_name].join(" ");
-            let says = fill("says: {}, {}, born {}", &[&place.trim_end(), &tr(gender), &answer.birth_year]);
+            let says = localize(m::UinParts {
+                place: place.trim_end(),
+                gender: language::word(gender),
+                year: answer.birth_year,
+            });
             format!("{verdict}\n{says}")
         },
     )?;
@@ -133,9 +134,13 @@ fn print_resolution(output: &Output, answer: ResolveIdentifierResponse) -> Resul
         || {
             let followed = match answer.chain.as_slice() {
                 [] => String::new(),
-                chain => fill(", followed by {}", &[&chain.join(" → ")]),
+                chain => localize(m::UinSuccessors { numbers: chain.join(" → ") }),
             };
-            fill("{}{}: person {}", &[&tr(status), &followed, &answer.person_uid])
+            localize(m::UinResolved {
+                status: language::word(status),
+                successors: followed,
+                uid: answer.person_uid,
+            })
         },
     )
 }
@@ -147,9 +152,9 @@ pub struct Link {
     connect: Connect,
     #[command(flatten)]
     freshness: Freshness,
-    /// CMND number, 9 digits
+    #[arg(help = tr(m::HELP_LINK_OLD_ID))]
     old_id: String,
-    /// Personal id, 12 digits, active or cancelled
+    #[arg(help = tr(m::HELP_LINK_PERSONAL_ID))]
     personal_id: String,
 }
 
@@ -163,11 +168,11 @@ pub async fn link(args: Link, output: &Output) -> Result<ExitCode, Failure> {
     let answer = answer.map_err(|e| Failure::from(e).unanswered())?;
     let (link, how) = (answer.link(), answer.resolution.unwrap_or_default());
     let text = match link {
-        IdentifierLink::Linked => "linked: both belong to one person",
-        IdentifierLink::Ambiguous => "AMBIGUOUS: several people hold the CMND number, this one among them",
-        _ => "NOT linked",
+        IdentifierLink::Linked => m::LINK_CONFIRMED,
+        IdentifierLink::Ambiguous => m::LINK_AMBIGUOUS,
+        _ => m::LINK_DENIED,
     };
     let json = || json!({ "link": word(link), "resolution": whole(&how) });
-    answer::print(output, answer.meta, &resolution_text(&how), json, || tr(text).to_owned())?;
+    answer::print(output, answer.meta, &resolution_text(&how), json, || localize(text))?;
     Ok(yes_or_no(link == IdentifierLink::Linked))
 }

@@ -13,12 +13,13 @@ use dancu_lists::import::progress_bar;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::{Consistency, PersonKey, ReadOptions};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, grouped, table, yes_or_no};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use super::show_progress;
+use crate::m;
 
 /// Number of people per request.
 const PAGE_SIZE: u64 = 500;
@@ -39,20 +40,11 @@ pub async fn run(client: &Client, output: &Output) -> Result<ExitCode, Failure> 
         found.entry(rule).or_default().push(uid);
     }
     let is_consistent = found.keys().all(|rule| !rule.is_certain());
-    let verdict = if is_consistent {
-        tr("no contradiction between records")
-    } else {
-        tr("there are contradictions between records")
-    };
+    let verdict = if is_consistent { tr(m::STATS_CONSISTENT) } else { tr(m::STATS_INCONSISTENT) };
     output.answer(
         || as_json(&found, records.len(), revision),
         || if found.is_empty() { verdict.to_owned() } else { as_text(&found) },
-        || {
-            fill(
-                "{} · {} records read at revision {}",
-                &[&verdict, &grouped(records.len() as u64), &revision],
-            )
-        },
+        || localize(m::StatsChecked { verdict, records: grouped(records.len() as u64), revision }),
     )?;
     Ok(yes_or_no(is_consistent))
 }
@@ -97,11 +89,17 @@ async fn read(client: &Client, records: &mut Records) -> Result<u64, Failure> {
 
 fn as_text(found: &BTreeMap<Rule, Vec<u64>>) -> String {
     let row = |(rule, uids): (&Rule, &Vec<u64>)| {
-        let kind = if rule.is_certain() { tr("contradiction") } else { tr("to look at") };
+        let kind =
+            if rule.is_certain() { tr(m::STATS_FINDING_CERTAIN) } else { tr(m::STATS_FINDING_POSSIBLE) };
         let examples: Vec<String> = uids.iter().take(EXAMPLES).map(u64::to_string).collect();
-        vec![kind.to_owned(), tr(rule.text()).to_owned(), grouped(uids.len() as u64), examples.join(" ")]
+        vec![kind.to_owned(), localize(rule.message()), grouped(uids.len() as u64), examples.join(" ")]
     };
-    let header = [tr("kind"), tr("a person .."), tr("people"), tr("for example uid")];
+    let header = [
+        tr(m::STATS_COLUMN_KIND),
+        tr(m::STATS_COLUMN_RULE),
+        tr(m::STATS_COLUMN_PEOPLE),
+        tr(m::STATS_COLUMN_EXAMPLES),
+    ];
     table(&header, found.iter().map(row).collect())
 }
 

@@ -17,47 +17,39 @@ use dancu_proto::registry::{
     UnitEdition,
 };
 use dancu_runtime::machine::now_ms;
-use dancu_ui::connect::Connect;
+use dancu_ui::connect::{self, Connect};
 use dancu_ui::figures::{Column, Figures};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, grouped};
 use dancu_ui::{Failure, time};
 
+use crate::m;
+
 /// Options of the command.
 #[derive(clap::Args)]
-#[command(after_long_help = EXAMPLES)]
+#[command(after_long_help = format!("{EXAMPLES}\n\n{}", tr(m::HELP_STATS_ROUNDING)))]
 pub struct Args {
     #[command(flatten)]
     connect: Connect,
-    /// Groups: province, gender (or sex), age in steps of five years, year-of-age; for events month
-    #[arg(long, value_delimiter = ',', value_parser = group)]
+    #[arg(long, value_delimiter = ',', value_parser = group, help = tr(m::HELP_STATS_BY))]
     by: Vec<StatisticsGroup>,
-    /// The first day of the month to count [default: of the present month]; with --exact any day, time or revision
-    #[arg(long, value_name = "DAY", value_parser = parse_as_of)]
+    #[arg(long, value_name = "DAY", value_parser = parse_as_of, help = tr(m::HELP_STATS_AS_OF))]
     as_of: Option<ReadOptions>,
-    /// Count births, deaths, marriages and moves between provinces, by the month in which they were recorded
-    #[arg(long, requires = "from", conflicts_with_all = ["as_of", "ages_on"])]
+    #[arg(long, requires = "from", conflicts_with_all = ["as_of", "ages_on"], help = tr(m::HELP_STATS_EVENTS))]
     events: bool,
-    /// The first month of events, for example 2026-01
-    #[arg(long, value_name = "MONTH", requires = "events")]
+    #[arg(long, value_name = "MONTH", requires = "events", value_parser = connect::date, help = tr(m::HELP_STATS_FROM))]
     from: Option<PartialDate>,
-    /// The last month of events [default: the first one]
-    #[arg(long, value_name = "MONTH", requires = "events")]
+    #[arg(long, value_name = "MONTH", requires = "events", value_parser = connect::date, help = tr(m::HELP_STATS_UNTIL))]
     until: Option<PartialDate>,
-    /// Exact figures, small groups included; for agencies with a licence for statistics
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_STATS_EXACT))]
     exact: bool,
-    /// With --exact: the month on whose first day ages are counted [default: the month of --as-of]
-    #[arg(long, value_name = "MONTH", requires = "exact")]
+    #[arg(long, value_name = "MONTH", requires = "exact", value_parser = connect::date, help = tr(m::HELP_STATS_AGES_ON))]
     ages_on: Option<PartialDate>,
-    /// Edition of the provinces: v34 since July 2025, v63 before
-    #[arg(long, default_value = "v34")]
+    #[arg(long, default_value = "v34", help = tr(m::HELP_STATS_EDITION))]
     edition: UnitEdition,
-    /// Print comma-separated values, for spreadsheets and statistical programs
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_STATS_CSV))]
     csv: bool,
-    /// Instead of counting, read all records and list contradictions between them; exit code 1 if there are any
-    #[arg(long, conflicts_with_all = ["by", "as_of", "events", "exact", "csv"])]
+    #[arg(long, conflicts_with_all = ["by", "as_of", "events", "exact", "csv"], help = tr(m::HELP_STATS_CHECK))]
     check: bool,
 }
 
@@ -67,10 +59,7 @@ const EXAMPLES: &str = "Examples:
   dancu stats --by gender,age --as-of 2026-12-01              # the pyramid of ages
   dancu stats --by province,gender,age --csv > people.csv
   dancu stats --events --from 2026-01 --until 2026-11 --by month
-  dancu stats --check                                         # after a register was loaded: do the records agree?
-
-Published figures are rounded, and a group of less than ten people of one province, gender and age counts as none. So they add up, \
-and no comparison of them tells anything about a single person.";
+  dancu stats --check                                         # after a register was loaded: do the records agree?";
 
 /// Prints the statistics.
 ///
@@ -100,21 +89,15 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         return Ok(ExitCode::SUCCESS);
     }
     let kind = match (args.exact, figures.counts.is_empty(), figures.ages_on) {
-        (true, _, _) => tr("exact figures").to_owned(),
-        (false, false, _) => tr("published: rounded, without groups under 10 people").to_owned(),
-        (false, true, Some(day)) => fill(
-            "no group had 10 people on {}; agencies with a licence for statistics can use --exact",
-            &[&day],
-        ),
-        (false, true, None) => {
-            tr("no group had 10 people at that time; agencies with a licence for statistics can use --exact")
-                .to_owned()
-        }
+        (true, _, _) => localize(m::STATS_EXACT),
+        (false, false, _) => localize(m::STATS_PUBLISHED),
+        (false, true, Some(day)) => localize(m::StatsEmptyOnDate { date: day }),
+        (false, true, None) => localize(m::STATS_EMPTY),
     };
     output.answer(
         || figures.json(&meta, args.exact),
         || figures.text(),
-        || fill("{} · revision {} · by {}", &[&kind, &meta.revision, &meta.served_by]),
+        || localize(m::StatsSource { kind, revision: meta.revision, node: &meta.served_by }),
     )
 }
 
@@ -157,7 +140,7 @@ async fn poll_until_counted<A>(
 
 /// Shows the progress of a long count. A node responds after one second, which paces the updates.
 fn show_progress(bar: &ProgressBar, records: u64) {
-    bar.set_message(fill("counting: {} records read", &[&grouped(records)]));
+    bar.set_message(localize(m::StatsProgress { records: grouped(records) }));
 }
 
 fn group(text: &str) -> Result<StatisticsGroup, String> {
@@ -167,7 +150,7 @@ fn group(text: &str) -> Result<StatisticsGroup, String> {
         "age" => StatisticsGroup::Age,
         "year-of-age" => StatisticsGroup::YearOfAge,
         "month" => StatisticsGroup::Month,
-        _ => return Err("expected province, gender, age, year-of-age or month".to_owned()),
+        _ => return Err(localize(m::STATS_UNKNOWN_GROUP)),
     })
 }
 
@@ -198,48 +181,46 @@ fn groups(args: &Args) -> Option<String> {
     let has_age = has(Age) || has(YearOfAge);
     let is_repeated = |(place, group): (usize, &StatisticsGroup)| args.by[..place].contains(group);
     let text = if args.events && has_age {
-        "events have no ages: with --events, --by takes province, gender and month"
+        m::STATS_EVENTS_BY_AGE
     } else if !args.events && has(Month) {
-        "--by month goes with --events"
+        m::STATS_MONTH_NEEDS_EVENTS
     } else if has(YearOfAge) && !args.exact {
-        "published figures have ages in steps of five years: use --by age; agencies with a licence for statistics can add --exact"
+        m::STATS_YEAR_OF_AGE_NEEDS_EXACT
     } else if has(Age) && has(YearOfAge) {
-        "--by takes age or year-of-age, not both"
+        m::STATS_TWO_AGE_GROUPS
     } else if args.by.iter().enumerate().any(is_repeated) {
-        "--by names a group twice"
+        m::STATS_REPEATED_GROUP
     } else {
         return None;
     };
-    Some(tr(text).to_owned())
+    Some(localize(text))
 }
 
 fn day(args: &Args, now_ms: u64) -> Option<String> {
     let options = args.as_of?;
     let at = options.as_of_ms;
     if options.revision == 0 && at > now_ms {
-        return Some(tr("--as-of is in the future").to_owned());
+        return Some(localize(m::STATS_FUTURE));
     }
     let is_published = options.revision == 0 && Month::of_instant(at).start_ms() == at;
-    let text = "published figures are those of the first day of a month, as in --as-of 2026-12; agencies with a licence for statistics can add --exact for any other day";
-    (!args.exact && !is_published).then(|| tr(text).to_owned())
+    (!args.exact && !is_published).then(|| localize(m::STATS_DAY_NEEDS_EXACT))
 }
 
 fn months(args: &Args, now_ms: u64) -> Option<String> {
     let is_month = |date: &PartialDate| date::check(date).is_ok() && date.month > 0 && date.day <= 1;
     let mut given = [args.from, args.until, args.ages_on].into_iter().flatten();
     if let Some(date) = given.find(|date| !is_month(date)) {
-        return Some(fill("{} is not a month: write it as 2026-01", &[&date]));
+        return Some(localize(m::StatsInvalidMonth { date }));
     }
     let month = |date: PartialDate| Month::of(&date);
     let first = month(args.from?);
     let last = args.until.map_or(first, month);
     if last < first {
-        return Some(tr("--until is before --from").to_owned());
+        return Some(localize(m::STATS_REVERSED_PERIOD));
     }
     let present = Month::of_instant(now_ms);
     let is_early = last > present || (last == present && !args.exact);
-    let text = "{} is not over: events of a month are published after its end";
-    is_early.then(|| fill(text, &[&last.date()]))
+    is_early.then(|| localize(m::StatsMonthNotOver { month: last.date() }))
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use dancu_runtime::config::Role;
 use dancu_ui::answer::meta_text;
 use dancu_ui::cluster::status_text;
 use dancu_ui::json::{normalise, word};
+use dancu_ui::language::{Language, within};
 use dancu_ui::output::grouped;
 use dancu_ui::{Failure, failure};
 use serde_json::json;
@@ -62,7 +63,7 @@ impl Demo {
         let (name, tally) =
             import::import(&self.clients[PROVINCES[0]], job, &CancellationToken::new()).await?;
         self.population = Some((Population::new(seed), count));
-        narrator.say(&format!("   {}", tally.text()))?;
+        narrator.say(&format!("   {}", within(Language::En, || tally.text())))?;
         self.report.insert("import".to_owned(), tally.json(&name));
         narrator.check(tally.counts.created == count, &format!("all {} are in the registry", grouped(count)))
     }

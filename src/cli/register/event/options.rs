@@ -7,17 +7,18 @@ use dancu_forms::change::Change;
 use dancu_forms::kind::{Kind, Part, Rule, Values};
 use dancu_forms::kinds::KINDS;
 use dancu_forms::values::Input;
-use dancu_ui::language::fill;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::{Failure, time, words};
 use serde_json::{Value, json};
 
+use crate::m;
 use crate::register::Submit;
 
 /// The parts that are positional arguments.
 const COUPLE: [&str; 2] = ["one", "other"];
 
 fn subcommand(kind: &Kind) -> Command {
-    let command = Submit::augment_args(Command::new(kind.name)).about(kind.about).long_about(None);
+    let command = Submit::augment_args(Command::new(kind.name)).about(tr(kind.about)).long_about(None);
     let command = command.args(kind.parts.iter().map(option));
     if kind.any_of.is_empty() {
         return command;
@@ -26,7 +27,7 @@ fn subcommand(kind: &Kind) -> Command {
 }
 
 fn option(part: &Part) -> Arg {
-    let arg = Arg::new(part.name).help(part.text);
+    let arg = Arg::new(part.name).help(tr(part.help));
     if part.value.input == Input::Flag {
         return arg.long(part.name).action(ArgAction::SetTrue);
     }
@@ -64,10 +65,11 @@ impl Options {
         if let Some(on) = on.filter(|on| self.values.iter().all(|(part, _)| part.name != on.name)) {
             // Print the default date, because a forgotten `--on` would otherwise go unnoticed.
             let today = time::today();
-            eprintln!("{}", fill("on {}, because --on names no other day", &[&words::date(today)]));
+            eprintln!("{}", localize(m::EventDefaultDate { date: words::date(today) }));
             self.values.push((on, json!(today)));
         }
-        let change = self.kind.change(&self.values).map_err(|(_, why)| Failure::Input(why))?;
+        let change =
+            self.kind.change(&self.values).map_err(|conflict| Failure::Input(localize(conflict.message)))?;
         Ok((self.submit, change))
     }
 }

@@ -9,7 +9,7 @@ use dancu_ui::json;
 use dancu_ui::language::spelling::english;
 use dancu_ui::language::{Language, within};
 
-use super::EXAMPLES;
+use super::examples;
 use super::options::Options as Kind;
 
 #[derive(Parser)]
@@ -389,7 +389,7 @@ fn forms_have_no_english_for_a_vietnamese_reader() {
 fn examples_of_the_help_are_valid_events() {
     let mut kinds = 0;
     // Every example starts in the same column, and its continuation lines are indented further.
-    for example in EXAMPLES.split("\n  {").skip(1) {
+    for example in examples().split("\n  {").skip(1) {
         let text = format!("{{{}", example.split("\n\n").next().unwrap());
         let event: Event = json::read(text.as_bytes()).unwrap_or_else(|e| panic!("{text}: {e:?}"));
         assert!(Change::Event(event.into()).checked().is_ok(), "{text}");

@@ -1,0 +1,167 @@
+## Long help
+
+help-stats-rounding = Published figures are rounded, and a group of less than ten people of one province, gender and age counts as none. So they add up, and no comparison of them tells anything about a single person.
+help-event-by-options = Events have options of their own, which accept names of units and dates as they are written in Viet Nam:
+help-event-as-json = All events as JSON, under the name of its kind. People are named by personal_id, person_uid, old_id_number or credential:
+help-event-annulments = A mistake is corrected by an event of its own, with its grounds. Later changes stay; if they conflict with the correction, the answer
+    says what to do:
+
+## Top-level commands and shared options
+
+help-json = Print results as JSON
+help-lang = Language of results, messages and the help for clerks [default: by the locale of the terminal]
+help-check = Compare a list of people with the register, and write it again with a verdict for each cell
+help-check-details = Exit codes: 0 if the register agrees with every row, otherwise 1. Repeat the command after an interruption to continue.
+help-verify = Verify claims about a person
+help-verify-details = Exit codes: 0 if all match; 1 if one does not match, or the register has no value for it; 2 without an answer: a malformed claim or command line, an unknown person, or no node that answers.
+help-stats = Count people, births, deaths, marriages and moves, by province, gender and age
+help-unit = Look up an administrative unit, and convert it to the other edition: dancu unit 24 --edition v63 --to v34
+help-person = Read, find, add or change people
+help-event = Record a birth, death, marriage, divorce, move, correction or adoption
+help-uin = Generate, cancel, check and resolve personal ids
+help-credential = Issue, change, list and verify credentials
+help-eid = Open, lock and check electronic identity accounts
+help-household = Show households, and verify their members
+help-link = Verify that a CMND number and a personal id belong to one person: exit code 0 if they do, 1 if not
+help-attributes = Read selected fields of a record, or those that a procedure may read
+help-procedures = List the administrative procedures and their fields
+help-write-request-id = Idempotency key: the write is applied at most once; repeat it to learn the outcome after a lost answer
+help-write-confirm = Confirm these doubts: signs of a mistake that a rejection named and that were checked
+help-write-seen = The revision at which you saw the records: refuse to replace a value that has changed since
+
+## dancu attributes
+
+help-attributes-procedure = Code of the administrative procedure, for example 1.001612; `dancu procedures` lists them
+help-attributes-fields = Names of fields, separated by commas, for example birth_name,permanent_residence
+
+## dancu credential
+
+help-credential-change-credential = The credential as TYPE=NUMBER, for example driving_licence=790123456789
+help-credential-change-since = First day of the new status [default: today]
+help-credential-issue = Add a credential to a person
+help-credential-issue-content = The credential as JSON, for example {"{"}"type": "passport", "number": "C1234567"{"}"}; @FILE, or - for standard input
+help-credential-update = Replace the data of a credential, except for its status
+help-credential-update-content = The whole credential as JSON, @FILE, or - for standard input
+help-credential-suspend = Suspend a credential temporarily
+help-credential-unsuspend = End the suspension of a credential
+help-credential-revoke = Revoke a credential permanently
+help-credential-list = List a person's credentials
+help-credential-verify = Verify that a credential is in force, and claims about its holder: exit code 0 if all is confirmed, 1 if not
+help-credential-verify-on = The day in question [default: today]
+help-credential-verify-name = The holder's whole name: family, middle, given
+help-credential-verify-born = The holder's date of birth
+
+## dancu eid
+
+help-eid-level = Open the account, or change its level
+help-eid-level-level = The level
+help-eid-level-on = The day on which the age counts [default: today]
+help-eid-lock = Lock the account
+help-eid-lock-reason = The reason
+help-eid-unlock = Unlock the account
+help-eid-show = Show the account, including a locked one
+help-eid-use = Check whether the account is usable: exit code 0 if it is, 1 if it is locked or there is none
+
+## dancu event
+
+help-event-argument = The event as JSON, @FILE to read it from a file, or - for standard input; see the examples in --help
+
+## dancu person find
+
+help-person-find-name = Whole name: family, middle, given
+help-person-find-born = Date of birth: 1990-05-17, 1990-05 or 1990
+help-person-find-unit = Province or commune of the permanent residence, with the edition of its code: 79@v63
+help-person-find-limit = Maximum number of people per page, 1 to 200
+help-person-find-page = Token of the next page, from the previous answer; all other options must stay the same
+
+## dancu person history
+
+help-person-history-limit = Maximum number of versions, up to 1,000
+
+## dancu household
+
+help-household-show = List the household that a person belongs to
+help-household-verify = Verify that two people belong to one household: exit code 0 if all is confirmed, 1 if not
+help-household-verify-person = One person: a personal id, a CMND number, uid=NUMBER or TYPE=NUMBER
+help-household-verify-other = The other person
+help-household-verify-role = Role of the first person towards the head
+help-household-verify-other-role = Role of the other person towards the head
+
+## dancu person
+
+help-person-get = Print a record
+help-person-find = Find people by name, also without diacritics, and show how closely each name matches; exit code 1 if there is none
+help-person-create = Add a person
+help-person-create-person = The record as JSON, @FILE to read it from a file, or - for standard input
+help-person-patch = Replace the fields that the JSON contains; null clears a field
+help-person-patch-fields = The fields as JSON, @FILE to read them from a file, or - for standard input
+help-person-patch-expect = Only write if this is still the record's revision
+help-person-status = Take a record out of use, or put it back into use
+help-person-status-status = active or inactive
+help-person-merge = Merge a duplicate into another record, to which its numbers then lead
+help-person-merge-survivor = The record to keep: a personal id, a CMND number, uid=NUMBER or TYPE=NUMBER of a credential
+help-person-merge-duplicate = The duplicate
+help-person-history = List the changes of a record, newest first; with --json the complete versions
+
+## dancu uin
+
+help-uin-generate-place = Code of the place of birth registration, 3 digits
+help-uin-generate = Generate a personal id for a person who has none
+help-uin-reissue = Cancel a person's personal id, if there is one, and generate a new one
+help-uin-cancel = Cancel a personal id; it still finds the person
+help-uin-cancel-personal-id = The personal id
+help-uin-check = Check the structure of a number, without a cluster: exit code 0 if it is valid, 1 if not
+help-uin-check-born = Birth date with which it must agree
+help-uin-check-gender = Gender with which it must agree
+help-uin-check-place = Code of the place with which it must agree, 3 digits
+help-uin-resolve = Show whether a personal id is active, and which ids replaced it
+help-link-old-id = CMND number, 9 digits
+help-link-personal-id = Personal id, 12 digits, active or cancelled
+
+## dancu stats
+
+help-stats-by = Groups: province, gender (or sex), age in steps of five years, year-of-age; for events month
+help-stats-as-of = The first day of the month to count [default: of the present month]; with --exact any day, time or revision
+help-stats-events = Count births, deaths, marriages and moves between provinces, by the month in which they were recorded
+help-stats-from = The first month of events, for example 2026-01
+help-stats-until = The last month of events [default: the first one]
+help-stats-exact = Exact figures, small groups included; for agencies with a licence for statistics
+help-stats-ages-on = With --exact: the month on whose first day ages are counted [default: the month of --as-of]
+help-stats-edition = Edition of the provinces: v34 since July 2025, v63 before
+help-stats-csv = Print comma-separated values, for spreadsheets and statistical programs
+help-stats-check = Instead of counting, read all records and list contradictions between them; exit code 1 if there are any
+
+## dancu unit
+
+help-unit-argument = Code of the unit: 2 digits for a province, 3 for a district of v63, 5 for a commune. Or its name, in whole or in part, also without diacritics; or an address, as in "P. Hoàn Kiếm, Hà Nội"
+help-unit-edition = Edition of the code. It is required, because seven province codes name different provinces in the two editions
+help-unit-to = Show the units of this edition that overlap the unit
+
+## dancu verify
+
+help-verify-require = Required match strength of texts: exact, or canonical, which ignores case, spaces and the position of the tone mark in oa, oe and uy
+help-verify-receipt = Write a signed receipt of the answer to this file: see dancu receipt
+help-verify-family = Family name
+help-verify-middle = Middle name; "" for none
+help-verify-given = Given name
+help-verify-other-name = Another name
+help-verify-age-at-least = Minimum age in years, on the day of --on
+help-verify-on = The day of --age-at-least, for example 2026-01-31
+help-verify-gender = Gender
+help-verify-personal-id = Active personal id, 12 digits
+help-verify-old-id-number = One of the CMND numbers, 9 digits
+help-verify-nationality = Nationality, two letters
+help-verify-ethnicity = Ethnicity, its code or its name
+help-verify-religion = Religion, its code
+help-verify-blood-type = Blood type
+help-verify-marital-status = Marital status
+help-verify-status = Whether the person is alive
+help-verify-birth-place = Place of birth, for example "phường Hoàn Kiếm, Hà Nội", 00070@v34, or a country, as in FR
+help-verify-birth-registration = Place of the birth registration, in the same form
+help-verify-origin = Place of origin, in the same form
+help-verify-residence = Permanent residence, in the same form; a larger unit matches too
+help-verify-current-residence = Current residence, in the same form
+help-verify-temporary-residence = A temporary residence, in the same form
+help-verify-residence-file = Number of the residence file: the household
+help-verify-household-role = Role of the person towards the head of the household
+help-verify-eid-level = An unlocked electronic identity account of this level or higher

@@ -1,0 +1,34 @@
+## Results
+
+stats-exact = exact figures
+stats-published = published: rounded, without groups under 10 people
+stats-empty-on-date = no group had 10 people on { $date }; agencies with a licence for statistics can use --exact
+stats-empty = no group had 10 people at that time; agencies with a licence for statistics can use --exact
+stats-source = { $kind } · revision { $revision } · by { $node }
+stats-progress = counting: { $records } records read
+
+## Invalid options
+
+stats-unknown-group = expected province, gender, age, year-of-age or month
+stats-events-by-age = events have no ages: with --events, --by takes province, gender and month
+stats-month-needs-events = --by month goes with --events
+stats-year-of-age-needs-exact = published figures have ages in steps of five years: use --by age; agencies with a licence for statistics can add --exact
+stats-two-age-groups = --by takes age or year-of-age, not both
+stats-repeated-group = --by names a group twice
+stats-future = --as-of is in the future
+stats-day-needs-exact = published figures are those of the first day of a month, as in --as-of 2026-12; agencies with a licence for statistics can add --exact for any other day
+stats-invalid-month = { $date } is not a month: write it as 2026-01
+stats-reversed-period = --until is before --from
+stats-month-not-over = { $month } is not over: events of a month are published after its end
+
+## dancu stats --check
+
+stats-consistent = no contradiction between records
+stats-inconsistent = there are contradictions between records
+stats-checked = { $verdict } · { $records } records read at revision { $revision }
+stats-finding-certain = contradiction
+stats-finding-possible = to look at
+stats-column-kind = kind
+stats-column-rule = a person ..
+stats-column-people = people
+stats-column-examples = for example uid

@@ -1,0 +1,18 @@
+## dancu verify
+
+verify-no-claims = name at least one claim, as in --name or --born: `dancu verify --help` lists them
+verify-invalid-place = expected a name, a code with its edition, as in 00070@v34, or the two letters of a country
+verify-not-compared = could not be compared: { $attributes }
+verify-match = all claims match
+verify-mismatch = NOT all claims match
+verify-token = token: { $token }
+verify-precision-day = compared to the day
+verify-precision-month = compared to the month
+verify-precision-year = compared to the year
+
+## dancu consent and dancu audit
+
+consent-retry = repeat the same command: a recorded or withdrawn consent does not change
+consent-in-force = it holds now
+consent-not-in-force = it does not hold now
+audit-more = there are more: --limit
