@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
-    dancu::cli::main()
+    dancu::cli::main_with_version(env!("DANCU_VERSION"))
 }

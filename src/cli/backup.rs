@@ -88,7 +88,9 @@ impl Location {
     pub fn place(&self) -> Result<Place, Failure> {
         let from = match (&self.from, &self.config) {
             (Some(from), _) => Some(from.clone()),
-            (None, Some(file)) => NodeConfig::load(file).map_err(Failure::input)?.backup.to,
+            (None, Some(file)) => {
+                NodeConfig::load(file).map_err(|error| Failure::Input(localize(error.message())))?.backup.to
+            }
             (None, None) => None,
         };
         let from = from.ok_or_else(|| Failure::Input("the configuration names no backup.to".to_owned()))?;

@@ -11,7 +11,7 @@ use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
 use super::register::field;
-use crate::m;
+use crate::{dates, m};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -60,10 +60,10 @@ pub struct Grant {
     #[arg(long = "for", required = true, value_name = "PURPOSE")]
     purposes: Vec<String>,
     /// Start, for example 2026-01-31 or 2026-01-31T10:00 [default: now]
-    #[arg(long, value_parser = time::since)]
+    #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// End; with a date alone, that whole day is included
-    #[arg(long, value_parser = time::until)]
+    #[arg(long, value_parser = dates::until)]
     until: u64,
 }
 

@@ -1,8 +1,15 @@
 //! Customizes clap's help and error output.
 //!
-//! The help lists the commands in groups, and a command's own options before the shared ones. Clap only has English messages, so
-//! for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from their kind and context. The help
-//! texts themselves, and the errors of value parsers, are already in the reader's language.
+//! The help lists the commands in groups, and a command's own options before the shared ones. `examples` adds examples to it, and
+//! `connection` folds the connection options away.
+//!
+//! Clap only has English messages, so for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from
+//! their kind and context. The help texts themselves, and the errors of value parsers, are already in the reader's language.
+
+mod connection;
+mod examples;
+#[cfg(test)]
+pub mod tests;
 
 use std::error::Error;
 use std::ffi::OsString;
@@ -18,7 +25,7 @@ use dancu_ui::options::CONNECTION;
 use crate::m;
 
 /// The groups of commands, with their titles.
-fn groups() -> [(&'static str, &'static [&'static str]); 5] {
+fn groups() -> [(&'static str, &'static [&'static str]); 6] {
     [
         (
             "Clusters",
@@ -42,15 +49,17 @@ fn groups() -> [(&'static str, &'static [&'static str]); 5] {
         ),
         ("Access control and audit", &["policy", "consent", "feed", "audit"]),
         ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
+        (tr(m::HELP_GROUP_USAGE), &[connection::TOPIC, "completion"]),
     ]
 }
 
-/// Groups the commands in the help, with ungrouped ones last, and hides empty default values.
+/// Adds the examples and the help topic, groups the commands with ungrouped ones last, and hides empty default values.
 pub fn arranged(command: Command) -> Command {
     let shown = |arg: Arg| {
         let is_empty = matches!(arg.get_default_values(), [only] if only.is_empty());
         if is_empty { arg.hide_default_value(true) } else { arg }
     };
+    let command = examples::added(command.subcommand(connection::topic()), "");
     grouped(with_each_arg(command, &shown))
 }
 
@@ -65,7 +74,7 @@ pub fn with_each_arg(command: Command, change: &dyn Fn(Arg) -> Arg) -> Command {
 }
 
 /// Replaces the English that clap adds to the help, if the reader's language is another one.
-pub fn translated(command: Command) -> Command {
+fn translated(command: Command) -> Command {
     if !is_vietnamese() {
         return command;
     }
@@ -155,7 +164,7 @@ fn possible_values_text(arg: &Arg) -> String {
 /// Prints the help, version or usage error that clap returned, and returns the exit code.
 pub fn print(error: clap::Error) -> ExitCode {
     let (is_usage_error, exit_code) = (error.use_stderr(), error.exit_code());
-    let text = in_words(error);
+    let text = rendered(error);
     // A closed pipe is not an error.
     let _ = if is_usage_error {
         write!(anstream::stderr(), "{text}")
@@ -163,6 +172,10 @@ pub fn print(error: clap::Error) -> ExitCode {
         write!(anstream::stdout(), "{text}")
     };
     ExitCode::from(u8::try_from(exit_code).unwrap_or(2))
+}
+
+fn rendered(error: clap::Error) -> String {
+    examples::restored(&in_words(error))
 }
 
 fn in_words(error: clap::Error) -> String {
@@ -230,25 +243,17 @@ fn tips(error: &clap::Error) -> impl Iterator<Item = String> {
     tips.into_iter().flatten()
 }
 
-/// Parses the command line. The usage line in an error omits the connection options, which clap would otherwise list even if only
-/// the environment sets them.
+/// Parses the command line. Use [`print()`] to show the error, which is in the reader's language and has the connection options folded.
 ///
 /// # Errors
 /// If the command line is invalid, or requests help or the version, which clap also reports as errors.
-pub fn read(
-    command: Command,
-    words: impl IntoIterator<Item = OsString> + Clone,
-) -> Result<ArgMatches, clap::Error> {
-    match command.clone().try_get_matches_from(words.clone()) {
-        Err(error) if error.use_stderr() => {
-            let hidden = |arg: Arg| {
-                let is_connection_option = arg.get_help_heading() == Some(tr(CONNECTION));
-                if is_connection_option { arg.hide(true) } else { arg }
-            };
-            with_each_arg(command, &hidden).try_get_matches_from(words)
-        }
-        read => read,
+pub fn read(command: Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let mut command = translated(examples::protected(connection::folded(command)));
+    let matches = command.try_get_matches_from_mut(words)?;
+    if matches.subcommand_name() == Some(connection::TOPIC) {
+        return command.try_get_matches_from(["dancu", connection::TOPIC, "--help"]);
     }
+    Ok(matches)
 }
 
 fn grouped(command: Command) -> Command {
@@ -268,148 +273,4 @@ fn grouped(command: Command) -> Command {
     }
     let (usage, options) = (usage_heading(), tr(m::HELP_OPTIONS));
     command.help_template(format!("{{about}}\n\n{usage} {{usage}}\n{text}\n{options}:\n{{options}}\n"))
-}
-
-#[cfg(test)]
-mod tests {
-    use dancu_ui::language::{Language, within};
-
-    use super::*;
-
-    /// Returns the Vietnamese help or error output for a command line.
-    fn answer(words: &str) -> String {
-        let words = words.split(' ').map(OsString::from);
-        let read = || read(translated(crate::command()), words).map_err(in_words);
-        within(Language::Vi, read).expect_err("it is no complete command")
-    }
-
-    #[test]
-    fn help_of_clerk_commands_is_translated() {
-        /// The description of a command and the help of each argument, each with the name of its owner.
-        fn texts(command: &Command) -> Vec<(String, String)> {
-            let name = command.get_name();
-            let text = |text: Option<&StyledStr>| text.map(ToString::to_string).unwrap_or_default();
-            let help = |arg: &Arg| (format!("{name} {}", arg.get_id()), text(arg.get_help()));
-            let own = command.get_arguments().map(help).chain([(name.to_owned(), text(command.get_about()))]);
-            own.chain(command.get_subcommands().flat_map(texts)).collect()
-        }
-        let commands = [Language::En, Language::Vi].map(|language| within(language, crate::command));
-        let (_, register) = groups().into_iter().find(|(_, names)| names.contains(&"person")).unwrap();
-        for name in register.iter().chain(&["verify", "link"]) {
-            let [english, vietnamese] = commands
-                .each_ref()
-                .map(|command| texts(command.find_subcommand(name).expect("it is a command")));
-            let missing: Vec<_> = english.iter().filter(|text| vietnamese.contains(text)).collect();
-            assert!(missing.is_empty(), "{name}: {missing:#?}");
-        }
-    }
-
-    #[test]
-    fn usage_errors_are_translated() {
-        let english =
-            ["rror", "sage", "ption", "ound", "xist", "alue", "equired", "try", "laims", "alse", "env"];
-        for words in [
-            "dancu person",
-            "dancu person got --uid 1",
-            "dancu person get",
-            "dancu person get --uid 1 --uid 2",
-            "dancu person get --uid 1 --old-id 123456789",
-            "dancu person get --uidd 1",
-            "dancu event marriage --uidd",
-            "dancu person get --uid",
-            "dancu event marriage 001190000001 --on 2026-13-01",
-            "dancu event move --id uid=1 --to 00070@v34 --kind forever",
-            "dancu event move --help",
-            "dancu verify -h",
-        ] {
-            let text = answer(words);
-            let found: Vec<_> = english.into_iter().filter(|word| text.contains(word)).collect();
-            assert!(found.is_empty(), "{found:?} in: {text}");
-        }
-        let refused = answer("dancu event marriage uid=1 uid=2 --on 2026-13-01");
-        assert!(refused.contains("tháng phải từ 1 đến 12"), "{refused}");
-    }
-
-    #[test]
-    fn translated_help_has_no_english_from_clap() {
-        fn all(command: &Command, words: &str) -> Vec<String> {
-            let words = format!("{words}{} ", command.get_name());
-            let below = command.get_subcommands().flat_map(|command| all(command, &words));
-            below.chain(["-h", "--help"].map(|flag| format!("{words}{flag}"))).collect()
-        }
-        let command = within(Language::Vi, || translated(crate::command()));
-        for words in all(&crate::command(), "") {
-            let help = command.clone().try_get_matches_from(words.split(' ')).expect_err("it asks for help");
-            let help = within(Language::Vi, || in_words(help));
-            let english = [
-                "Usage",
-                "OPTIONS",
-                "Options:",
-                "Arguments:",
-                "Commands:",
-                "Print help",
-                "Print this",
-                "[env",
-            ];
-            assert!(
-                help.contains("Cách dùng:") && !english.iter().any(|word| help.contains(word)),
-                "{words}: {help}"
-            );
-        }
-    }
-
-    #[test]
-    fn translated_help_keeps_its_order_and_notes() {
-        for words in ["dancu person merge --help", "dancu help person merge"] {
-            let help = answer(words).split_whitespace().collect::<Vec<_>>().join(" ");
-            let parts = [
-                "Đối số:",
-                "được giữ",
-                "Hồ sơ trùng",
-                "Tùy chọn:",
-                "--json",
-                "Kết nối:",
-                "[biến: DANCU_ENDPOINTS=",
-            ];
-            let places = parts.map(|part| help.find(part));
-            assert!(places[0].is_some() && places.is_sorted(), "{places:?} in: {help}");
-            assert!(help.contains("[mặc định: 127.0.0.1:7001]"), "{help}");
-        }
-        let help = answer("dancu verify -h");
-        assert!(help.find("Xem trợ giúp").is_some_and(|at| help[at..].contains("ít nhất một:")), "{help}");
-        assert!(answer("dancu --version").starts_with("dancu 0."));
-    }
-
-    #[test]
-    fn mapping_example_is_translated() {
-        let vietnamese = answer("dancu import --help");
-        assert!(vietnamese.contains("\"Ngày sinh\" = ") && !vietnamese.contains("\"Born\""), "{vietnamese}");
-        let english = read(crate::command(), ["dancu", "import", "--help"].map(OsString::from));
-        let english = english.expect_err("it asks for help").to_string();
-        assert!(english.contains("\"Born\" = ") && !english.contains("Ngày sinh"), "{english}");
-    }
-
-    #[test]
-    fn user_input_is_not_translated() {
-        for (words, quoted) in [
-            ("dancu tip:", "'tip:'"),
-            ("dancu person get --tip:", "'--tip:'"),
-            ("dancu event marriage --tip:", "'-- --tip:'"),
-            ("dancu event move --kind tip:", "'tip:'"),
-        ] {
-            let text = anstream::adapter::strip_str(&answer(words)).to_string();
-            assert!(text.contains(quoted), "{words}: {text}");
-        }
-    }
-
-    #[test]
-    fn every_command_is_in_one_group() {
-        let command = Command::new("x")
-            .subcommands(["node", "verify", "other"].map(|name| Command::new(name).about("does it")));
-        let help = grouped(command).render_help().to_string();
-        for name in ["node", "verify", "other"] {
-            assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{help}");
-        }
-        assert!(!help.contains("Whole populations"), "a group without commands is left out: {help}");
-    }
 }

@@ -25,6 +25,8 @@
 //!
 //! help             arranges `dancu --help`, and translates what clap adds to it
 //! man              generates man pages and shell completions
+//! dates            parses the dates and times in options
+//! person_argument  accepts a person as an argument instead of `--id`
 //! serving          runs one node in this process
 //! service_manager  reports the node's state to systemd
 //! fetch            sends HTTP requests to a node
@@ -48,6 +50,7 @@ mod backup;
 mod certs;
 mod cluster;
 mod consent;
+mod dates;
 mod feed;
 pub mod fetch;
 mod help;
@@ -55,6 +58,7 @@ pub mod lab;
 mod load;
 mod man;
 mod node;
+mod person_argument;
 mod policy;
 mod receipt;
 mod recover;
@@ -71,11 +75,12 @@ mod m {
     include!(concat!(env!("OUT_DIR"), "/messages.rs"));
 }
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 use std::thread::available_parallelism;
 
 use clap::builder::Resettable;
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use dancu_console as console;
 use dancu_lists::{check, import};
 use dancu_ui::language::{self, Language, tr, within};
@@ -159,6 +164,8 @@ enum Command {
     Stats(Box<stats::Args>),
     #[command(about = tr(m::HELP_UNIT))]
     Unit(unit::Args),
+    #[command(about = tr(m::HELP_COMPLETION))]
+    Completion(man::Completion),
     /// Write the man pages and shell completions of this program
     #[command(hide = true)]
     Man(man::Args),
@@ -166,16 +173,37 @@ enum Command {
 
 /// Builds the clap definition of the command line, in the reader's language.
 fn command() -> clap::Command {
-    help::arranged(Cli::command())
+    help::arranged(help::with_each_arg(Cli::command(), &dates::extend_consistency))
+}
+
+/// Builds the definition that man pages and shell completions describe. They are always in English.
+fn documented() -> clap::Command {
+    within(Language::En, || person_argument::added(command()))
+}
+
+/// Builds the definition that fits a command line.
+fn command_for(words: &[OsString]) -> clap::Command {
+    let command = without_empty_variables(command());
+    if person_argument::has_option(words) { command } else { person_argument::added(command) }
+}
+
+/// Parses a command line as [`main`] does.
+fn parse(words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    help::read(command_for(words), words)
 }
 
 /// Parses this process's arguments and runs the command.
 pub fn main() -> ExitCode {
+    main_with_version(env!("CARGO_PKG_VERSION"))
+}
+
+/// Like [`main`], with the text that `--version` prints after the program's name.
+pub fn main_with_version(version: &'static str) -> ExitCode {
     dancu_runtime::telemetry::abort_on_panic();
     let words: Vec<_> = std::env::args_os().collect();
     language::choose(&words);
-    let command = help::translated(without_empty_variables(command()));
-    let cli = match help::read(command, words).and_then(|matches| Cli::from_arg_matches(&matches)) {
+    let matches = help::read(command_for(&words).version(version), &words);
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return help::print(error),
     };
@@ -197,7 +225,7 @@ pub fn main() -> ExitCode {
 /// # Errors
 /// If the command line is invalid.
 pub fn understands(words: &[String]) -> Result<(), String> {
-    match command().try_get_matches_from(words) {
+    match parse(&words.iter().map(OsString::from).collect::<Vec<_>>()) {
         Err(error) if error.use_stderr() => Err(error.to_string()),
         _ => Ok(()),
     }
@@ -248,7 +276,8 @@ fn run(cli: Cli) -> Result<ExitCode, Failure> {
             Command::Receipt(command) => receipt::run(*command, &output).await,
             Command::Stats(args) => stats::run(*args, &output).await,
             Command::Unit(args) => unit::run(args, &output).await,
-            Command::Man(args) => man::run(&args, within(Language::En, command)),
+            Command::Completion(args) => man::completion(&args, documented()),
+            Command::Man(args) => man::run(&args, documented()),
         }
     })
 }
@@ -260,6 +289,7 @@ mod tests {
     #[test]
     fn command_line_is_well_formed() {
         command().debug_assert();
+        documented().debug_assert();
     }
 
     #[test]
@@ -303,14 +333,10 @@ mod tests {
 
     #[test]
     fn errors_are_short_and_help_is_complete() {
-        let answer = |words: &str| {
-            let words: Vec<_> = words.split(' ').map(std::ffi::OsString::from).collect();
-            help::read(command(), words).expect_err("the call is invalid").to_string()
-        };
         for words in ["dancu person get", "dancu cluster add", "dancu verify --uid 1 --basis x"] {
-            let text = answer(words);
+            let text = help::tests::output(words);
             assert!(text.starts_with("error: ") && text.lines().count() < 9, "{text}");
         }
-        assert!(answer("dancu person get --help").contains("--endpoints"));
+        assert!(help::tests::output("dancu person get --help").contains("--endpoints"));
     }
 }

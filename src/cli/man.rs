@@ -1,13 +1,18 @@
-//! `dancu man`: generates man pages and shell completions from the clap definition. The command is hidden, because the packages
-//! already include these files.
+//! Generates man pages and shell completions from the clap definition. `dancu completion` prints the completions for one shell.
+//! `dancu man` writes all files for the packages, and is hidden.
 
 use std::fs;
+use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap_complete::Shell;
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
+use dancu_ui::language::tr;
+use dancu_ui::output::is_read;
+
+use crate::m;
 
 /// The target.
 #[derive(clap::Args)]
@@ -31,11 +36,44 @@ pub fn run(args: &Args, mut command: clap::Command) -> Result<ExitCode, Failure>
     Ok(ExitCode::SUCCESS)
 }
 
+/// Options of `dancu completion`.
+#[derive(clap::Args)]
+pub struct Completion {
+    #[arg(help = tr(m::HELP_COMPLETION_SHELL))]
+    shell: Shell,
+}
+
+/// Prints the completion script for a shell.
+///
+/// # Errors
+/// As [`is_read`].
+pub fn completion(args: &Completion, mut command: clap::Command) -> Result<ExitCode, Failure> {
+    // The generator panics if it cannot write, for example to a closed pipe.
+    let mut script = Vec::new();
+    clap_complete::generate(args.shell, &mut command, "dancu", &mut script);
+    is_read(io::stdout().write_all(&script))?;
+    Ok(ExitCode::SUCCESS)
+}
+
 #[cfg(test)]
 mod tests {
     use clap::Command;
 
     use super::*;
+
+    #[test]
+    fn man_pages_and_completions_have_the_connection_options() {
+        let folder = tempfile::tempdir().unwrap();
+        run(&Args { folder: folder.path().to_owned() }, crate::documented()).unwrap();
+        let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap().replace('\\', "");
+        for file in ["dancu-person-get.1", "dancu.bash", "_dancu"] {
+            assert!(
+                ["--endpoints", "--operator-tls", "--id"].iter().all(|option| read(file).contains(option)),
+                "{file}"
+            );
+        }
+        assert!(read("dancu-person-get.1").contains("  dancu person get 001190987654"));
+    }
 
     #[test]
     fn every_visible_command_has_a_man_page_and_completions() {

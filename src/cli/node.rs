@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::telemetry;
 use dancu_ui::Failure;
+use dancu_ui::language::localize;
 use dancu_ui::signal::stop_signal;
 
 use super::service_manager;
@@ -24,7 +25,7 @@ pub struct Args {
 /// # Errors
 /// An input failure for an invalid configuration, or a fault for problems with ports, directories and disks.
 pub async fn run(args: Args) -> Result<ExitCode, Failure> {
-    let config = NodeConfig::load(&args.config).map_err(Failure::input)?;
+    let config = NodeConfig::load(&args.config).map_err(|error| Failure::Input(localize(error.message())))?;
     telemetry::init(&config.log).map_err(Failure::input)?;
     let stopping = stop_signal();
     tokio::pin!(stopping);

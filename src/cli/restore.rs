@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::backup::{Opener, restore_bar, show_progress};
 use super::load::first_node;
-use crate::m;
+use crate::{dates, m};
 
 /// Options of the restore.
 #[derive(clap::Args)]
@@ -30,7 +30,7 @@ pub struct Args {
     data_dir: Option<PathBuf>,
     /// Restore the register at this time: 2026-12-20T10:00 (in Viet Nam) or 2026-12-20T03:00:00Z [default: the latest
     /// archived state]
-    #[arg(long, value_parser = time::since, conflicts_with = "revision")]
+    #[arg(long, value_parser = dates::since, conflicts_with = "revision")]
     at: Option<u64>,
     /// Restore the register at this revision. Writes in one log entry stay together, so it may be slightly earlier
     #[arg(long)]

@@ -12,6 +12,7 @@ use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Principal, Tls, warn_of_plaintext};
 use dancu_ui::Failure;
 use dancu_ui::cluster::node_json;
+use dancu_ui::language::localize;
 use futures::future::BoxFuture;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::TcpListener;
@@ -115,7 +116,7 @@ fn certificates(config: &NodeConfig) -> Result<Option<Arc<Tls>>, Failure> {
         return Ok(None);
     };
     let tls = Tls::load(folder, Some(&Principal::node(&config.name)));
-    tls.map(|tls| Some(Arc::new(tls))).map_err(Failure::fault)
+    tls.map(|tls| Some(Arc::new(tls))).map_err(|error| Failure::Fault(localize(error.message())))
 }
 
 /// Raises the soft limit on file descriptors to the hard limit. The system default is 1,024, for the sake of old programs that

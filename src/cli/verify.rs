@@ -13,18 +13,18 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::{resolution_text, verified};
-use dancu_ui::connect::{self, Connect, Freshness, Whom};
+use dancu_ui::connect::{Connect, Freshness, Whom};
 use dancu_ui::json::{named, whole, word};
 use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, table};
 use serde_json::json;
 
 use super::receipt;
-use crate::m;
+use crate::{dates, m};
 
 /// Options of the command.
 #[derive(clap::Args)]
-#[command(override_usage = "dancu verify [OPTIONS] --id <PERSON> <CLAIMS>")]
+#[command(override_usage = "dancu verify [OPTIONS] <PERSON> <CLAIMS>")]
 pub struct Args {
     #[command(flatten)]
     whom: Whom,
@@ -125,11 +125,11 @@ struct Claims {
     given: Option<String>,
     #[arg(long, help = tr(m::HELP_VERIFY_OTHER_NAME))]
     other_name: Option<String>,
-    #[arg(long, value_parser = connect::date, help = tr(m::HELP_PERSON_FIND_BORN))]
+    #[arg(long, value_parser = dates::date, help = tr(m::HELP_PERSON_FIND_BORN))]
     born: Option<PartialDate>,
     #[arg(long, value_name = "YEARS", requires = "on", help = tr(m::HELP_VERIFY_AGE_AT_LEAST))]
     age_at_least: Option<u32>,
-    #[arg(long, value_name = "DATE", requires = "age_at_least", value_parser = connect::date, help = tr(m::HELP_VERIFY_ON))]
+    #[arg(long, value_name = "DATE", requires = "age_at_least", value_parser = dates::date, help = tr(m::HELP_VERIFY_ON))]
     on: Option<PartialDate>,
     #[arg(long, help = tr(m::HELP_VERIFY_GENDER))]
     gender: Option<Gender>,
@@ -278,7 +278,7 @@ mod tests {
         #[rustfmt::skip]
         let lines: [&[&str]; 8] = [
             &["--on=2008-05-17"], &["--age-at-least=18"], &["--age-at-least=x", "--on=2008-05-17"],
-            &["--born=17.5.1990"], &["--gender=f"], &["--residence=01"], &["--residence=01@v35"], &["--eid-level=3"],
+            &["--born=17.5.199"], &["--gender=f"], &["--residence=01"], &["--residence=01@v35"], &["--eid-level=3"],
         ];
         for line in lines {
             assert!(parsed(line).is_err(), "{line:?}");

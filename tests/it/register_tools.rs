@@ -1,6 +1,6 @@
 //! Tests the CLI commands for records. Each command is run once, as a clerk would use it, first at one node and then at another.
 
-use dancu_harness::command::{dancu, json, run};
+use dancu_harness::command::{dancu, ended, json, run};
 use dancu_harness::dev::Dev;
 use serde_json::{Value, json};
 
@@ -386,4 +386,47 @@ fn register_tools_report_plausibility_warnings() {
     here.does(&form);
     there.fails(1, &form, "--confirm recorded_already");
     dev.interrupt();
+}
+
+/// The output of a command that runs in a pseudo-terminal, which script(1) provides.
+fn on_terminal(clerk: &Clerk, arguments: &[&str]) -> String {
+    let inner = dancu(clerk.arguments(arguments));
+    let words = std::iter::once(inner.get_program()).chain(inner.get_args());
+    let line = shlex::try_join(words.map(|word| word.to_str().unwrap())).unwrap();
+    let mut script = std::process::Command::new("script");
+    for (name, value) in inner.get_envs() {
+        match value {
+            Some(value) => script.env(name, value),
+            None => script.env_remove(name),
+        };
+    }
+    let line = format!("stty cols 120 rows 50; {line}");
+    let (code, out, err) =
+        ended(script.env("SHELL", "/bin/sh").args(["-qec", &line, "/dev/null"]).output().unwrap());
+    assert_eq!(code, 0, "{out}{err}");
+    out.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn register_tools_take_a_person_as_an_argument_and_show_the_record() {
+    let (_folder, _dev, here, there) = two_clerks();
+    let uid = here.person("Thúy", "female", "271450001");
+    let piped = here.shows(0, &["person", "get", "271450001"]);
+    assert_eq!(piped, here.shows(0, &["person", "get", "--uid", &uid]));
+    let whole = there.does(&["person", "get", &format!("uid={uid}")]);
+    assert_eq!(serde_json::from_str::<Value>(&piped).unwrap(), whole["person"]);
+
+    let record = on_terminal(&here, &["person", "get", "271450001"]);
+    assert!(record.contains("birth name Nguyễn Thị Thúy") && !record.contains('{'), "{record}");
+    let record = on_terminal(&here, &["person", "get", "271450001", "--lang", "vi"]);
+    assert!(record.contains("ngày sinh 17/05/1990"), "{record}");
+    let record = on_terminal(&here, &["person", "get", "271450001", "--json"]);
+    assert_eq!(serde_json::from_str::<Value>(&record).unwrap()["person"], whole["person"]);
+
+    there.does(&["verify", "271450001", "--born", "17/05/1990"]);
+    there.ends(1, &["verify", "271450001", "--born", "18/05/1990"]);
+    here.does(&["event", "contact", "271450001", "--phone", "0901234567"]);
+    here.does(&["person", "patch", "271450001", r#"{"other_names": ["Na"]}"#]);
+    let person = &there.does(&["person", "get", "271450001"])["person"];
+    assert_eq!((&person["phone_numbers"], &person["other_names"]), (&json!(["0901234567"]), &json!(["Na"])));
 }

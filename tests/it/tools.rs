@@ -296,3 +296,26 @@ fn tools_generate_the_same_people_for_the_same_seed() {
     };
     assert_eq!(people("100", "0"), people("40", "0") + &people("60", "40"));
 }
+
+#[test]
+fn tools_version_names_the_commit_of_a_checkout() {
+    let (code, out, err) = run(["--version"]);
+    assert_eq!(code, 0, "{err}");
+    assert_eq!(out, format!("dancu {}\n", env!("DANCU_VERSION")));
+    let commit = out.trim_end().strip_prefix(concat!("dancu ", env!("CARGO_PKG_VERSION"))).unwrap();
+    let is_hash = |hash: &str| hash.len() >= 7 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let hash = commit.strip_prefix(" (").and_then(|rest| rest.strip_suffix(')'));
+    assert!(commit.is_empty() || hash.is_some_and(is_hash), "{out}");
+}
+
+#[test]
+fn tools_completion_prints_the_scripts_of_the_package() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(run(["man", folder.path().to_str().unwrap()]).0, 0);
+    for (shell, file) in [("bash", "dancu.bash"), ("fish", "dancu.fish"), ("zsh", "_dancu")] {
+        let (code, script, err) = run(["completion", shell]);
+        assert!(code == 0 && script.contains("endpoints"), "{shell}: {err}");
+        assert!(script == std::fs::read_to_string(folder.path().join(file)).unwrap(), "{shell}");
+    }
+    assert_eq!(run(["completion", "cmd"]).0, 2);
+}

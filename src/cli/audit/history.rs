@@ -18,8 +18,8 @@ use dancu_ui::output::{Output, table, table_that_fits};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
 
-use crate::m;
 use crate::register::Ask;
+use crate::{dates, m};
 
 /// Selects the person.
 #[derive(clap::Args)]
@@ -49,10 +49,10 @@ pub struct Find {
     #[arg(long, default_value = "")]
     request_id: String,
     /// Accesses from this time on, for example 2026-01-31 or 2026-01-31T10:00
-    #[arg(long, value_parser = time::since)]
+    #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// Accesses before this time; with a date alone, that whole day is included
-    #[arg(long, value_parser = time::until)]
+    #[arg(long, value_parser = dates::until)]
     until: Option<u64>,
     /// Only refused accesses
     #[arg(long)]

@@ -4,14 +4,15 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use dancu_proto::registry::QueryAccessesRequest;
+use dancu_ui::Failure;
 use dancu_ui::audit::usage::{MOST, Uses};
 use dancu_ui::audit::words::Names;
 use dancu_ui::connect::Connect;
 use dancu_ui::output::Output;
-use dancu_ui::{Failure, time};
 use serde_json::json;
 
 use super::history::omissions_text;
+use crate::dates;
 
 /// Selects accesses.
 #[derive(clap::Args)]
@@ -19,10 +20,10 @@ pub struct Usage {
     #[command(flatten)]
     connect: Connect,
     /// From this time on, for example 2026-01-31 or 2026-01-31T10:00
-    #[arg(long, value_parser = time::since)]
+    #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// Before this time; with a date alone, that whole day is included
-    #[arg(long, value_parser = time::until)]
+    #[arg(long, value_parser = dates::until)]
     until: Option<u64>,
     /// Only this agency
     #[arg(long, default_value = "")]

@@ -36,7 +36,7 @@ use dancu_runtime::machine::{self, now_ms};
 use dancu_ui::Failure;
 use dancu_ui::connect::NAMELESS;
 use dancu_ui::json::joined;
-use dancu_ui::language::{Language, within};
+use dancu_ui::language::{Language, localize, within};
 use dancu_ui::output::{Output, grouped, paragraphs, yes_or_no};
 use serde_json::json;
 
@@ -81,7 +81,7 @@ struct Load {
 /// # Errors
 /// When it cannot be read, or the node is not central.
 pub fn first_node(file: &Path, folder: Option<PathBuf>) -> Result<NodeConfig, Failure> {
-    let config = NodeConfig::load(file).map_err(Failure::input)?;
+    let config = NodeConfig::load(file).map_err(|error| Failure::Input(localize(error.message())))?;
     if config.role != Role::Central {
         let text = "a cluster begins with a central node: write role = \"central\" into the configuration, or name another one";
         return Err(Failure::Input(text.to_owned()));

@@ -8,6 +8,7 @@ use dancu_node::storage::data_dir::Identity;
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_ui::Failure;
 use dancu_ui::failure::read_text;
+use dancu_ui::language::localize;
 use dancu_ui::output::{grouped, table};
 use serde::Deserialize;
 
@@ -42,7 +43,9 @@ impl Folder {
     /// If neither is given, or one cannot be read.
     pub fn settings(&self) -> Result<NodeConfig, Failure> {
         let mut config = match (&self.config, &self.data_dir) {
-            (Some(file), _) => NodeConfig::load(file).map_err(Failure::input)?,
+            (Some(file), _) => {
+                NodeConfig::load(file).map_err(|error| Failure::Input(localize(error.message())))?
+            }
             (None, Some(folder)) => {
                 let identity = Identity::read(folder).map_err(Failure::fault)?;
                 let name = identity.map(|identity| identity.name).unwrap_or_default();

@@ -10,7 +10,7 @@ use dancu_ui::json::{whole, word};
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, table};
 
-use super::person::print_person;
+use super::person::{json_text, print_person};
 use super::{Ask, field};
 use crate::m;
 
@@ -49,7 +49,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             (answer.person, answer.resolution, answer.meta)
         }
     };
-    print_person(output, person, resolution, meta)
+    print_person(output, person, resolution, meta, json_text)
 }
 
 /// Lists the procedures.

@@ -17,7 +17,7 @@ use dancu_ui::{Failure, answer, time};
 use serde_json::{Value, json};
 
 use super::{Ask, Edit, Submit, claim, message};
-use crate::m;
+use crate::{dates, m};
 
 /// A credential, and the day on which its status changes.
 #[derive(clap::Args)]
@@ -26,7 +26,7 @@ pub struct Change {
     submit: Submit,
     #[arg(value_parser = connect::credential_key, help = tr(m::HELP_CREDENTIAL_CHANGE_CREDENTIAL))]
     credential: CredentialKey,
-    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_CHANGE_SINCE))]
+    #[arg(long, value_parser = dates::date, help = tr(m::HELP_CREDENTIAL_CHANGE_SINCE))]
     since: Option<PartialDate>,
 }
 
@@ -85,11 +85,11 @@ pub struct Question {
     freshness: Freshness,
     #[arg(value_parser = connect::credential_key, help = tr(m::HELP_CREDENTIAL_CHANGE_CREDENTIAL))]
     credential: CredentialKey,
-    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_VERIFY_ON))]
+    #[arg(long, value_parser = dates::date, help = tr(m::HELP_CREDENTIAL_VERIFY_ON))]
     on: Option<PartialDate>,
     #[arg(long, help = tr(m::HELP_CREDENTIAL_VERIFY_NAME))]
     name: Option<String>,
-    #[arg(long, value_parser = connect::date, help = tr(m::HELP_CREDENTIAL_VERIFY_BORN))]
+    #[arg(long, value_parser = dates::date, help = tr(m::HELP_CREDENTIAL_VERIFY_BORN))]
     born: Option<PartialDate>,
 }
 

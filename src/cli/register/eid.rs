@@ -6,7 +6,6 @@ use dancu_client::Client;
 use dancu_proto::registry::{
     EidLevel, EidState, ErrorReason, PartialDate, PhysicalStatusKind, ReadEidResponse,
 };
-use dancu_ui::connect;
 use dancu_ui::json::word;
 use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::Output;
@@ -14,7 +13,7 @@ use dancu_ui::{Failure, answer, time};
 use serde_json::json;
 
 use super::{Ask, Edit};
-use crate::m;
+use crate::{dates, m};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -25,7 +24,7 @@ pub enum Command {
         edit: Edit,
         #[arg(help = tr(m::HELP_EID_LEVEL_LEVEL))]
         level: EidLevel,
-        #[arg(long, value_parser = connect::date, help = tr(m::HELP_EID_LEVEL_ON))]
+        #[arg(long, value_parser = dates::date, help = tr(m::HELP_EID_LEVEL_ON))]
         on: Option<PartialDate>,
     },
     #[command(about = tr(m::HELP_EID_LOCK))]

@@ -5,14 +5,14 @@ use std::process::ExitCode;
 use bytes::Bytes;
 use dancu_proto::registry::{Address, FindPersonsRequest, FindPersonsResponse, FoundPerson, PartialDate};
 use dancu_sha256::{hex, unhex};
-use dancu_ui::connect::{self, Connect, Freshness};
+use dancu_ui::connect::{Connect, Freshness};
 use dancu_ui::json::word;
 use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, table, yes_or_no};
 use dancu_ui::{Failure, answer, words};
 use serde_json::{Value, json};
 
-use crate::m;
+use crate::{dates, m};
 
 /// Options of the search.
 #[derive(clap::Args)]
@@ -23,7 +23,7 @@ pub struct Args {
     freshness: Freshness,
     #[arg(long, help = tr(m::HELP_PERSON_FIND_NAME))]
     name: String,
-    #[arg(long, value_parser = connect::date, help = tr(m::HELP_PERSON_FIND_BORN))]
+    #[arg(long, value_parser = dates::date, help = tr(m::HELP_PERSON_FIND_BORN))]
     born: Option<PartialDate>,
     #[arg(long, value_parser = unit, help = tr(m::HELP_PERSON_FIND_UNIT))]
     unit: Option<Address>,

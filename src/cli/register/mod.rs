@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! person      get, create, patch, status and merge
+//! record      a record as text
 //! find        search by name
 //! history     the changes to a record
 //! event       life events such as births, deaths and marriages, from options or JSON
@@ -24,6 +25,7 @@ mod find;
 pub mod history;
 mod household;
 mod person;
+mod record;
 mod uin;
 
 use std::io::Read;

@@ -1,5 +1,6 @@
 //! `dancu person`: reads, creates and changes records, and shows their history.
 
+use std::io::{IsTerminal as _, stdout};
 use std::process::ExitCode;
 
 use dancu_proto::registry::{
@@ -13,7 +14,7 @@ use dancu_ui::output::Output;
 use dancu_ui::{Failure, json};
 use serde_json::{Value, json};
 
-use super::{Ask, Edit, Submit, argument, find, history};
+use super::{Ask, Edit, Submit, argument, find, history, record};
 use crate::m;
 
 /// The subcommands.
@@ -95,10 +96,11 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
 async fn get(ask: &Ask, output: &Output) -> Result<ExitCode, Failure> {
     let (client, key, options) = ask.parts()?;
     let answer = client.read(key, options).await?;
-    print_person(output, answer.person, answer.resolution, answer.meta)
+    let text = if stdout().is_terminal() { record::text } else { json_text };
+    print_person(output, answer.person, answer.resolution, answer.meta, text)
 }
 
-/// Prints a record or a part of it, and how it was found.
+/// Prints a record or a part of it, and how it was found. `text` formats the record if `--json` is not given.
 ///
 /// # Errors
 /// As [`Output::answer`].
@@ -107,12 +109,17 @@ pub fn print_person(
     person: Option<Person>,
     how: Option<KeyResolution>,
     meta: Option<ResponseMeta>,
+    text: fn(&Person) -> String,
 ) -> Result<ExitCode, Failure> {
     let (person, how) = (person.unwrap_or_default(), how.unwrap_or_default());
     let json = || json!({ "person": person, "resolution": json::whole(&how) });
+    answer::print(output, meta, &resolution_text(&how), json, || text(&person))
+}
+
+/// Formats a record as indented JSON.
+pub fn json_text(person: &Person) -> String {
     // Serialize the person directly, to keep the API's field order. A `Value` would lose it.
-    let text = || serde_json::to_string_pretty(&person).expect("a person is plain data");
-    answer::print(output, meta, &resolution_text(&how), json, text)
+    serde_json::to_string_pretty(person).expect("a person is plain data")
 }
 
 /// Parses a person from JSON, and returns it with the field mask paths of the fields that are present.

@@ -9,14 +9,14 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::{self, resolution_text};
-use dancu_ui::connect::{self, Connect, Freshness};
+use dancu_ui::connect::{Connect, Freshness};
 use dancu_ui::json::{whole, word};
 use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, yes_or_no};
 use serde_json::json;
 
 use super::{Edit, Submit};
-use crate::m;
+use crate::{dates, m};
 
 /// Options for generating a number.
 #[derive(clap::Args)]
@@ -47,7 +47,7 @@ pub enum Command {
         connect: Connect,
         #[arg(help = tr(m::HELP_UIN_CANCEL_PERSONAL_ID))]
         personal_id: String,
-        #[arg(long, value_parser = connect::date, help = tr(m::HELP_UIN_CHECK_BORN))]
+        #[arg(long, value_parser = dates::date, help = tr(m::HELP_UIN_CHECK_BORN))]
         born: Option<PartialDate>,
         #[arg(long, help = tr(m::HELP_UIN_CHECK_GENDER))]
         gender: Option<Gender>,

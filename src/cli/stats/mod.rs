@@ -17,17 +17,17 @@ use dancu_proto::registry::{
     UnitEdition,
 };
 use dancu_runtime::machine::now_ms;
-use dancu_ui::connect::{self, Connect};
+use dancu_ui::Failure;
+use dancu_ui::connect::Connect;
 use dancu_ui::figures::{Column, Figures};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, grouped};
-use dancu_ui::{Failure, time};
 
-use crate::m;
+use crate::{dates, m};
 
 /// Options of the command.
 #[derive(clap::Args)]
-#[command(after_long_help = format!("{EXAMPLES}\n\n{}", tr(m::HELP_STATS_ROUNDING)))]
+#[command(after_long_help = tr(m::HELP_STATS_ROUNDING))]
 pub struct Args {
     #[command(flatten)]
     connect: Connect,
@@ -37,13 +37,13 @@ pub struct Args {
     as_of: Option<ReadOptions>,
     #[arg(long, requires = "from", conflicts_with_all = ["as_of", "ages_on"], help = tr(m::HELP_STATS_EVENTS))]
     events: bool,
-    #[arg(long, value_name = "MONTH", requires = "events", value_parser = connect::date, help = tr(m::HELP_STATS_FROM))]
+    #[arg(long, value_name = "MONTH", requires = "events", value_parser = dates::date, help = tr(m::HELP_STATS_FROM))]
     from: Option<PartialDate>,
-    #[arg(long, value_name = "MONTH", requires = "events", value_parser = connect::date, help = tr(m::HELP_STATS_UNTIL))]
+    #[arg(long, value_name = "MONTH", requires = "events", value_parser = dates::date, help = tr(m::HELP_STATS_UNTIL))]
     until: Option<PartialDate>,
     #[arg(long, help = tr(m::HELP_STATS_EXACT))]
     exact: bool,
-    #[arg(long, value_name = "MONTH", requires = "exact", value_parser = connect::date, help = tr(m::HELP_STATS_AGES_ON))]
+    #[arg(long, value_name = "MONTH", requires = "exact", value_parser = dates::date, help = tr(m::HELP_STATS_AGES_ON))]
     ages_on: Option<PartialDate>,
     #[arg(long, default_value = "v34", help = tr(m::HELP_STATS_EDITION))]
     edition: UnitEdition,
@@ -52,14 +52,6 @@ pub struct Args {
     #[arg(long, conflicts_with_all = ["by", "as_of", "events", "exact", "csv"], help = tr(m::HELP_STATS_CHECK))]
     check: bool,
 }
-
-const EXAMPLES: &str = "Examples:
-
-  dancu stats --by province                                   # people in each province at the beginning of this month
-  dancu stats --by gender,age --as-of 2026-12-01              # the pyramid of ages
-  dancu stats --by province,gender,age --csv > people.csv
-  dancu stats --events --from 2026-01 --until 2026-11 --by month
-  dancu stats --check                                         # after a register was loaded: do the records agree?";
 
 /// Prints the statistics.
 ///
@@ -160,9 +152,9 @@ fn parse_as_of(text: &str) -> Result<ReadOptions, String> {
     if let Ok(revision) = text.parse() {
         return Ok(ReadOptions { revision, ..as_of });
     }
-    let is_month = text.parse::<PartialDate>().is_ok_and(|date| date.month != 0 && date.day == 0);
-    let day = if is_month { format!("{text}-01") } else { text.to_owned() };
-    Ok(ReadOptions { as_of_ms: time::since(&day)?, ..as_of })
+    let month = dates::date(text).ok().filter(|date| date.month != 0 && date.day == 0);
+    let day = month.map_or_else(|| text.to_owned(), |month| format!("{month}-01"));
+    Ok(ReadOptions { as_of_ms: dates::since(&day)?, ..as_of })
 }
 
 /// Validates the combination of options; clap has already parsed each one. The server would reject the same requests, but these
@@ -233,7 +225,9 @@ mod tests {
 
     #[test]
     fn month_stands_for_its_first_day() {
-        assert_eq!(parse_as_of("2026-12"), parse_as_of("2026-12-01"));
+        for text in ["2026-12", "12/2026", "01/12/2026"] {
+            assert_eq!(parse_as_of(text), parse_as_of("2026-12-01"));
+        }
         assert_eq!(parse_as_of("2026-12").map(|options| options.as_of_ms), time::since("2026-12-01"));
         assert_eq!(parse_as_of("17").map(|options| (options.revision, options.as_of_ms)), Ok((17, 0)));
         for bad in ["2026-13", "2026-1", "december", "2026-12-32", ""] {

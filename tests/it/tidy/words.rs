@@ -38,7 +38,9 @@ pub fn unwraps(source: &Source) -> Vec<String> {
 
 /// Finds printing outside the CLI. The library logs with tracing, and standard output belongs to the program that uses it.
 pub fn prints(source: &Source) -> Vec<String> {
-    if matches!(source.top(), "cli" | "console" | "lists" | "ui" | "main") || source.module() == "build" {
+    if matches!(source.top(), "build" | "cli" | "console" | "lists" | "ui" | "main")
+        || source.module() == "build"
+    {
         return Vec::new();
     }
     let words = ["println!(", "print!(", "eprintln!(", "eprint!("];

@@ -69,7 +69,7 @@ help-event-argument = The event as JSON, @FILE to read it from a file, or - for 
 ## dancu person find
 
 help-person-find-name = Whole name: family, middle, given
-help-person-find-born = Date of birth: 1990-05-17, 1990-05 or 1990
+help-person-find-born = Date of birth: 17/05/1990, 1990-05-17, 05/1990 or 1990
 help-person-find-unit = Province or commune of the permanent residence, with the edition of its code: 79@v63
 help-person-find-limit = Maximum number of people per page, 1 to 200
 help-person-find-page = Token of the next page, from the previous answer; all other options must stay the same
@@ -89,7 +89,7 @@ help-household-verify-other-role = Role of the other person towards the head
 
 ## dancu person
 
-help-person-get = Print a record
+help-person-get = Print a record: as text on a terminal, otherwise as JSON
 help-person-find = Find people by name, also without diacritics, and show how closely each name matches; exit code 1 if there is none
 help-person-create = Add a person
 help-person-create-person = The record as JSON, @FILE to read it from a file, or - for standard input
@@ -165,3 +165,15 @@ help-verify-temporary-residence = A temporary residence, in the same form
 help-verify-residence-file = Number of the residence file: the household
 help-verify-household-role = Role of the person towards the head of the household
 help-verify-eid-level = An unlocked electronic identity account of this level or higher
+
+## Examples, the person argument, the help topic and dancu completion
+
+help-examples = Examples
+help-group-usage = Using the command line
+help-person-option = The person, as an option instead of an argument
+help-people-argument = One or more people, each by a personal id, a CMND number or uid=NUMBER
+help-connection = Describe the options for connecting to a cluster: endpoints, certificates and purpose
+help-connection-details = Every command that contacts a cluster accepts these options. Most of them can also be set by an environment variable.
+help-connection-options = Connection options (see `dancu help connection`): { $options }
+help-completion = Print the completion script for a shell
+help-completion-shell = The shell

@@ -68,7 +68,7 @@ help-event-argument = Sự kiện dạng JSON, @TỆP để đọc từ tệp, h
 ## dancu person find
 
 help-person-find-name = Họ, chữ đệm và tên đầy đủ
-help-person-find-born = Ngày sinh: 1990-05-17, 1990-05 hoặc 1990
+help-person-find-born = Ngày sinh: 17/05/1990, 1990-05-17, 05/1990 hoặc 1990
 help-person-find-unit = Tỉnh hoặc xã nơi thường trú, kèm danh mục của mã: 79@v63
 help-person-find-limit = Số người tối đa mỗi trang, từ 1 đến 200
 help-person-find-page = Mã trang tiếp theo, lấy từ trả lời trước; giữ nguyên các tùy chọn khác
@@ -88,7 +88,7 @@ help-household-verify-other-role = Mối quan hệ của người thứ hai vớ
 
 ## dancu person
 
-help-person-get = Xem một hồ sơ
+help-person-get = Xem một hồ sơ: dạng dễ đọc trên màn hình, nơi khác là JSON
 help-person-find = Tìm người theo họ tên, có dấu hoặc không dấu, kèm mức khớp của từng tên; mã thoát 1 nếu không có ai
 help-person-create = Thêm một người
 help-person-create-person = Hồ sơ dạng JSON, @TỆP để đọc từ tệp, hoặc - để đọc từ đầu vào chuẩn
@@ -164,3 +164,15 @@ help-verify-temporary-residence = Một nơi tạm trú, cùng cách viết
 help-verify-residence-file = Số hồ sơ cư trú của hộ
 help-verify-household-role = Mối quan hệ của người này với chủ hộ
 help-verify-eid-level = Tài khoản định danh điện tử đang hoạt động, từ mức độ này trở lên
+
+## Examples, the person argument, the help topic and dancu completion
+
+help-examples = Ví dụ
+help-group-usage = Sử dụng dòng lệnh
+help-person-option = Người cần nêu, viết dưới dạng tùy chọn thay cho đối số
+help-people-argument = Một hoặc nhiều người, mỗi người bằng số định danh, số CMND hoặc uid=SỐ
+help-connection = Xem các tùy chọn kết nối: địa chỉ các nút, chứng thư và mục đích
+help-connection-details = Mọi lệnh cần kết nối đều nhận các tùy chọn này. Phần lớn cũng có thể đặt bằng biến môi trường.
+help-connection-options = Kết nối (xem `dancu help connection`): { $options }
+help-completion = In tập lệnh tự động hoàn thành cho một trình dòng lệnh
+help-completion-shell = Trình dòng lệnh

@@ -6,6 +6,7 @@
 mod options;
 #[cfg(test)]
 mod tests;
+mod warnings;
 
 use std::process::ExitCode;
 

@@ -11,6 +11,7 @@ use dancu_ui::language::{localize, tr};
 use dancu_ui::{Failure, time, words};
 use serde_json::{Value, json};
 
+use super::warnings;
 use crate::m;
 use crate::register::Submit;
 
@@ -19,6 +20,7 @@ const COUPLE: [&str; 2] = ["one", "other"];
 
 fn subcommand(kind: &Kind) -> Command {
     let command = Submit::augment_args(Command::new(kind.name)).about(tr(kind.about)).long_about(None);
+    let command = command.mut_args(|arg| warnings::limited(arg, kind.name));
     let command = command.args(kind.parts.iter().map(option));
     if kind.any_of.is_empty() {
         return command;

@@ -1,0 +1,115 @@
+//! Lets every command that takes a person by `--id` also take the person as an argument: `dancu person get 001190987654`.
+//!
+//! Clap cannot parse an optional argument before a required one, as in `dancu person status [PERSON] inactive`. There are therefore
+//! two definitions of the command line. The commands declare the one with options, which is used if the command line has one of
+//! these options. In the other one, `--id` becomes a required argument with the same id, so the commands read both alike.
+
+use std::ffi::OsString;
+
+use clap::builder::Resettable;
+use clap::{Arg, ArgAction, ArgGroup, Command};
+use dancu_ui::language::tr;
+
+use crate::m;
+
+/// The id and the long name of the option.
+const ID: &str = "id";
+
+/// The options that identify a person.
+const OPTIONS: [&str; 4] = ["--id", "--old-id", "--uid", "--credential"];
+
+/// Whether a command line identifies a person by an option.
+pub fn has_option(words: &[OsString]) -> bool {
+    let words = words.iter().map(|word| word.to_string_lossy());
+    words
+        .take_while(|word| word != "--")
+        .any(|word| OPTIONS.contains(&word.split('=').next().unwrap_or_default()))
+}
+
+/// Turns `--id` into an argument, in a command and its subcommands.
+pub fn added(command: Command) -> Command {
+    let command = command.mut_subcommands(added);
+    let is_id = |arg: &Arg| arg.get_id() == ID && arg.get_long() == Some(ID);
+    let Some(option) = command.get_arguments().find(|arg| is_id(arg)).cloned() else { return command };
+    // This copy never gets a value. It keeps the option in the help, the man pages and the completions.
+    let (option, argument) = (option.clone().id("id_option").required(false), option);
+    let argument = argument.long(Resettable::Reset).required(true);
+    let (option, argument) = match argument.get_action() {
+        ArgAction::Append => (option, argument.help(tr(m::HELP_PEOPLE_ARGUMENT))),
+        _ => (option.help(tr(m::HELP_PERSON_OPTION)), argument),
+    };
+    let command = command.mut_args(|arg| if is_id(&arg) { argument.clone() } else { arg }).arg(option);
+    // A required group would replace the argument in the usage line with all of its members.
+    let group = command.get_groups().find(|group| group.get_args().any(|id| id == ID));
+    match group.map(ArgGroup::get_id).cloned() {
+        Some(group) => command.mut_group(group, |group| group.required(false)),
+        None => command,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::ArgMatches;
+
+    use super::*;
+
+    /// The raw values of the innermost subcommand, by argument id.
+    fn values(line: &str) -> Result<Vec<(String, String)>, clap::Error> {
+        fn innermost(matches: &ArgMatches) -> &ArgMatches {
+            matches.subcommand().map_or(matches, |(_, below)| innermost(below))
+        }
+        let matches = crate::parse(&line.split(' ').map(OsString::from).collect::<Vec<_>>())?;
+        let matches = innermost(&matches);
+        let raw = |id: &str| format!("{:?}", matches.get_raw(id).into_iter().flatten().collect::<Vec<_>>());
+        let mut values: Vec<_> = matches.ids().map(|id| (id.to_string(), raw(id.as_str()))).collect();
+        values.sort();
+        Ok(values)
+    }
+
+    #[test]
+    fn argument_means_the_same_as_the_option() {
+        for line in [
+            "dancu person get @",
+            "dancu person history --limit 3 @",
+            "dancu person status @ inactive",
+            "dancu person patch @ --expect 7 {}",
+            "dancu eid level @ 2",
+            "dancu verify @ --born 17/05/1990",
+            "dancu consent grant @ c-1 --to BANK01 --fields gender --for credit --until 31/12/2030",
+            "dancu policy lift BANK01 @ --because mistake",
+            "dancu audit disclose @",
+            "dancu event death @ --on 31/01/2026",
+            "dancu event move @ @ --to 00070@v34",
+        ] {
+            let [argument, option, joined] = [" 001190987654", " --id 001190987654", " --id=001190987654"]
+                .map(|person| values(&line.replace(" @", person)).unwrap_or_else(|e| panic!("{line}: {e}")));
+            assert!(argument == option && option == joined, "{line}: {argument:?} {option:?} {joined:?}");
+        }
+    }
+
+    #[test]
+    fn other_options_still_identify_a_person() {
+        for option in ["--uid 7", "--old-id 271450001", "--credential passport=C1234567"] {
+            for line in [
+                format!("dancu person status {option} inactive"),
+                format!("dancu person status inactive {option}"),
+            ] {
+                assert!(values(&line).is_ok(), "{line}");
+            }
+        }
+    }
+
+    #[test]
+    fn exactly_one_person_is_required() {
+        for line in [
+            "dancu person get",
+            "dancu person get 001190987654 001190987655",
+            "dancu person get 001190987654 --uid 7",
+            "dancu person get 001190987654 --id 001190987654",
+            "dancu person status inactive",
+            "dancu event death --on 31/01/2026",
+        ] {
+            assert!(values(line).is_err_and(|error| error.use_stderr()), "{line}");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Limits the help of `--confirm` to the plausibility warnings that a kind of event can raise. The option still accepts all of them.
+//!
+//! The table follows the rules in `dancu_domain::command`.
+
+use std::ffi::OsStr;
+
+use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::{Arg, Command, ValueEnum};
+use dancu_proto::registry::Doubt;
+
+/// The warnings of a kind of event. Kinds that are not listed raise none.
+fn raised_by(kind: &str) -> &'static [Doubt] {
+    use Doubt as D;
+    match kind {
+        "birth" => &[D::ParentAge, D::RecordedAlready, D::BirthInterval, D::OtherFather, D::FormerUnit],
+        "death" | "divorce" => &[D::EventDate],
+        "marriage" => &[D::EndedMarriage],
+        "adoption" => &[D::ParentAge, D::AdopterAge],
+        "move" => &[D::HouseholdAddress, D::HeadLeaves, D::TemporaryTerm, D::FormerUnit],
+        "correct" => &[D::ParentAge, D::BirthInterval],
+        // The surviving record takes over the duplicate's parents and children.
+        "merge" => &[D::BirthDate, D::Gender, D::Name, D::ParentAge],
+        "annul-death" => &[D::LaterMarriage],
+        "annul-merge" => &[D::LaterChanges],
+        _ => &[],
+    }
+}
+
+/// Adapts `--confirm` to a kind of event, and hides it if the kind raises no warnings. Returns other options unchanged.
+pub fn limited(arg: Arg, kind: &str) -> Arg {
+    if arg.get_id() != "confirm" {
+        return arg;
+    }
+    let listed = raised_by(kind);
+    arg.value_parser(WarningParser { listed }).hide(listed.is_empty())
+}
+
+/// Parses any warning, but lists only some as possible values.
+#[derive(Clone)]
+struct WarningParser {
+    listed: &'static [Doubt],
+}
+
+impl TypedValueParser for WarningParser {
+    type Value = Doubt;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<Doubt, clap::Error> {
+        EnumValueParser::new().parse_ref(command, arg, value)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(self.listed.iter().filter_map(ValueEnum::to_possible_value)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_forms::kinds::KINDS;
+    use dancu_ui::language::{Language, within};
+    use dancu_ui::options::value_name;
+
+    use super::*;
+    use crate::help::tests::output;
+
+    #[test]
+    fn every_warning_is_listed_and_accepted() {
+        for warning in Doubt::value_variants() {
+            assert!(KINDS.iter().any(|kind| raised_by(kind.name).contains(warning)), "{warning:?}");
+            for line in ["dancu event death uid=1 --confirm", "dancu event contact uid=1 --phone= --confirm"]
+            {
+                let words: Vec<_> = line.split(' ').map(str::to_owned).chain([value_name(warning)]).collect();
+                assert_eq!(crate::understands(&words), Ok(()));
+            }
+        }
+    }
+
+    #[test]
+    fn help_lists_only_the_warnings_of_its_event() {
+        for language in [Language::En, Language::Vi] {
+            let help = |kind: &str| within(language, || output(&format!("dancu event {kind} --help")));
+            let birth = help("birth");
+            assert!(birth.contains("other_father") && !birth.contains("later_marriage"), "{birth}");
+            assert!(!help("contact").contains("--confirm"));
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Formats a person's record for a terminal, with the words of the console and of `dancu person history`.
+//!
+//! Relatives appear by uid. Reading their names would be further accesses, which the audit trail would record.
+
+use dancu_proto::registry::Person;
+use dancu_ui::json::{self, Fields as _};
+use dancu_ui::output::table;
+use dancu_ui::words;
+use serde_json::Value;
+
+/// The fields that come first. The others follow in the order of the API.
+const LEADING: [&str; 5] = ["birth_name", "personal_id", "birth_date", "gender", "physical_status"];
+
+/// The registry's own fields, which come last.
+const TRAILING: [&str; 2] = ["uid", "record_revision"];
+
+/// Formats the fields that have a value, one per line. A list has one line for each item.
+pub fn text(person: &Person) -> String {
+    let values = json::fields(person);
+    let others = Person::MESSAGE.fields.iter().map(|field| field.name);
+    let others = others.filter(|field| !LEADING.contains(field) && !TRAILING.contains(field));
+    let row = |field: &str| Some(vec![words::name(field), value_text(field, values.get(field)?)]);
+    let rows = LEADING.into_iter().chain(others).chain(TRAILING).filter_map(row).collect();
+    // Remove the line of the empty header.
+    table(&["", ""], rows).trim_start_matches('\n').to_owned()
+}
+
+fn value_text(field: &str, value: &Value) -> String {
+    match value {
+        Value::Array(items) => {
+            items.iter().map(|item| value_text(field, item)).collect::<Vec<_>>().join("\n")
+        }
+        credential if field == "credentials" => match words::paper(credential) {
+            (name, details) if details.is_empty() => name,
+            (name, details) => format!("{name}: {details}"),
+        },
+        value => words::line(field, value),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_ui::language::{Language, within};
+
+    use super::*;
+
+    #[test]
+    fn record_has_names_instead_of_codes() {
+        let person = r#"{"uid": 7, "birth_name": {"family": "Lê", "given": "An"}, "birth_date": "1990-05-17", "gender": "female",
+            "permanent_residence": {"unit_code": "00070", "unit_edition": "v34", "detail": "Số 1"},
+            "credentials": [{"type": "passport", "number": "C1", "status": "valid"}, {"type": "passport", "number": "C2"}]}"#;
+        let person: Person = json::read(person.as_bytes()).unwrap();
+        let lines = |language| -> Vec<String> {
+            let text = within(language, || text(&person));
+            text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+        };
+        let english = lines(Language::En);
+        assert_eq!(english[..3], ["birth name Lê An", "birth date 1990-05-17", "gender female"]);
+        // The address may be wrapped if the test runs in a narrow terminal.
+        assert!(
+            english.join(" ").contains("permanent residence Số 1, Phường Hoàn Kiếm, Hà Nội"),
+            "{english:?}"
+        );
+        assert!(
+            english
+                .ends_with(&["credentials passport, C1: valid", "passport, C2", "uid 7"].map(String::from)),
+            "{english:?}"
+        );
+        assert_eq!(lines(Language::Vi)[1..3], ["ngày sinh 17/05/1990", "giới tính nữ"]);
+    }
+}
