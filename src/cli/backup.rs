@@ -31,21 +31,21 @@ const STALE_AFTER_MS: u64 = 300_000;
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Make a key pair: the private half is for restoring and must not be on any node; the public half goes into the
-    /// nodes' configuration
+    /// Generate a key pair: the private key is needed for restoring and must not be on any node; the public key goes into
+    /// the nodes' configuration
     Key {
-        /// The file for the private half; it must not exist yet
+        /// The file for the private key; it must not exist yet
         file: PathBuf,
     },
-    /// Show which points in time can be restored, what is wrong with the backup, and the last drill
+    /// Show which points in time can be restored, any problems with the backup, and the last restore drill
     ///
-    /// Exit codes: 0; 1 if nothing can be restored, there is a gap, the newest changes are missing, the backup is older than five
-    /// minutes, or the last drill failed.
+    /// Exit codes: 0 if the backup is healthy; 1 if nothing can be restored, there is a gap, the newest changes are missing,
+    /// the backup is older than five minutes, or the last drill failed.
     Status {
         #[command(flatten)]
         from: Location,
     },
-    /// Restore the backup into a temporary folder, compare it with the running cluster, and record the result in the
+    /// Restore the backup into a temporary directory, compare it with the running cluster, and record the result in the
     /// backup
     ///
     /// Run it regularly on a separate machine. Exit codes: 0 if they are equal; 1 if not.
@@ -56,7 +56,7 @@ pub enum Command {
         from: Location,
         #[command(flatten)]
         opener: Opener,
-        /// Folder for the temporary restore, with enough space for the register
+        /// Directory for the temporary restore, with enough disk space for the registry
         #[arg(long, default_value = ".")]
         scratch: PathBuf,
     },
@@ -66,7 +66,7 @@ pub enum Command {
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 pub struct Location {
-    /// Location of the backup: a folder, or s3://BUCKET/FOLDER
+    /// Location of the backup: a directory, or s3://BUCKET/PREFIX
     from: Option<String>,
     /// Configuration file of a node that writes the backup
     #[arg(long, short)]
@@ -101,10 +101,10 @@ impl Location {
 /// The options that decrypt a backup.
 #[derive(clap::Args)]
 pub struct Opener {
-    /// The file with the private half of the backup key
+    /// The file with the backup's private key
     #[arg(long)]
     key: PathBuf,
-    /// Id of the cluster, if the location has backups of several
+    /// Id of the cluster, if the location has backups of several clusters
     #[arg(long, value_name = "ID")]
     pub cluster: Option<String>,
 }

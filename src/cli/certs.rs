@@ -25,26 +25,25 @@ const CA_DAYS: u32 = 3650;
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Make the authorities that a cluster trusts: once, on a machine that is not one of its nodes. With --node and
-    /// similar options, also make the first certificates
+    /// Create the CAs that a cluster trusts. Run it once, on a machine that is not one of its nodes. With --node and similar
+    /// options, also issue the first certificates
     Init {
         #[command(flatten)]
         place: AuthorityFolder,
-        /// Validity of the authorities in days
+        /// Validity of the CAs in days
         #[arg(long, default_value_t = CA_DAYS, value_parser = days())]
         days: u32,
-        /// Make the certificates of a node, with the names and addresses by which clients reach it [default: its own
-        /// name]
+        /// Issue the certificates of a node, with the names and addresses by which clients reach it [default: its own name]
         #[arg(long = "node", value_name = "NAME=HOST,HOST")]
         nodes: Vec<String>,
-        /// Make the certificate of an agency, by its id
+        /// Issue the certificate of an agency, by its id
         #[arg(long = "agency", value_name = "ID")]
         agencies: Vec<String>,
-        /// Make the certificate of an operator who may change the cluster
+        /// Issue the certificate of an operator who may change the cluster
         #[arg(long = "operator", value_name = "NAME")]
         operators: Vec<String>,
     },
-    /// Make the certificates of a node, an agency or an operator
+    /// Issue the certificates of a node, an agency or an operator
     Issue {
         #[command(flatten)]
         place: AuthorityFolder,
@@ -65,23 +64,23 @@ pub enum Command {
         #[arg(long, default_value_t = CERTIFICATE_DAYS, value_parser = days())]
         days: u32,
     },
-    /// List the certificates in a folder, with their expiry
+    /// List the certificates in a directory, with their expiry
     List {
-        /// Folder of the authorities, or of one holder
+        /// Directory of the CAs, or of one subject (a node, an agency or an operator)
         #[arg(long, default_value = "dancu-certs")]
         folder: PathBuf,
     },
-    /// Replace the authorities in three steps, without downtime
+    /// Rotate the CAs in three steps, without downtime
     ///
-    /// After each step, copy the named files to all holders. Start the next step when all of them have the files: a
-    /// node that trusts the announced authority reports the metric dancu_authorities as 2.
+    /// After each step, copy the listed files to all nodes and clients. Start the next step when all of them have the files:
+    /// a node that trusts the announced CA reports the metric dancu_CAs as 2.
     ReplaceAuthority {
         #[command(flatten)]
         place: AuthorityFolder,
         /// The step to run
         #[arg(value_enum)]
         step: Step,
-        /// Validity of the new authorities in days
+        /// Validity of the new CAs in days
         #[arg(long, default_value_t = CA_DAYS, value_parser = days())]
         authority_days: u32,
         /// Validity of the new certificates in days
@@ -93,10 +92,10 @@ pub enum Command {
     Revoke {
         #[command(flatten)]
         place: AuthorityFolder,
-        /// Kind of holder
+        /// Kind of subject
         #[arg(value_enum)]
         kind: Kind,
-        /// Name or id of the holder
+        /// Name or id of the subject
         name: String,
     },
 }
@@ -116,7 +115,7 @@ pub enum Issue {
     Agency {
         /// Its id, as used in requests
         id: String,
-        /// Its signing request (PKCS #10, PEM), so that the private key stays with the agency
+        /// Its certificate signing request (PKCS #10, PEM), so that the private key stays with the agency
         #[arg(long, value_name = "FILE")]
         csr: Option<PathBuf>,
     },
@@ -124,7 +123,7 @@ pub enum Issue {
     Operator {
         /// Name of the operator
         name: String,
-        /// Permissions of the operator
+        /// Role of the operator
         #[arg(long, value_enum, default_value_t = Role::Admin)]
         role: Role,
     },
@@ -155,7 +154,7 @@ pub enum Kind {
 /// The location of the authorities.
 #[derive(Args)]
 pub struct AuthorityFolder {
-    /// Folder of the authorities. The two files authority.key must stay here: with them anyone can issue certificates
+    /// Directory of the CAs. The two private keys (authority.key) must stay here: anyone who has them can issue certificates
     #[arg(long, global = true, default_value = "dancu-certs")]
     folder: PathBuf,
 }
@@ -357,11 +356,11 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
 /// The steps, in order.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Step {
-    /// Make new authorities, which all holders will trust in addition to the present ones
+    /// Create new CAs, which all nodes and clients will trust in addition to the current ones
     Announce,
-    /// Make new certificates for all holders, signed by the new authorities
+    /// Issue new certificates for all nodes and clients, signed by the new CAs
     Switch,
-    /// Remove the old authorities
+    /// Remove the old CAs
     Finish,
 }
 

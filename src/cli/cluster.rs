@@ -29,11 +29,11 @@ use dancu_ui::output::{Output, asked};
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Form a cluster of 1, 3 or 5 waiting central nodes
+    /// Bootstrap a cluster of 1, 3 or 5 waiting central nodes
     Init {
         #[command(flatten)]
         connect: Connect,
-        /// Peer addresses (host:port) of all its nodes, including the contacted one
+        /// Peer addresses (host:port) of all its nodes, including the node at the endpoint
         #[arg(required = true)]
         peers: Vec<String>,
     },
@@ -44,7 +44,7 @@ pub enum Command {
         /// Its peer address (host:port)
         peer: String,
     },
-    /// Make a central learner a voter
+    /// Promote a central learner to voter
     Promote {
         #[command(flatten)]
         connect: Connect,
@@ -63,7 +63,8 @@ pub enum Command {
     },
     /// Change the registered peer address of a node that already runs at the new address
     ///
-    /// A node that restarts at a new address announces it by itself, as long as most voters kept their addresses.
+    /// A node that restarts at a new address announces it automatically, as long as a majority of the voters kept their
+    /// addresses.
     Move {
         #[command(flatten)]
         connect: Connect,
@@ -81,29 +82,30 @@ pub enum Command {
     },
     /// Show the most important problem and the state of all nodes
     ///
-    /// Exit codes: 0; 3 if no write is possible or no node answers; with --check, 1 if anything else is wrong.
+    /// Exit codes: 3 if the cluster cannot accept writes or no node responds; with --check, 1 for any other problem;
+    /// otherwise 0.
     Status {
         #[command(flatten)]
         connect: Connect,
-        /// Only show the contacted node
+        /// Only show the node at the endpoint
         #[arg(long)]
         local: bool,
-        /// Exit with code 1 if anything is wrong, including a node that does not answer: for monitoring
+        /// Exit with code 1 if anything is wrong, including a node that does not respond: for monitoring
         #[arg(long)]
         check: bool,
     },
     /// Show whether an upgrade is complete, and which nodes it waits for
     ///
-    /// The cluster uses what a new version added once its level has risen. It rises by itself after all nodes have run that version
-    /// for some time. Until then each node can return to its former version.
-    /// Exit codes: 0; with --check 1 while an upgrade is incomplete; with --now 1 when a node prevents it.
+    /// The features of a new release are enabled when the cluster version (its "level") is raised. This happens
+    /// automatically after all nodes have run that release for some time. Until then, each node can be rolled back. Exit
+    /// codes: with --check, 1 while an upgrade is incomplete; with --now, 1 if a node blocks it; otherwise 0.
     Upgrade {
         #[command(flatten)]
         connect: Connect,
-        /// Raise the level now; this also ends --hold
+        /// Raise the cluster version now; this also cancels --hold
         #[arg(long)]
         now: bool,
-        /// Keep the present level until --now is used, so that all nodes can return to the former version
+        /// Keep the current cluster version until --now is used, so that all nodes can be rolled back
         #[arg(long, conflicts_with = "now")]
         hold: bool,
         /// Exit code 1 while the upgrade is incomplete: for monitoring
@@ -117,14 +119,14 @@ pub enum Command {
         /// Name or id of the node [default: the one at the endpoint]
         node: Option<String>,
     },
-    /// Make a node sign receipts with a new key; earlier receipts stay valid
+    /// Rotate the key with which a node signs receipts; earlier receipts stay valid
     RotateReceiptKey {
         #[command(flatten)]
         connect: Connect,
         /// Name or id of the node [default: the one at the endpoint]
         node: Option<String>,
     },
-    /// Compute a hash of all data of a node: equal on every node at the same revision
+    /// Compute a hash of all data of a node; it is the same on every node at the same revision
     Digest {
         #[command(flatten)]
         connect: Connect,

@@ -32,7 +32,7 @@ pub enum Command {
         /// Its id
         consent_id: String,
     },
-    /// List the consents of a person, including ended ones
+    /// List the consents of a person, including expired and withdrawn ones
     List {
         #[command(flatten)]
         connect: Connect,
@@ -59,7 +59,7 @@ pub struct Grant {
     /// A purpose; repeat the option for several
     #[arg(long = "for", required = true, value_name = "PURPOSE")]
     purposes: Vec<String>,
-    /// Start, for example 2026-01-31 or 2026-01-31T10:00 [default: now]
+    /// Start, for example 31/01/2026, 2026-01-31 or 2026-01-31T10:00 [default: now]
     #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// End; with a date alone, that whole day is included

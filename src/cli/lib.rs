@@ -113,31 +113,31 @@ enum Command {
     ///
     /// dancu bench --fleet 3 verify write --clients 1,64,256 starts three nodes on this machine for the benchmark.
     Bench(bench::Args),
-    /// Form a cluster, change its members, show its state
+    /// Bootstrap a cluster, change its membership, show its status
     #[command(subcommand)]
     Cluster(cluster::Command),
-    /// Open the console in a browser: the cluster, its figures, its agencies, and the register
+    /// Open the console in a browser: the cluster, its statistics, its agencies, and the registry
     ///
-    /// The page is served on this machine alone, and asks the nodes with your certificates. It works without a majority.
+    /// The console is served only on this machine, and queries the nodes with your certificates. It works without a quorum.
     Console(Box<console::Args>),
-    /// Continue after the permanent loss of a majority of the central nodes
+    /// Recover from the permanent loss of a majority of the central nodes
     #[command(subcommand)]
     Recover(recover::Command),
     /// Show the status of a backup, and test that it can be restored
     #[command(subcommand)]
     Backup(Box<backup::Command>),
-    /// Make the first node of a cluster from a backup, with the register at any instant
+    /// Create the first node of a new cluster from a backup, at any point in time
     Restore(Box<restore::Args>),
-    /// Make and renew the certificates of nodes and clients
+    /// Issue and renew the certificates of nodes and clients
     #[command(subcommand)]
     Certs(certs::Command),
     /// Write a synthetic population as NDJSON, the same for the same seed on every machine
     Generate(generate::Args),
-    /// Add the people in a JSON file or a table; repeat the command after an interruption to continue
+    /// Import people from a JSON file or a table; rerun the command to resume after an interruption
     Import(import::Args),
-    /// Make the first node of a new cluster from files of people: the fastest way to load a whole country
+    /// Create the first node of a new cluster from files of people: the fastest way to load a whole country
     ///
-    /// Runs without a cluster, on all processors. Repeat the command after an interruption to continue.
+    /// Runs without a cluster, on all CPUs. Rerun the command to resume after an interruption.
     Load(load::Args),
     #[command(flatten)]
     Register(register::Command),
@@ -148,7 +148,7 @@ enum Command {
     /// Read the audit trail, and verify its integrity
     #[command(subcommand)]
     Audit(audit::Command),
-    /// Manage the permissions of agencies, and explain why a call passes or not
+    /// Manage the permissions of agencies, and explain why a call is allowed or denied
     #[command(subcommand)]
     Policy(policy::Command),
     /// Manage the consents of people
@@ -157,7 +157,7 @@ enum Command {
     /// Manage and receive change feeds, which keep agencies up to date
     #[command(subcommand)]
     Feed(Box<feed::Command>),
-    /// Verify the receipt of a verification; without the cluster if the keys are available
+    /// Verify the receipt of a verification; works offline if the public keys are available
     #[command(subcommand)]
     Receipt(Box<receipt::Command>),
     #[command(about = tr(m::HELP_STATS))]

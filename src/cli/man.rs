@@ -17,7 +17,7 @@ use crate::m;
 /// The target.
 #[derive(clap::Args)]
 pub struct Args {
-    /// Folder for the files; created if it is missing
+    /// Directory for the files; created if it is missing
     folder: PathBuf,
 }
 

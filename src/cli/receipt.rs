@@ -25,9 +25,9 @@ use crate::m;
 pub enum Command {
     /// Verify a receipt and show its content, with the claims in its disclosures
     ///
-    /// Exit codes: 0 if it is genuine; 1 if not; 2 if a file cannot be read; 3 if no node answers.
+    /// Exit codes: 0 if it is genuine; 1 if not; 2 if a file cannot be read; 3 if no node responds.
     Verify(Box<Verify>),
-    /// Print the public keys for all receipts of the cluster. Keep them: they verify receipts for ever
+    /// Print the public keys for all receipts of the cluster. Keep them: they can verify receipts indefinitely
     Keys(Box<Keys>),
 }
 
@@ -36,10 +36,9 @@ pub enum Command {
 pub struct Verify {
     #[command(flatten)]
     connect: Connect,
-    /// The receipt, as written by `dancu verify --receipt`; "-" for standard input. Disclosures after any "~" may be
-    /// cut off
+    /// The receipt, as written by `dancu verify --receipt`; "-" for standard input. Disclosures after any "~" may be removed
     file: PathBuf,
-    /// The set of keys: a file, or http://HOST:PORT of a node's HTTP listener [default: a node verifies the receipt]
+    /// The key set: a file, or http://HOST:PORT of a node's HTTP listener [default: a node verifies the receipt]
     #[arg(long, value_name = "FILE|URL")]
     keys: Option<String>,
 }
@@ -49,7 +48,7 @@ pub struct Verify {
 pub struct Keys {
     #[command(flatten)]
     connect: Connect,
-    /// HTTP listener of a node, for example 127.0.0.1:7201 [default: the nodes' address for clients, with a certificate]
+    /// HTTP listener of a node, for example 127.0.0.1:7201 [default: the nodes' client address, with a certificate]
     address: Option<String>,
 }
 

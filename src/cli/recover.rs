@@ -28,14 +28,14 @@ pub enum Command {
     ///
     /// Changes nothing. With --json the result can be copied to another machine, where `look` and `plan` read it.
     Look(Nodes),
-    /// Name the node from which to continue, and the commands for it and for the others
+    /// Choose the node to recover from, and print the commands to run on it and on the other nodes
     ///
-    /// Changes nothing. Exit code 1 if a majority of the voters is available: then nothing is lost, and they only need
-    /// to be started.
+    /// Changes nothing. Exit code 1 if a majority of the voters is available: then nothing is lost, and they only need to be
+    /// started.
     Plan(Nodes),
     /// Make a stopped node the first and only voter of a new cluster, with all its data
     ///
-    /// The old cluster cannot run beside it: its nodes are refused. The command can be repeated after an interruption.
+    /// The old cluster cannot run alongside it: its nodes are rejected. The command can be rerun after an interruption.
     Apply {
         #[command(flatten)]
         folder: Folder,
@@ -45,8 +45,8 @@ pub enum Command {
     },
     /// Move a stopped node of the old cluster into the new one, with its data
     ///
-    /// Refused without changes if the node has writes that the new cluster lacks. Afterwards start the node and add it
-    /// with `dancu cluster add`.
+    /// Fails without changing anything if the node has writes that the new cluster lacks. Afterwards start the node and add
+    /// it with `dancu cluster add`.
     Join {
         #[command(flatten)]
         folder: Folder,
@@ -55,8 +55,8 @@ pub enum Command {
     },
     /// Admit agencies after a recovery or a restore
     ///
-    /// Until then agencies are refused, because the state from before the lost writes is in force again: consents,
-    /// agencies and credentials that were withdrawn, suspended or revoked in those writes.
+    /// Until then, agencies are denied access, because the lost writes may have withdrawn consents, suspended agencies or
+    /// revoked credentials that are now valid again.
     Confirm {
         #[command(flatten)]
         connect: Connect,

@@ -18,21 +18,21 @@ use crate::{dates, m};
 /// Options of the restore.
 #[derive(clap::Args)]
 pub struct Args {
-    /// Location of the backup: a folder, or s3://BUCKET/FOLDER
+    /// Location of the backup: a directory, or s3://BUCKET/PREFIX
     from: String,
     #[command(flatten)]
     opener: Opener,
     /// Configuration of the new node, which must be central
     #[arg(long, short)]
     config: PathBuf,
-    /// Data folder of the new node, which must be empty [default: the one in the configuration]
+    /// Data directory of the new node, which must be empty [default: the one in the configuration]
     #[arg(long)]
     data_dir: Option<PathBuf>,
-    /// Restore the register at this time: 2026-12-20T10:00 (in Viet Nam) or 2026-12-20T03:00:00Z [default: the latest
-    /// archived state]
+    /// Restore the registry to this point in time: "20/12/2026 10:00" or 2026-12-20T10:00 (in Viet Nam), or
+    /// 2026-12-20T03:00:00Z [default: the latest archived state]
     #[arg(long, value_parser = dates::since, conflicts_with = "revision")]
     at: Option<u64>,
-    /// Restore the register at this revision. Writes in one log entry stay together, so it may be slightly earlier
+    /// Restore the registry to this revision. Writes in one log entry stay together, so the result may be slightly earlier
     #[arg(long)]
     revision: Option<u64>,
 }

@@ -48,13 +48,13 @@ pub struct Find {
     /// Accesses with this request id
     #[arg(long, default_value = "")]
     request_id: String,
-    /// Accesses from this time on, for example 2026-01-31 or 2026-01-31T10:00
+    /// Accesses from this time on, for example 31/01/2026, 2026-01-31 or 2026-01-31T10:00
     #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// Accesses before this time; with a date alone, that whole day is included
     #[arg(long, value_parser = dates::until)]
     until: Option<u64>,
-    /// Only refused accesses
+    /// Only denied accesses
     #[arg(long)]
     refused: bool,
     /// Maximum number of accesses to list

@@ -34,16 +34,16 @@ pub enum Command {
     Find(history::Find),
     /// Count the accesses of each agency, by procedure and method
     Usage(usage::Usage),
-    /// Tell a person which agencies have seen their data; for agencies that are licensed to do so
+    /// Tell a person which agencies have seen their data; for agencies that are authorized to do so
     Disclose(history::Disclose),
-    /// Show the newest signed checkpoint of a node's log
+    /// Show the latest signed checkpoint of a node's log
     Checkpoint(proof::Newest),
-    /// Show a record and verify the proof that it is in a node's log; exit code 1 if it is not proven
+    /// Show a record and verify its inclusion proof for a node's log; exit code 1 if the proof fails
     Prove(proof::Prove),
     /// Write a node's log as NDJSON, with its signed checkpoints
     Export(export::Args),
-    /// Verify an exported file, a proof, a signed note or the folder of a log offline, and name the first bad record;
-    /// exit code 1 if there is one
+    /// Verify an exported file, a proof, a signed note or the directory of a log offline, and report the first invalid
+    /// record; exit code 1 if there is one
     Verify(proof::Verify),
 }
 
@@ -52,7 +52,7 @@ pub enum Command {
 pub struct Log {
     #[command(flatten)]
     connect: Connect,
-    /// Name or id of the node whose log to use [default: the answering node]
+    /// Name or id of the node whose log to use [default: the node that handles the request]
     #[arg(long)]
     node: Option<String>,
 }

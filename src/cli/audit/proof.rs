@@ -265,7 +265,7 @@ pub async fn inclusion(args: Prove, output: &Output) -> Result<ExitCode, Failure
 #[derive(clap::Args)]
 pub struct Verify {
     /// A file written by `dancu audit export`, `dancu audit prove --json` or `dancu audit checkpoint --note`, or the
-    /// folder DATA/audit/ID of a stopped node
+    /// directory DATA/audit/ID of a stopped node
     path: PathBuf,
     /// The expected signing key, as shown by `dancu audit checkpoint`; without this option, the key in the file is
     /// trusted

@@ -19,7 +19,7 @@ use crate::dates;
 pub struct Usage {
     #[command(flatten)]
     connect: Connect,
-    /// From this time on, for example 2026-01-31 or 2026-01-31T10:00
+    /// From this time on, for example 31/01/2026, 2026-01-31 or 2026-01-31T10:00
     #[arg(long, value_parser = dates::since)]
     from: Option<u64>,
     /// Before this time; with a date alone, that whole day is included

@@ -239,9 +239,9 @@ impl FeedDirectory {
 /// Options of the command.
 #[derive(clap::Args)]
 pub struct Check {
-    /// The folder
+    /// The directory
     folder: PathBuf,
-    /// Also verify who made the files, with the authority that issued the agency's certificate, PEM
+    /// Also verify who created the files, with the CA that issued the agency's certificate, PEM
     #[arg(long, value_name = "FILE")]
     authority: Option<PathBuf>,
 }

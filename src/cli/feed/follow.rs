@@ -30,13 +30,13 @@ pub struct Follow {
     connect: Connect,
     /// Name of the feed
     name: String,
-    /// Write numbered files into this folder, and continue after its last one
+    /// Write numbered files into this directory, and continue after its last one
     #[arg(long, value_name = "FOLDER")]
     to: Option<PathBuf>,
-    /// Complete a file with changes after this many seconds
+    /// Close a file of changes after this many seconds
     #[arg(long, default_value_t = 60, value_name = "SECONDS", requires = "to", value_parser = clap::value_parser!(u64).range(1..))]
     every: u64,
-    /// End after everything available was received, instead of waiting for changes
+    /// Exit after receiving everything that is available, instead of waiting for changes
     #[arg(long)]
     once: bool,
 }

@@ -49,7 +49,7 @@ use crate::m;
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Create or change feeds from files, one feed per file; repeating it changes nothing
+    /// Create or change feeds from files, one feed per file; the command is idempotent
     ///
     /// cluster/feed.toml is an example.
     Put {
@@ -59,36 +59,36 @@ pub enum Command {
         #[arg(required = true)]
         files: Vec<PathBuf>,
     },
-    /// List all feeds, with their streams at the answering node
+    /// List all feeds, with their streams on the node that handles the request
     List {
         #[command(flatten)]
         connect: Connect,
     },
-    /// Delete a feed, and end its streams
+    /// Delete a feed, and close its streams
     Delete {
         #[command(flatten)]
         connect: Connect,
         /// Name of the feed
         name: String,
     },
-    /// Follow a feed of the own agency: first all people, then every change, without end
+    /// Follow a feed of your agency: first all people, then every change as it happens
     Follow(follow::Follow),
-    /// Send a feed of the own agency to an HTTPS address, as signed CloudEvents in order, each until it is accepted
+    /// Send a feed of your agency to an HTTPS address, as signed CloudEvents in order, retrying each until it is accepted
     Post(post::Post),
     /// Hold back the events of people that the receiver of `post` cannot process, including their later changes
     Park {
-        /// Folder of `post`
+        /// Directory of `post`
         folder: PathBuf,
         /// Uids of the people, from the ids of their events, after the revision
         #[arg(required = true)]
         uids: Vec<u64>,
-        /// Send the last change of each, and later changes again
+        /// Send the latest change of each person, and resume sending later changes
         #[arg(long)]
         release: bool,
     },
-    /// Offer a feed of the own agency to programs on this machine, over HTTP: they fetch CloudEvents page by page
+    /// Serve a feed of your agency to programs on this machine, over HTTP: they fetch CloudEvents page by page
     Serve(serve::Serve),
-    /// Verify a folder of `follow --to`; exit code 1 if a file is missing or was changed
+    /// Verify a directory of `follow --to`; exit code 1 if a file is missing or was changed
     Check(folder::Check),
 }
 

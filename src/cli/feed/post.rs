@@ -53,20 +53,20 @@ pub struct Post {
     /// Address of the receiver, which must begin with https://
     // Parsed after clap, whose error message would echo any password in the URL.
     url: String,
-    /// Authority of the receiver's certificate, PEM [default: the authorities trusted by this machine]
+    /// CA of the receiver's certificate, PEM [default: the CAs trusted by this machine]
     #[arg(long, value_name = "FILE")]
     authority: Option<PathBuf>,
     /// File with the receiver's token, sent as `Authorization: Bearer TOKEN`; or with a scheme and its credentials, like `Basic
     /// dXNlcjpwYXNz`. Read again for each message
     #[arg(long, value_name = "FILE")]
     token: Option<PathBuf>,
-    /// Largest body of a message; halved when the receiver answers 413 (too large)
+    /// Maximum size of a message body; halved when the receiver responds with 413 (too large)
     #[arg(long, value_name = "BYTES", default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..))]
     max_bytes: u32,
-    /// Folder for the cursor and the signing key
+    /// Directory for the cursor and the signing key
     #[arg(long, value_name = "FOLDER")]
     state: PathBuf,
-    /// Continue although the receiver has answered 410 (gone)
+    /// Continue even if the receiver has responded with 410 (gone)
     #[arg(long)]
     again: bool,
 }

@@ -63,8 +63,8 @@ pub struct Serve {
     connect: Connect,
     /// Name of the feed
     name: String,
-    /// File with the secret that requests must have (Authorization: Bearer SECRET); created if it is missing. A replaced secret
-    /// is void at once
+    /// File with the secret that requests must have (Authorization: Bearer SECRET); created if it is missing. Replacing the
+    /// secret invalidates the old one immediately
     #[arg(long, value_name = "FILE")]
     secret: PathBuf,
     /// The address to listen on, which must be a loopback address

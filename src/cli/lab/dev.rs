@@ -53,11 +53,11 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Options of the cluster.
 #[derive(clap::Args)]
 pub struct Args {
-    /// Folder of the data; created if it is missing
+    /// Data directory; created if it is missing
     #[arg(long, default_value = "dancu-dev")]
     data: PathBuf,
     /// Client port of the first node; the others follow, with peer ports 100 higher and HTTP ports 200 higher [default:
-    /// 7001, or the port of the cluster in the folder]
+    /// 7001, or the port of the cluster in the directory]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1024..=65_000))]
     base_port: Option<u16>,
     /// Log level: error, warn, info, debug or trace, also by module, for example warn,dancu::raft=info

@@ -21,7 +21,7 @@ pub struct Args {
     /// Number of people
     #[arg(long)]
     count: u64,
-    /// Seed: it determines the people on every machine. The populations of seeds 1 to 7 fit into one register
+    /// The same seed generates the same people on every machine. The populations of seeds 1 to 7 can share one registry
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Index of the first person in the population: the number of people in earlier files

@@ -50,19 +50,19 @@ pub struct Args {
     /// Files of people in the formats of `dancu import`, read in this order
     #[arg(required = true)]
     files: Vec<PathBuf>,
-    /// Configuration of the new node: the first central one of a new cluster
+    /// Configuration of the new node: the first central node of a new cluster
     #[arg(long, short)]
     config: PathBuf,
-    /// Data folder of the node: an empty one, or that of an interrupted load [default: the one in the configuration]
+    /// Data directory of the node: an empty one, or that of an interrupted load [default: the one in the configuration]
     #[arg(long, value_name = "FOLDER")]
     into: Option<PathBuf>,
     /// The files are tables; this TOML file maps their columns to fields: see `dancu import --help`
     #[arg(long)]
     mapping: Option<PathBuf>,
-    /// File for rejected rows, as NDJSON [default: FILE.rejects.ndjson beside the first file]
+    /// File for rejected rows, as NDJSON [default: FILE.rejects.ndjson next to the first file]
     #[arg(long)]
     rejects: Option<PathBuf>,
-    /// The agency that adds the people, for their records
+    /// The agency that is recorded as having added the people
     #[arg(long, env = "DANCU_AGENCY", default_value = NAMELESS)]
     agency: String,
 }

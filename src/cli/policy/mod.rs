@@ -31,10 +31,10 @@ use crate::m;
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// Apply the procedures, policies and agencies in files, atomically; repeating it changes nothing
+    /// Apply the procedures, policies and agencies in files, atomically; the command is idempotent
     ///
     /// cluster/policy.toml is an example. Nothing is removed: an agency that is no longer in the files keeps its
-    /// licence.
+    /// permissions.
     Apply(file::Apply),
     /// Delete policies that no agency uses any more
     Delete(file::Delete),
@@ -45,9 +45,9 @@ pub enum Command {
         /// Id of the agency
         agency_id: Option<String>,
     },
-    /// Explain whether a call would pass, and why; exit code 1 if it would not
+    /// Explain whether a call would be allowed, and why; exit code 1 if it would be denied
     Explain(Box<Explain>),
-    /// Suspend an agency, whatever its licence permits
+    /// Suspend an agency, regardless of its permissions
     Suspend {
         #[command(flatten)]
         connect: Connect,
@@ -56,7 +56,7 @@ pub enum Command {
         #[arg(long, help = tr(m::HELP_EID_LOCK_REASON))]
         because: String,
     },
-    /// Reset the wrong claims of an agency about a person, so that it may verify them again at once
+    /// Reset an agency's failed verification attempts for a person, so that it can verify the person again immediately
     Lift {
         #[command(flatten)]
         connect: Connect,

@@ -17,7 +17,7 @@ use super::read_state;
 /// Options that name the nodes.
 #[derive(clap::Args)]
 pub struct Nodes {
-    /// Configurations or data folders of stopped nodes on this machine, and files written by `look --json` on other
+    /// Configurations or data directories of stopped nodes on this machine, and files written by `look --json` on other
     /// machines
     #[arg(value_name = "NODE")]
     places: Vec<PathBuf>,
@@ -28,10 +28,10 @@ pub struct Nodes {
 /// One node.
 #[derive(clap::Args)]
 pub struct Folder {
-    /// Data folder of the node [default: the one in the configuration]
+    /// Data directory of the node [default: the one in the configuration]
     #[arg(long)]
     pub data_dir: Option<PathBuf>,
-    /// Configuration of the node: needed if its disk is encrypted, or if its role or address changes
+    /// Configuration of the node: required if its data is encrypted at rest, or if its role or address changes
     #[arg(long, short)]
     pub config: Option<PathBuf>,
 }

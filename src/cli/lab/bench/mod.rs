@@ -74,12 +74,12 @@ struct How {
     /// Number of HTTP/2 connections that the clients share
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     connections: u32,
-    /// Open loop: this many calls per second of all clients together (on streams: requests), at equal intervals;
-    /// latency is measured from the time at which a call was due. Without it a closed loop: each client sends the next
-    /// call after an answer
+    /// Open loop: this many calls per second of all clients together (on streams: requests), at equal intervals; latency is
+    /// measured from the time at which a call was due. Without this option, the loop is closed: each client sends its next
+    /// call after a response
     #[arg(long, value_parser = |text: &str| number(text, 0.001..=10_000_000.0))]
     rate: Option<f64>,
-    /// Measured time of a run in seconds
+    /// Measured duration of a run in seconds
     #[arg(long, short, default_value_t = 10.0, value_parser = duration)]
     seconds: f64,
     /// Warm-up time of a run in seconds
@@ -106,7 +106,7 @@ struct How {
     /// Percentage of writes in a mixed load
     #[arg(long, default_value_t = 5.0, value_parser = |text: &str| number(text, 0.0..=100.0))]
     write_share: f64,
-    /// Import: end after this many people instead of after --seconds, without a warm-up
+    /// Import: stop after this many people instead of after --seconds, without a warm-up
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=PEOPLE))]
     import_count: Option<u64>,
 }

@@ -33,9 +33,9 @@ const TMPFS_MAGIC: u64 = 0x0102_1994;
 pub enum Target {
     /// The leader
     Leader,
-    /// One voter that does not lead
+    /// One follower
     Follower,
-    /// One node that does not vote
+    /// One learner
     Learner,
     /// The voters
     Voters,
@@ -46,7 +46,7 @@ pub enum Target {
 /// Options for node processes started here.
 #[derive(clap::Args)]
 pub struct Local {
-    /// Start this many central nodes on this machine (1, 3 or 5) and load them, instead of a cluster at --endpoints
+    /// Start this many central nodes on this machine (1, 3 or 5) and benchmark them, instead of a cluster at --endpoints
     #[arg(long, value_parser = ["1", "3", "5"])]
     fleet: Option<String>,
     /// With --fleet: number of additional provincial nodes
@@ -55,8 +55,8 @@ pub struct Local {
     /// With --fleet: use mutual TLS, as in a cluster of real machines
     #[arg(long, requires = "fleet")]
     secure: bool,
-    /// With --fleet: keep the nodes' data, configurations and logs in this folder [default: a temporary one]. It must
-    /// be on a real disk, because an fsync costs nothing in memory
+    /// With --fleet: keep the nodes' data, configurations and logs in this directory [default: a temporary one]. It must be
+    /// on a real disk, because an fsync costs nothing in memory
     #[arg(long, requires = "fleet")]
     data: Option<PathBuf>,
     /// With --fleet: do not record accesses, to measure the cost of the audit trail

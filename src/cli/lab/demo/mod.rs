@@ -39,11 +39,11 @@ pub struct Args {
     /// Seed of the synthetic population
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Keep the nodes' folders, configurations and logs here [default: a temporary folder, deleted at the end]
+    /// Keep the nodes' directories, configurations and logs here [default: a temporary directory, deleted at the end]
     #[arg(long)]
     keep: Option<PathBuf>,
-    /// A program that verifies a receipt, called with the files of receipt and key set: scripts/demo passes one in
-    /// Python
+    /// A program that verifies a receipt, called with the receipt file and the key set file; scripts/demo passes one written
+    /// in Python
     #[arg(long, value_name = "PROGRAM")]
     receipt_check: Option<PathBuf>,
 }
