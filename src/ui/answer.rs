@@ -1,7 +1,6 @@
 //! Prints the parts that many responses share: their metadata (freshness, serving node, how the person's key was resolved), the
 //! remaining guess budget, and the results of writes.
 
-use std::fmt::Display;
 use std::process::ExitCode;
 
 use dancu_domain::date;
@@ -11,24 +10,25 @@ use dancu_proto::registry::{
 use serde_json::{Value, json};
 
 use super::json::word;
-use super::language::{fill, tr};
+use super::language::{localize, spaced_word, tr};
 use super::output::{Output, yes_or_no};
 use super::{Failure, json, words};
+use crate::m;
 
 /// Formats the metadata of a response as one line.
 pub fn meta_text(meta: &ResponseMeta) -> String {
     let mode = Consistency::try_from(meta.consistency_served).unwrap_or_default();
     let age = match meta.staleness_bound_ms {
-        u32::MAX => tr("age unknown").to_owned(),
-        0 => tr("up to date").to_owned(),
-        ms => fill("at most {} ms old", &[&ms]),
+        u32::MAX => tr(m::ANSWER_AGE_UNKNOWN).to_owned(),
+        0 => tr(m::ANSWER_AGE_CURRENT).to_owned(),
+        ms => localize(m::AnswerAgeBounded { milliseconds: ms }),
     };
-    let mode = match mode {
-        Consistency::Unspecified => "written".to_owned(),
-        mode => word(mode).replace('_', " "),
+    let consistency = match mode {
+        Consistency::Unspecified => tr(m::ANSWER_WRITTEN).to_owned(),
+        mode => spaced_word(word(mode)),
     };
-    let values: [&dyn Display; 5] = [&meta.revision, &tr(&mode), &age, &meta.served_by, &meta.raft_term];
-    fill("revision {} · {} · {} · by {} · term {}", &values)
+    let (revision, node, term) = (meta.revision, &meta.served_by, meta.raft_term);
+    localize(m::AnswerMeta { revision, consistency, age, node, term })
 }
 
 /// Formats the metadata of a response as JSON.
@@ -44,28 +44,25 @@ pub fn meta_json(meta: &ResponseMeta) -> Value {
 pub fn resolution_text(how: &KeyResolution) -> String {
     let merged = match how.merged_from {
         0 => String::new(),
-        uid => fill("this record, {}, was merged into the one shown", &[&uid]) + "\n",
+        uid => localize(m::AnswerMerged { uid }) + "\n",
     };
     let cancelled = match (how.cancelled, how.superseded_by.as_str()) {
         (false, _) => String::new(),
-        (true, "") => tr("this number was cancelled").to_owned() + "\n",
-        (true, number) => fill("this number was cancelled; {} took its place", &[&number]) + "\n",
+        (true, "") => tr(m::ANSWER_NUMBER_CANCELLED).to_owned() + "\n",
+        (true, number) => localize(m::AnswerNumberSuperseded { successor: number }) + "\n",
     };
     merged + &cancelled
 }
 
 /// Formats the remaining guess budget as an additional line. Returns an empty string if no verification attempt failed.
 fn guesses_text(guesses: Option<GuessBudget>) -> String {
-    let told = |budget: GuessBudget| {
-        let last = if budget.left == 0 {
-            tr("; after one more, verifications of this person are refused until then")
-        } else {
-            ""
-        };
-        let left = fill("wrong claims left about this person until {}: {}", &[&until(&budget), &budget.left]);
-        format!("\n{left}{last}")
+    let Some(budget) = guesses else { return String::new() };
+    let until = until(&budget);
+    let text = match budget.left {
+        left @ 0 => localize(m::AnswerLastGuess { until, left }),
+        left => localize(m::AnswerGuessesLeft { until, left }),
     };
-    guesses.map(told).unwrap_or_default()
+    format!("\n{text}")
 }
 
 /// Formats the remaining guess budget as JSON, or as null if no verification attempt failed.
@@ -127,18 +124,19 @@ pub fn written(output: &Output, answer: WriteResponse) -> Result<ExitCode, Failu
         "",
         || json::whole(&written),
         || {
-            let did = tr(if written.changed { "written" } else { "nothing to change" });
+            let outcome = tr(if written.changed { m::ANSWER_WRITTEN } else { m::ANSWER_UNCHANGED });
             let (uid, revision) = (written.person_uid, written.record_revision);
-            let mut text = fill("{}: person {}, record revision {}", &[&did, &uid, &revision]);
+            let mut text = localize(m::AnswerWriteResult { outcome, uid, revision });
             if !written.new_personal_id.is_empty() {
-                text += &format!("\n{}", fill("new personal id: {}", &[&written.new_personal_id]));
+                text +=
+                    &format!("\n{}", localize(m::AnswerNewPersonalId { number: &written.new_personal_id }));
             }
             if !written.others.is_empty() {
                 let others: Vec<_> = written.others.iter().map(u64::to_string).collect();
-                text += &format!("\n{}", fill("changed with it: {}", &[&others.join(", ")]));
+                text += &format!("\n{}", localize(m::AnswerOthersChanged { uids: others.join(", ") }));
             }
             for doubt in written.unusual() {
-                text += &format!("\n{}", fill("please check: {}", &[&words::doubt(doubt)]));
+                text += &format!("\n{}", localize(m::AnswerPleaseCheck { warning: words::doubt(doubt) }));
             }
             text
         },

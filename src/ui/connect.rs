@@ -1,57 +1,88 @@
 //! The command-line options shared by commands that contact a cluster (connection, read consistency, choice of person), and the
 //! conversion of client errors to messages and exit codes.
 
-use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use dancu_client::{Certificates, Client, ClientError, ClientOptions};
-use dancu_proto::error::reason_name;
+use dancu_proto::error::text_of;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PersonKey, ReadOptions, UnitEdition,
+    Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PartialDate, PersonKey, ReadOptions,
+    UnitEdition,
 };
 
 use super::json::word;
-use super::language::{self, fill, is_vietnamese, told, tr};
+use super::language::{self, Message, is_vietnamese, localize, tr};
 use super::{Failure, time, words};
+use crate::m;
 use crate::options::{CONNECTION, SHARED};
 
 /// The endpoints, and the context of requests.
 #[derive(Args, Clone)]
 pub struct Connect {
-    /// Client addresses (host:port) of one or more nodes, separated by commas; if one fails, the next is tried
     #[arg(
         long,
         short = 'e',
         env = "DANCU_ENDPOINTS",
         value_delimiter = ',',
         default_value = "127.0.0.1:7001",
-        help_heading = CONNECTION
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_ENDPOINTS)
     )]
     endpoints: Vec<String>,
-    /// Time limit of a call in seconds, including retries
-    #[arg(long, default_value_t = 10.0, value_parser = |text: &str| number(text, 0.001..=86_400.0), help_heading = CONNECTION)]
+    #[arg(
+        long,
+        default_value_t = 10.0,
+        value_parser = |text: &str| number(text, 0.001..=86_400.0),
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_TIMEOUT)
+    )]
     timeout: f64,
-    /// The calling agency [default: the agency of the certificate]
-    #[arg(long, env = "DANCU_AGENCY", help_heading = CONNECTION)]
+    #[arg(long, env = "DANCU_AGENCY", help_heading = tr(CONNECTION), help = tr(m::HELP_AGENCY))]
     agency: Option<String>,
-    /// The officer on whose behalf the call is made
-    #[arg(long, env = "DANCU_OFFICER", default_value = "", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_OFFICER",
+        default_value = "",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_OFFICER)
+    )]
     officer: String,
-    /// The purpose of the call, as named in the agency's policies
-    #[arg(long, env = "DANCU_PURPOSE", default_value = "", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_PURPOSE",
+        default_value = "",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_PURPOSE)
+    )]
     purpose: String,
-    /// The legal basis of the call
-    #[arg(long, env = "DANCU_BASIS", value_name = "BASIS", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_BASIS",
+        value_name = "BASIS",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_BASIS)
+    )]
     basis: Option<LegalBasis>,
-    /// Code of the administrative procedure to which the call belongs
-    #[arg(long, env = "DANCU_PROCEDURE", value_name = "CODE", default_value = "", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_PROCEDURE",
+        value_name = "CODE",
+        default_value = "",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_IN_PROCEDURE)
+    )]
     in_procedure: String,
-    /// Id of the consent on which the call relies, with the basis "consent"
-    #[arg(long, value_name = "ID", default_value = "", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        value_name = "ID",
+        default_value = "",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_CONSENT)
+    )]
     consent: String,
     #[command(flatten)]
     shown: Shown,
@@ -60,14 +91,29 @@ pub struct Connect {
 /// The client certificates.
 #[derive(Args, Clone)]
 pub struct Shown {
-    /// Folder of the certificate to use: an agency's, or an operator's or auditor's for their commands
-    #[arg(long, env = "DANCU_TLS", value_name = "FOLDER", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_TLS",
+        value_name = "FOLDER",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_TLS)
+    )]
     tls: Option<PathBuf>,
-    /// Folder of an operator's certificate, used for commands about the cluster
-    #[arg(long, env = "DANCU_OPERATOR_TLS", value_name = "FOLDER", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_OPERATOR_TLS",
+        value_name = "FOLDER",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_OPERATOR_TLS)
+    )]
     operator_tls: Option<PathBuf>,
-    /// Folder of an auditor's certificate, used for commands about the audit trail
-    #[arg(long, env = "DANCU_AUDITOR_TLS", value_name = "FOLDER", help_heading = CONNECTION)]
+    #[arg(
+        long,
+        env = "DANCU_AUDITOR_TLS",
+        value_name = "FOLDER",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_AUDITOR_TLS)
+    )]
     auditor_tls: Option<PathBuf>,
 }
 
@@ -79,7 +125,7 @@ impl Shown {
     pub fn certificates(&self) -> Result<Certificates, Failure> {
         let load = |folder: &Option<PathBuf>| {
             let loaded = folder.as_deref().map(Certificates::load).transpose();
-            loaded.map_err(Failure::input)
+            loaded.map_err(|error| Failure::Input(localize(error.message())))
         };
         Ok(Certificates {
             agency: load(&self.tls)?,
@@ -94,8 +140,23 @@ pub const NAMELESS: &str = "dancu-cli";
 
 /// Parses a number and checks that it is in `range`.
 pub fn number(text: &str, range: RangeInclusive<f64>) -> Result<f64, String> {
-    let expected = || format!("expected {} to {}", range.start(), range.end());
+    let expected = || localize(m::OptionOutOfRange { min: range.start(), max: range.end() });
     text.parse().ok().filter(|number| range.contains(number)).ok_or_else(expected)
+}
+
+/// Parses the key of a person. Unlike `FromStr`, it returns the error in the reader's language.
+pub fn person_key(text: &str) -> Result<PersonKey, String> {
+    PersonKey::parse(text).map_err(localize)
+}
+
+/// Like [`person_key`], for a credential.
+pub fn credential_key(text: &str) -> Result<CredentialKey, String> {
+    CredentialKey::parse(text).map_err(localize)
+}
+
+/// Like [`person_key`], for a date.
+pub fn date(text: &str) -> Result<PartialDate, String> {
+    text.parse().map_err(|english| localize(text_of(english)))
 }
 
 impl Connect {
@@ -149,18 +210,17 @@ impl Failure {
     }
 }
 
-/// Translates a rejection into Vietnamese: the field and the detailed message. If the message has no translation, falls back to
-/// the translated error reason.
-fn translate_rejection(reason: ErrorReason, field: &str, message: &str) -> String {
-    let reason = reason_name(reason);
-    let detail = message.strip_prefix(field).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(message);
-    match (told(detail), tr(reason)) {
-        (Cow::Owned(detail), _) if field.is_empty() => detail,
-        (Cow::Owned(detail), _) => format!("{}: {detail}", language::field(field)),
-        (_, untranslated) if untranslated == reason => message.to_owned(),
-        (_, words) if detail.is_empty() => words.to_owned(),
-        (Cow::Borrowed(detail), words) => format!("{words} ({detail})"),
-    }
+/// Translates a rejection into Vietnamese: the field and the detailed message. If the message is in no catalog, falls back to the
+/// translated error reason. Returns `None` if there is no reason either.
+fn translate_rejection(reason: ErrorReason, field: &str, message: &Message) -> Option<String> {
+    let detail = localize(message);
+    Some(match message.id() {
+        Some(_) if field.is_empty() => detail,
+        Some(_) => format!("{}: {detail}", language::field(field)),
+        None if reason == ErrorReason::Unspecified => return None,
+        None if detail.is_empty() => language::reason(reason).to_owned(),
+        None => format!("{} ({detail})", language::reason(reason)),
+    })
 }
 
 /// Describes the plausibility warnings that made a write fail, and how to confirm them.
@@ -168,12 +228,9 @@ fn doubts(error: &ClientError) -> String {
     let doubts = error.doubts();
     let sentences: Vec<String> = doubts.iter().map(|doubt| words::doubt(*doubt)).collect();
     let who = error.person_uid().filter(|_| doubts.contains(&Doubt::RecordedAlready));
-    let who = who.map(|uid| fill("It is the record uid={}.", &[&uid]));
+    let who = who.map(|uid| localize(m::DoubtRecord { uid }));
     let names = doubts.iter().map(|doubt| word(*doubt)).collect::<Vec<_>>().join(",");
-    let next = fill(
-        "Nothing was written. If it was checked and is right, repeat the command with --confirm {}",
-        &[&names],
-    );
+    let next = localize(m::DoubtConfirm { names });
     [sentences.join(" ")].into_iter().chain(who).chain([next]).collect::<Vec<_>>().join(" ")
 }
 
@@ -182,7 +239,8 @@ impl From<ClientError> for Failure {
         use tonic::Code;
         let text = match error.field() {
             _ if is_vietnamese() && error.reason() == ErrorReason::Doubtful => doubts(&error),
-            field if is_vietnamese() => translate_rejection(error.reason(), field, error.message()),
+            field if is_vietnamese() => translate_rejection(error.reason(), field, &error.localizable())
+                .unwrap_or_else(|| error.to_string()),
             "" => error.to_string(),
             field if error.message().contains(field) => error.to_string(),
             field => format!("{field}: {error}"),
@@ -208,12 +266,15 @@ impl From<ClientError> for Failure {
 /// The required freshness of an answer, and the edition of its addresses.
 #[derive(Args, Clone)]
 pub struct Freshness {
-    /// linearizable, at-least=REVISION, stale=MILLISECONDS, as-of=REVISION or as-of=TIME, for example 2026-01-31 or
-    /// 2026-01-31T10:00
-    #[arg(long, default_value = "linearizable", value_parser = read_options, display_order = SHARED)]
+    #[arg(
+        long,
+        default_value = "linearizable",
+        value_parser = read_options,
+        display_order = SHARED,
+        help = tr(m::HELP_CONSISTENCY)
+    )]
     consistency: ReadOptions,
-    /// Convert addresses to this edition of administrative units, where it has exactly one unit for them
-    #[arg(long, value_name = "EDITION", display_order = SHARED)]
+    #[arg(long, value_name = "EDITION", display_order = SHARED, help = tr(m::HELP_UNIT_EDITION))]
     unit_edition: Option<UnitEdition>,
 }
 
@@ -225,9 +286,11 @@ impl Freshness {
     }
 }
 
-fn read_options(text: &str) -> Result<ReadOptions, String> {
+/// Parses the value of `--consistency`.
+pub fn read_options(text: &str) -> Result<ReadOptions, String> {
     let (mode, value) = text.split_once('=').map_or((text, None), |(mode, value)| (mode, Some(value)));
-    let number = || value.and_then(|v| v.parse::<u64>().ok()).ok_or_else(|| format!("{mode} needs =NUMBER"));
+    let number =
+        || value.and_then(|v| v.parse::<u64>().ok()).ok_or_else(|| localize(m::OptionNeedsNumber { mode }));
     let options =
         |consistency: Consistency| ReadOptions { consistency: consistency.into(), ..Default::default() };
     Ok(match (mode, value) {
@@ -238,7 +301,7 @@ fn read_options(text: &str) -> Result<ReadOptions, String> {
             ReadOptions { as_of_ms: time::since(value)?, ..options(Consistency::AsOf) }
         }
         ("as-of", _) => ReadOptions { revision: number()?, ..options(Consistency::AsOf) },
-        _ => return Err("expected linearizable, at-least=N, stale=MS, as-of=N or as-of=TIME".to_owned()),
+        _ => return Err(localize(m::OPTION_UNKNOWN_CONSISTENCY)),
     })
 }
 
@@ -246,17 +309,13 @@ fn read_options(text: &str) -> Result<ReadOptions, String> {
 #[derive(Args, Clone)]
 #[group(required = true, multiple = false)]
 pub struct Whom {
-    /// A personal id, a CMND number, a token, uid=NUMBER, or a credential such as driving_licence=790123456789
-    #[arg(long, value_name = "PERSON")]
+    #[arg(long, value_name = "PERSON", value_parser = person_key, help = tr(m::HELP_ID))]
     id: Option<PersonKey>,
-    /// CMND number, 9 digits
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_OLD_ID))]
     old_id: Option<String>,
-    /// The registry's internal id
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_UID))]
     uid: Option<u64>,
-    /// A credential as TYPE=NUMBER, for example driving_licence=790123456789
-    #[arg(long)]
+    #[arg(long, value_parser = credential_key, help = tr(m::HELP_CREDENTIAL))]
     credential: Option<CredentialKey>,
 }
 
@@ -277,32 +336,30 @@ mod tests {
 
     #[test]
     fn rejection_is_translated_with_its_field() {
-        let told =
-            |reason, field, message| within(Language::Vi, || translate_rejection(reason, field, message));
-        for (reason, field, message, expected) in [
-            (
-                ErrorReason::EventConflict,
-                "marriage.one",
-                "marriage.one: has a spouse",
-                "người thứ nhất: đang có vợ hoặc chồng",
-            ),
-            (
-                ErrorReason::EventConflict,
-                "divorce.one",
-                "is not married",
-                "người thứ nhất: không có quan hệ hôn nhân",
-            ),
-            (ErrorReason::PersonNotFound, "", "no such person", "không có người này"),
-            (
-                ErrorReason::Quota,
-                "",
-                "words of a later version",
-                "cơ quan của bạn đã dùng hết số lượt truy cập hôm nay (words of a later version)",
-            ),
-            (ErrorReason::Unspecified, "", "words of a later version", "words of a later version"),
+        let (conflict, later) = (ErrorReason::EventConflict, "words of a later version");
+        let quota = "cơ quan của bạn đã dùng hết số lượt truy cập hôm nay";
+        // The wording of an earlier release, which sends no message ids.
+        for (reason, field, detail, expected) in [
+            (conflict, "marriage.one", "has a spouse", Some("người thứ nhất: đang có vợ hoặc chồng")),
+            (conflict, "divorce.one", "is not married", Some("người thứ nhất: không có quan hệ hôn nhân")),
+            (ErrorReason::PersonNotFound, "", "no such person", Some("không có người này")),
+            (ErrorReason::Quota, "", later, Some(&*format!("{quota} ({later})"))),
+            (ErrorReason::Quota, "", "", Some(quota)),
+            (ErrorReason::Unspecified, "", later, None),
         ] {
-            assert_eq!(told(reason, field, message), expected);
+            let message = Message::recognize(detail);
+            let shown = within(Language::Vi, || translate_rejection(reason, field, &message));
+            assert_eq!(shown.as_deref(), expected);
         }
+    }
+
+    #[test]
+    fn parsers_report_errors_in_the_readers_language() {
+        let errors =
+            || [person_key("uid=x").err(), date("x").err(), number("2", 0.0..=1.0).err()].map(Option::unwrap);
+        let expected =
+            ["cần uid=SỐ", "cần một ngày dạng 2026-01-31, 2026-01 hoặc 2026", "cần một số từ 0 đến 1"];
+        assert_eq!(within(Language::Vi, errors), expected);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::language::tr;
+use crate::m;
 
 /// Lists the fields that differ, with their old and new values. Returns an empty string if there are none.
 pub fn difference(before: &Value, after: &Value) -> String {
@@ -32,8 +33,8 @@ pub fn text(value: &Value) -> String {
         values.map(text).collect::<Vec<_>>().join(between)
     };
     match value {
-        Value::Null => tr("none").to_owned(),
-        Value::Array(items) if items.is_empty() => tr("none").to_owned(),
+        Value::Null => tr(m::VALUE_NONE).to_owned(),
+        Value::Array(items) if items.is_empty() => tr(m::VALUE_NONE).to_owned(),
         Value::Array(items) => all(&mut items.iter(), ", "),
         Value::Object(fields) => all(&mut fields.values(), " "),
         Value::String(text) => text.clone(),

@@ -11,7 +11,11 @@ use dancu_proto::registry::Rejection;
 use dancu_runtime::tls::authority::AuthorityError;
 use serde::de::DeserializeOwned;
 
-/// A failed command. The message says what happened, what it means for the data, and what to do next.
+use crate::language::{Message, localize};
+use crate::m;
+
+/// A failed command. The message says what happened, what it means for the data, and what to do next. It is already in the
+/// reader's language.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     /// The cluster gave a negative answer, such as a mismatch, a conflict or an unknown person. Exit code 1.
@@ -71,7 +75,18 @@ impl Failure {
 
 /// Turns a failed read or write of a file into an input failure that names the file.
 pub fn file_failure(action: &str, path: &Path, error: &io::Error) -> Failure {
-    Failure::Input(format!("cannot {action} {}: {error}", path.display()))
+    Failure::Input(localize(file_message(action, path, error)))
+}
+
+/// The message of [`file_failure`]. Only operators see other actions than reading and writing, so those are not translated.
+pub fn file_message(action: &str, path: &Path, error: &io::Error) -> Message {
+    let path = path.display();
+    match action {
+        "read" => m::FileUnreadable { path, error }.into(),
+        "write" => m::FileUnwritable { path, error }.into(),
+        "write to" => m::FileUnwritableTarget { path, error }.into(),
+        _ => Message::verbatim(format!("cannot {action} {path}: {error}")),
+    }
 }
 
 /// Reads a file as a string.
@@ -101,9 +116,14 @@ pub fn create_private(path: &Path) -> io::Result<File> {
 
 /// Converts a JSON parse error to a failure.
 pub fn malformed(rejection: &Rejection) -> Failure {
+    Failure::Input(localize(malformed_message(rejection)))
+}
+
+/// The message of [`malformed`].
+pub fn malformed_message(rejection: &Rejection) -> Message {
     match rejection.field.as_str() {
-        "" => Failure::Input(rejection.detail.clone()),
-        field => Failure::Input(format!("{field}: {}", rejection.detail)),
+        "" => rejection.message(),
+        field => m::InputMalformedField { field, cause: rejection.message() }.into(),
     }
 }
 

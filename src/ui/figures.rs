@@ -11,9 +11,9 @@ use serde_json::{Map, Value, json};
 
 use crate::answer::meta_json;
 use crate::json::{whole, word};
-use crate::language::{fill, tr};
+use crate::language::{localize, tr};
 use crate::output::{grouped, table};
-use crate::{Failure, language};
+use crate::{Failure, language, m};
 
 /// A dimension by which the statistics are grouped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Column {
         all.into_iter().filter_map(|(column, is_there)| is_there.then_some(column)).collect()
     }
 
-    /// The column header.
+    /// The API name of the column, from which its header is made.
     fn name(self) -> &'static str {
         match self {
             Self::Event => "event",
@@ -111,7 +111,7 @@ impl Figures {
             return grouped(self.counts.iter().map(|count| count.people).sum());
         }
         let header: Vec<&str> = self.columns.iter().map(|column| column.name()).chain(["people"]).collect();
-        let header: Vec<String> = header.iter().map(|name| name.replace('_', " ")).collect();
+        let header: Vec<String> = header.into_iter().map(language::spaced_word).collect();
         let row = |count: &StatisticsCount| {
             let values = self.columns.iter().map(|column| match column {
                 Column::Event | Column::Gender => language::word(&column.value(count)),
@@ -246,11 +246,11 @@ pub fn pyramid(counts: &[StatisticsCount]) -> String {
         format!("{:>12} {:>24} {age:^7} {:<24} {}\n", grouped(*men), bar(*men), bar(*women), grouped(*women))
     };
     let lines: String = groups.iter().rev().map(line).collect();
-    let header = format!("{:>37} {:^7} {}", tr("men"), tr("age"), tr("women"));
+    let header = format!("{:>37} {:^7} {}", tr(m::FIGURES_MEN), tr(m::FIGURES_AGE), tr(m::FIGURES_WOMEN));
     let lines = lines.lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
     let unknown = match unknown {
         0 => String::new(),
-        people => format!("\n{}", fill("gender unknown: {}", &[&grouped(people)])),
+        people => format!("\n{}", localize(m::FiguresGenderUnknown { count: grouped(people) })),
     };
     format!("{header}\n{lines}{unknown}")
 }

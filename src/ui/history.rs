@@ -17,9 +17,9 @@ use dancu_proto::registry::{
 use serde_json::{Map, Value, json};
 
 use crate::json::word;
-use crate::language::{fill, tr};
+use crate::language::{Text, localize, tr};
 use crate::output::table;
-use crate::{json, time, words};
+use crate::{json, m, time, words};
 
 pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
     let version = |v: &PersonVersion| {
@@ -83,13 +83,11 @@ fn line(version: &PersonVersion, earlier: Option<&PersonVersion>, names: &HashMa
         doubts if doubts.is_empty() => String::new(),
         doubts => {
             let doubts = doubts.into_iter().map(words::name).collect::<Vec<_>>();
-            fill("confirmed: {}", &[&doubts.join(", ")])
+            localize(m::HistoryConfirmed { warnings: doubts.join(", ") })
         }
     };
-    let change = earlier.map_or_else(
-        || tr("the oldest version that is kept").to_owned(),
-        |earlier| change(earlier, version, names),
-    );
+    let change =
+        earlier.map_or_else(|| tr(m::HISTORY_OLDEST).to_owned(), |earlier| change(earlier, version, names));
     let change = annulled.into_iter().chain([change, confirmed]).filter(|text| !text.is_empty());
     Line {
         revision: version.person.as_ref().map_or(0, |person| person.record_revision),
@@ -110,8 +108,14 @@ pub fn versions_text(versions: &[PersonVersion], before: Option<&PersonVersion>)
             line.change,
         ]
     };
-    let header = ["revision", time::TIME, "agency", "officer", "change"];
-    table(&header, lines(versions, before, &HashMap::new()).into_iter().map(row).collect())
+    let header = [
+        m::HISTORY_COLUMN_REVISION,
+        time::TIME,
+        m::HISTORY_COLUMN_AGENCY,
+        m::HISTORY_COLUMN_OFFICER,
+        m::HISTORY_COLUMN_CHANGE,
+    ];
+    table(&header.map(tr), lines(versions, before, &HashMap::new()).into_iter().map(row).collect())
 }
 
 /// Returns the plausibility warnings that were confirmed when a version was written.
@@ -128,18 +132,18 @@ fn change(earlier: &PersonVersion, later: &PersonVersion, names: &HashMap<u64, S
 
 /// Describes the event that a version annuls, and the grounds for the annulment.
 fn annulment(annuls: &Annulment) -> String {
-    let what = match annuls.kind() {
-        AnnulledKind::Death => "the death",
-        AnnulledKind::Marriage => "the marriage",
-        AnnulledKind::Merge => "the merge",
-        AnnulledKind::Cancellation => "the end of the personal id",
-        AnnulledKind::Unspecified => "a mistake",
-    };
+    let what = tr(match annuls.kind() {
+        AnnulledKind::Death => m::HISTORY_ANNULLED_DEATH,
+        AnnulledKind::Marriage => m::HISTORY_ANNULLED_MARRIAGE,
+        AnnulledKind::Merge => m::HISTORY_ANNULLED_MERGE,
+        AnnulledKind::Cancellation => m::HISTORY_ANNULLED_CANCELLATION,
+        AnnulledKind::Unspecified => m::HISTORY_ANNULLED_UNSPECIFIED,
+    });
     let grounds = annuls.grounds.clone().unwrap_or_default();
     let (reason, basis) = (&grounds.reason, &grounds.legal_basis);
     match annuls.revision {
-        0 => fill("takes back {}: {} ({})", &[&tr(what), reason, basis]),
-        revision => fill("takes back {} of revision {}: {} ({})", &[&tr(what), &revision, reason, basis]),
+        0 => localize(m::HistoryAnnulment { what, reason, basis }),
+        revision => localize(m::HistoryAnnulmentOfRevision { what, revision, reason, basis }),
     }
 }
 
@@ -163,11 +167,11 @@ pub fn told(before: &Person, after: &Person, names: &HashMap<u64, String>) -> St
         [source.document.clone(), agency]
     });
     let source = source.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
-    if source.is_empty() { told } else { format!("{told}. {}", fill("source: {}", &[&source])) }
+    if source.is_empty() { told } else { format!("{told}. {}", localize(m::HistorySource { source })) }
 }
 
 /// Infers the events that explain the difference.
-fn events(before: &Person, after: &Person) -> Vec<&'static str> {
+fn events(before: &Person, after: &Person) -> Vec<Text> {
     let status =
         |person: &Person| person.physical_status.as_ref().map(PhysicalStatus::kind).unwrap_or_default();
     let became = |kind: PhysicalStatusKind| status(before) != kind && status(after) == kind;
@@ -178,30 +182,30 @@ fn events(before: &Person, after: &Person) -> Vec<&'static str> {
     let lost = |kinds: &[RelationKind]| of(before, kinds).iter().any(|it| !of(after, kinds).contains(it));
     let spouse = &[RelationKind::Spouse];
     let all = [
-        (became(PhysicalStatusKind::Deceased), "death"),
-        (became(PhysicalStatusKind::Missing), "declared missing"),
-        (gained(spouse), "marriage"),
-        (lost(spouse) && !gained(spouse), "end of a marriage"),
-        (gained(&[RelationKind::Child]), "birth or adoption of a child"),
-        (gained(&[RelationKind::Father, RelationKind::Mother]), "new parents"),
+        (became(PhysicalStatusKind::Deceased), m::HISTORY_EVENT_DEATH),
+        (became(PhysicalStatusKind::Missing), m::HISTORY_EVENT_MISSING),
+        (gained(spouse), m::HISTORY_EVENT_MARRIAGE),
+        (lost(spouse) && !gained(spouse), m::HISTORY_EVENT_MARRIAGE_ENDED),
+        (gained(&[RelationKind::Child]), m::HISTORY_EVENT_CHILD),
+        (gained(&[RelationKind::Father, RelationKind::Mother]), m::HISTORY_EVENT_PARENTS),
         (
             before.permanent_residence != after.permanent_residence
                 || before.temporary_residences != after.temporary_residences
                 || before.current_residence != after.current_residence,
-            "move",
+            m::HISTORY_EVENT_MOVE,
         ),
         (
             before.birth_name != after.birth_name
                 || before.gender != after.gender
                 || before.birth_date != after.birth_date,
-            "correction",
+            m::HISTORY_EVENT_CORRECTION,
         ),
-        (before.personal_id != after.personal_id, "new personal id"),
-        (before.credentials != after.credentials, "papers"),
-        (before.eid_account != after.eid_account, "electronic identity account"),
+        (before.personal_id != after.personal_id, m::HISTORY_EVENT_PERSONAL_ID),
+        (before.credentials != after.credentials, m::HISTORY_EVENT_CREDENTIALS),
+        (before.eid_account != after.eid_account, m::HISTORY_EVENT_EID),
         (
             after.person_status() == PersonStatus::Merged && before.person_status() != PersonStatus::Merged,
-            "merged into another record",
+            m::HISTORY_EVENT_MERGE,
         ),
     ];
     all.into_iter().filter_map(|(happened, name)| happened.then_some(name)).collect()
@@ -221,11 +225,10 @@ fn status(person: &Person) -> String {
     let status = person.physical_status.unwrap_or_default();
     let since = status.since.map(words::date);
     match (status.kind(), since) {
-        (PhysicalStatusKind::Deceased, Some(day)) => fill("died on {}", &[&day]),
-        (PhysicalStatusKind::Deceased, None) => tr("deceased").to_owned(),
-        (PhysicalStatusKind::Missing, Some(day)) => fill("missing since {}", &[&day]),
-        (PhysicalStatusKind::Missing, None) => tr("missing").to_owned(),
-        _ => tr("alive").to_owned(),
+        (PhysicalStatusKind::Deceased, Some(date)) => localize(m::HistoryDiedOn { date }),
+        (PhysicalStatusKind::Missing, Some(date)) => localize(m::HistoryMissingSince { date }),
+        (kind @ (PhysicalStatusKind::Deceased | PhysicalStatusKind::Missing), None) => words::in_words(kind),
+        _ => words::in_words(PhysicalStatusKind::Alive),
     }
 }
 
@@ -241,11 +244,11 @@ fn difference(
         (Some(Value::Array(_)), _) | (_, Some(Value::Array(_))) => {
             let items = |value: Option<&Value>| value.and_then(Value::as_array).cloned().unwrap_or_default();
             let (before, after) = (items(before), items(after));
-            let new = after.iter().filter(|item| !before.contains(item)).map(|item| ("new {}: {}", item));
-            let gone =
-                before.iter().filter(|item| !after.contains(item)).map(|item| ("no longer {}: {}", item));
-            let told = new.chain(gone).map(|(text, value)| item(text, field, value, names));
-            told.collect::<Vec<_>>().join("; ")
+            let added = after.iter().filter(|it| !before.contains(it)).map(|it| item(field, it, names));
+            let added = added.map(|(name, value)| localize(m::HistoryItemAdded { name, value }));
+            let removed = before.iter().filter(|it| !after.contains(it)).map(|it| item(field, it, names));
+            let removed = removed.map(|(name, value)| localize(m::HistoryItemRemoved { name, value }));
+            added.chain(removed).collect::<Vec<_>>().join("; ")
         }
         (Some(Value::Object(earlier)), Some(Value::Object(later))) if field == "birth_name" => {
             let parts = ["family", "middle", "given"].into_iter();
@@ -255,22 +258,22 @@ fn difference(
         }
         _ => {
             let value = |value: Option<&Value>| {
-                value.map_or_else(|| tr("none").to_owned(), |value| words::line(field, value))
+                value.map_or_else(|| tr(m::VALUE_NONE).to_owned(), |value| words::line(field, value))
             };
             format!("{}: {} → {}", words::name(field), value(before), value(after))
         }
     }
 }
 
-/// Describes a list item by filling in the template `text`. A relative is shown by name.
-fn item(text: &str, field: &str, value: &Value, names: &HashMap<u64, String>) -> String {
+/// Returns the name and the value of a list item. A relative is shown by name.
+fn item(field: &str, value: &Value, names: &HashMap<u64, String>) -> (String, String) {
     let kind = value.get("kind").filter(|_| field == "relations").map(|kind| words::line("kind", kind));
     let uid = value.get("person_uid").and_then(Value::as_u64);
-    let who = uid.map(|uid| names.get(&uid).cloned().unwrap_or_else(|| fill("record {}", &[&uid])));
+    let who = uid.map(|uid| names.get(&uid).cloned().unwrap_or_else(|| localize(m::HistoryRecord { uid })));
     let stated = || value.get("name").map(|name| words::line("name", name));
     match (kind, who.or_else(stated)) {
-        (Some(kind), Some(who)) => fill(text, &[&kind, &who]),
-        _ => fill(text, &[&words::name(field), &words::line(field, value)]),
+        (Some(kind), Some(who)) => (kind, who),
+        _ => (words::name(field), words::line(field, value)),
     }
 }
 

@@ -23,3 +23,8 @@ pub mod time;
 pub mod words;
 
 pub use self::failure::Failure;
+
+/// The messages of this crate, generated from `locales/`.
+mod m {
+    include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+}

@@ -2,8 +2,11 @@
 
 use clap::ValueEnum;
 
+use crate::language::Text;
+use crate::m;
+
 /// The help heading of the connection options, including those of the request context.
-pub const CONNECTION: &str = "Connection";
+pub const CONNECTION: Text = m::HELP_CONNECTION;
 
 /// The display order of options that many commands share. It puts them after a command's own options.
 pub const SHARED: usize = 900;

@@ -10,7 +10,8 @@ use indicatif::ProgressStyle;
 use serde_json::Value;
 
 use super::Failure;
-use super::language::{is_vietnamese, tr};
+use super::language::{is_vietnamese, localize};
+use crate::m;
 
 /// The output format of a command's result.
 pub struct Output {
@@ -114,8 +115,8 @@ pub fn line(text: impl Display) -> Result<(), Failure> {
 pub fn is_read(written: io::Result<()>) -> Result<bool, Failure> {
     match written {
         Ok(()) => Ok(true),
-        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(false),
-        Err(e) => Err(Failure::Input(format!("cannot write the output: {e}"))),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
+        Err(error) => Err(Failure::Input(localize(m::OutputUnwritable { error }))),
     }
 }
 
@@ -137,7 +138,6 @@ pub fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
 
 fn build_table(header: &[&str], rows: Vec<Vec<String>>, width: Option<u16>) -> Table {
     let mut table = Table::new();
-    let header = header.iter().map(|name| tr(name));
     table.load_style(presets::NOTHING).set_header(header).add_rows(rows);
     let Some(width) = width else { return table };
     table.set_width(width).set_content_arrangement(ContentArrangement::Dynamic);

@@ -9,7 +9,8 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 
-use super::language::{fill, is_vietnamese};
+use super::language::{Text, is_vietnamese, localize};
+use crate::m;
 
 /// Viet Nam is seven hours ahead of UTC all year.
 const VIET_NAM: Offset = Offset::constant(7);
@@ -17,7 +18,7 @@ const VIET_NAM: Offset = Offset::constant(7);
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The header of a column that contains times.
-pub const TIME: &str = "time (UTC+7)";
+pub const TIME: Text = m::TIME_COLUMN;
 
 /// Parses a point in time into milliseconds since the Unix epoch. A date without a time means the start of that day.
 ///
@@ -42,9 +43,8 @@ fn instant(text: &str, of_day: Span) -> Result<u64, String> {
         let is_day = text.len() == "2026-01-31".len();
         VIET_NAM.to_timestamp(if is_day { local.checked_add(of_day)? } else { local })
     });
-    let expected = "expected a day like 2026-01-31 or a time like 2026-01-31T10:00 (in Viet Nam) or 2026-01-31T03:00:00Z";
-    let time = time.map_err(|_| expected.to_owned())?;
-    u64::try_from(time.as_millisecond()).map_err(|_| "expected a time after 1970".to_owned())
+    let time = time.map_err(|_| localize(m::TIME_MALFORMED))?;
+    u64::try_from(time.as_millisecond()).map_err(|_| localize(m::TIME_BEFORE_EPOCH))
 }
 
 /// Today in Viet Nam.
@@ -60,11 +60,6 @@ pub fn local(ms: u64) -> String {
 /// Formats the local date of a timestamp.
 pub fn local_date(ms: u64) -> String {
     format_local(ms, if is_vietnamese() { "%d/%m/%Y" } else { "%Y-%m-%d" })
-}
-
-/// Formats the month of a timestamp in English, for example December 2026.
-pub fn month(ms: u64) -> String {
-    format_local(ms, "%B %Y")
 }
 
 fn format_local(ms: u64, format: &str) -> String {
@@ -98,11 +93,12 @@ fn timestamp(ms: u64) -> Option<Timestamp> {
 
 /// Formats how long ago `at_ms` was, in the largest unit that gives a value of at least 2.
 pub fn ago(at_ms: u64, now_ms: u64) -> String {
-    let seconds = now_ms.saturating_sub(at_ms) / 1000;
-    let units = [("{} days ago", 86_400), ("{} hours ago", 3600), ("{} minutes ago", 60)];
-    let unit = units.into_iter().find(|(_, length)| seconds >= 2 * length);
-    let (text, length) = unit.unwrap_or(("{} seconds ago", 1));
-    fill(text, &[&(seconds / length)])
+    match now_ms.saturating_sub(at_ms) / 1000 {
+        seconds if seconds >= 2 * 86_400 => localize(m::TimeDaysAgo { count: seconds / 86_400 }),
+        seconds if seconds >= 2 * 3600 => localize(m::TimeHoursAgo { count: seconds / 3600 }),
+        seconds if seconds >= 2 * 60 => localize(m::TimeMinutesAgo { count: seconds / 60 }),
+        seconds => localize(m::TimeSecondsAgo { count: seconds }),
+    }
 }
 
 #[cfg(test)]

@@ -5,13 +5,13 @@
 
 use dancu_domain::matching::ethnicity_name;
 use dancu_domain::units::{self, Unit};
-use dancu_proto::error::doubt_text;
+use dancu_proto::error::doubt_message;
 use dancu_proto::registry::{Address, Doubt, PartialDate, UnitEdition};
 use serde_json::{Map, Value};
 
-use crate::difference;
 use crate::json::{Kind, Words, kind_of, named, word};
-use crate::language::{fill, is_vietnamese, tr};
+use crate::language::{Text, is_vietnamese, localize, spaced_word, tr};
+use crate::{difference, m};
 
 /// Fields, other than dates, that are prefixed with their name when several values share a line.
 const LABELED_FIELDS: [&str; 4] = ["level", "credential_class", "person_uid", "lock_reason"];
@@ -20,10 +20,10 @@ const LABELED_FIELDS: [&str; 4] = ["level", "credential_class", "person_uid", "l
 const SOURCE_FIELDS: [&str; 2] = ["source_system", "source_revision"];
 
 /// The source systems of records, with their descriptions.
-const SYSTEMS: [(&str, &str); 3] = [
-    ("residence", "data of residence"),
-    ("civil-status", "data of civil status"),
-    ("gplx", "data of driving licences"),
+const SYSTEMS: [(&str, Text); 3] = [
+    ("residence", m::SOURCE_RESIDENCE),
+    ("civil-status", m::SOURCE_CIVIL_STATUS),
+    ("gplx", m::SOURCE_DRIVING_LICENCES),
 ];
 
 /// Ministries by the first part of their agency code (QCVN 102:2016/BTTTT). Only those that still have these names are listed.
@@ -45,8 +45,9 @@ const MINISTRIES: [(&str, &str); 11] = [
 const LEADING_FIELDS: [&str; 10] =
     ["type", "kind", "family", "middle", "given", "number", "name", "address", "document", "agency"];
 
+/// Formats the name of a field or an enum value for readers who do not know the API.
 pub fn name(field: &str) -> String {
-    tr(&field.replace('_', " ")).to_owned()
+    spaced_word(field)
 }
 
 /// Formats an enum value for readers who do not know the API. Returns an empty string if the value is unspecified.
@@ -80,13 +81,13 @@ pub fn line(field: &str, value: &Value) -> String {
         Value::String(code) if field == "ethnicity" => ethnicity_name(code).unwrap_or(code).to_owned(),
         Value::String(code) if field == "place_code" => province(code),
         Value::String(code) if field.starts_with("nationalit") && code == "VN" => "Việt Nam".to_owned(),
-        Value::String(code) if field == "religion" && code == "00" => tr("no religion").to_owned(),
+        Value::String(code) if field == "religion" && code == "00" => tr(m::VALUE_NO_RELIGION).to_owned(),
         Value::String(code) if field == "agency" => agency(code),
         Value::String(code) if field == "source_system" => {
             let known = SYSTEMS.iter().find(|(known, _)| known == code);
-            known.map_or_else(|| code.clone(), |(_, system)| tr(system).to_owned())
+            known.map_or_else(|| code.clone(), |(_, system)| tr(*system).to_owned())
         }
-        Value::Bool(flag) => tr(if *flag { "yes" } else { "no" }).to_owned(),
+        Value::Bool(flag) => tr(if *flag { m::VALUE_YES } else { m::VALUE_NO }).to_owned(),
         other => difference::text(other),
     }
 }
@@ -159,7 +160,7 @@ fn unit_name(unit: &Unit) -> String {
     let province = if unit.code.len() == 2 { "" } else { unit.province_name };
     let name =
         [unit.name, province].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
-    if unit.edition == UnitEdition::V63 { fill("{} (as before July 2025)", &[&name]) } else { name }
+    if unit.edition == UnitEdition::V63 { localize(m::ValueFormerUnit { name }) } else { name }
 }
 
 /// Formats the administrative unit of an address for tables, or the country if the address is abroad.
@@ -185,7 +186,7 @@ pub fn described(unit: &Unit) -> String {
 
 /// Formats a plausibility warning as a sentence.
 pub fn doubt(doubt: Doubt) -> String {
-    let mut letters = tr(doubt_text(doubt)).chars();
+    let mut letters = doubt_message(doubt).map_or("", tr).chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
     format!("{first}{}.", letters.as_str())
 }

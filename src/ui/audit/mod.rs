@@ -7,19 +7,19 @@ pub use words::Names;
 
 use dancu_proto::registry::{AccessRecord, ErrorReason, LogCoverage};
 
-use crate::language::{fill, tr};
-use crate::time;
+use crate::language::{localize, tr};
+use crate::{m, time};
 
 /// Returns a message for each node whose audit log was not searched completely.
 pub fn gaps(coverage: &[LogCoverage]) -> Vec<String> {
     let behind = coverage.iter().filter(|of| of.held < of.known || of.asked_at_ms == 0);
     let remark = |of: &LogCoverage| {
-        let when = match of.asked_at_ms {
-            0 => tr("it was not reached").to_owned(),
-            ms => fill("it had {} at {}", &[&of.known, &time::local(ms)]),
+        let detail = match of.asked_at_ms {
+            0 => tr(m::AUDIT_GAP_UNREACHABLE).to_owned(),
+            ms => localize(m::AuditGapKnown { count: of.known, time: time::local(ms) }),
         };
         let name = if of.name.is_empty() { of.node_id.to_string() } else { of.name.clone() };
-        fill("of node {} only the first {} records were searched: {}", &[&name, &of.held, &when])
+        localize(m::AuditGap { node: name, count: of.held, detail })
     };
     behind.map(remark).collect()
 }

@@ -11,8 +11,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::words::Names;
 use crate::json::joined;
+use crate::language::tr;
 use crate::output::{grouped, table};
-use crate::time;
+use crate::{m, time};
 
 /// Maximum number of accesses per request.
 const PAGE_SIZE: u32 = 500;
@@ -123,8 +124,16 @@ impl Uses {
             let numbers = [counts.calls, counts.refused, counts.mismatches, counts.people].map(grouped);
             [of.caller.clone(), of.procedure.clone(), of.method.clone()].into_iter().chain(numbers).collect()
         };
-        let header = ["who", "procedure", "method", "calls", "refused", "mismatches", "people"];
-        table(&header, self.by_use.iter().map(row).collect())
+        let header = [
+            m::AUDIT_COLUMN_CALLER,
+            m::AUDIT_COLUMN_PROCEDURE,
+            m::AUDIT_COLUMN_METHOD,
+            m::AUDIT_COLUMN_CALLS,
+            m::AUDIT_COLUMN_REFUSED,
+            m::AUDIT_COLUMN_MISMATCHES,
+            m::AUDIT_COLUMN_PEOPLE,
+        ];
+        table(&header.map(tr), self.by_use.iter().map(row).collect())
     }
 }
 

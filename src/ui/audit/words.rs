@@ -5,14 +5,28 @@ use std::collections::BTreeMap;
 
 use dancu_client::Client;
 use dancu_domain::access;
+use dancu_messages::api;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, DisclosedAccess, Procedure, ReadPoliciesResponse, RequestContext,
 };
 
-use super::reason;
-use crate::language::{fill, tr};
-use crate::time;
+use crate::language::{self, Text, localize, tr};
 use crate::words::in_words;
+use crate::{m, time};
+
+/// The purposes of the built-in procedures, by code.
+const PURPOSES: [(&str, Text); 10] = [
+    ("1.000656", api::PROCEDURE_PURPOSE_DEATH),
+    ("1.000894", api::PROCEDURE_PURPOSE_MARRIAGE),
+    ("1.001193", api::PROCEDURE_PURPOSE_BIRTH),
+    ("1.001612", api::PROCEDURE_PURPOSE_TAX),
+    ("1.002755", api::PROCEDURE_PURPOSE_TEMPORARY_RESIDENCE),
+    ("1.002809", api::PROCEDURE_PURPOSE_DRIVING_LICENCE),
+    ("1.004222", api::PROCEDURE_PURPOSE_PERMANENT_RESIDENCE),
+    ("1.012783", api::PROCEDURE_PURPOSE_LAND),
+    ("2.001661", api::PROCEDURE_PURPOSE_INSURANCE),
+    ("2.002341", api::PROCEDURE_PURPOSE_BANK_ACCOUNT),
+];
 
 /// The names of agencies and the purposes of procedures, by their ids.
 #[derive(Debug, Clone, Default)]
@@ -55,7 +69,7 @@ impl Names {
         match self.agencies.get(agency) {
             Some(name) if !name.is_empty() => format!("{name} ({agency})"),
             _ => match access.caller.split_once(' ') {
-                Some((kind, name)) => format!("{} {name}", tr(kind)),
+                Some((kind, name)) => format!("{} {name}", language::word(kind)),
                 None if access.caller.is_empty() => agency.to_owned(),
                 None => access.caller.clone(),
             },
@@ -65,7 +79,9 @@ impl Names {
     /// Describes a procedure by its code and purpose.
     pub fn procedure(&self, code: &str) -> String {
         match self.procedures.get(code) {
-            Some(purpose) if !code.is_empty() && !purpose.is_empty() => format!("{code} {}", tr(purpose)),
+            Some(stated) if !code.is_empty() && !stated.is_empty() => {
+                format!("{code} {}", purpose(code, stated))
+            }
             _ => code.to_owned(),
         }
     }
@@ -73,6 +89,15 @@ impl Names {
     /// Returns the id and name of each agency, ordered by id.
     pub fn agencies(&self) -> impl Iterator<Item = (&str, &str)> {
         self.agencies.iter().map(|(id, name)| (id.as_str(), name.as_str()))
+    }
+}
+
+/// Translates the purpose of a built-in procedure. A purpose that an operator has stored is returned unchanged.
+pub fn purpose<'a>(code: &str, stated: &'a str) -> &'a str {
+    let is_built_in = || access::procedures().any(|it| it.procedure_code == code && it.purpose == stated);
+    match PURPOSES.iter().find(|(known, _)| *known == code) {
+        Some((_, text)) if is_built_in() => tr(*text),
+        _ => stated,
     }
 }
 
@@ -119,23 +144,23 @@ impl AccessInWords {
             purpose: context.purpose,
             what: what(access, access.persons.first()),
             withheld: (access.withheld_until_ms > 0)
-                .then(|| fill("withheld from the person until {}", &[&until(access.withheld_until_ms)])),
+                .then(|| localize(m::AuditWithheld { date: until(access.withheld_until_ms) })),
         }
     }
 }
 
 /// Describes what a method reveals about a person. Used when the audit record lists neither fields nor a result.
-pub fn shown_by(method: &str) -> &str {
+pub fn shown_by(method: &str) -> &'static str {
     match method {
         "PopulationRegistry/ReadPerson"
         | "PopulationRegistry/BatchReadPersons"
-        | "PopulationRegistry/FindPersons" => tr("the whole record"),
-        "PopulationRegistry/ReadPersonHistory" => tr("the whole record with its history"),
-        "Credentials/ReadCredentials" => tr("papers"),
-        "EidAccount/ReadEid" | "EidAccount/UseEid" => tr("electronic identity account"),
-        "Consent/Check" | "Consent/List" => tr("consents"),
+        | "PopulationRegistry/FindPersons" => tr(m::AUDIT_SAW_RECORD),
+        "PopulationRegistry/ReadPersonHistory" => tr(m::AUDIT_SAW_HISTORY),
+        "Credentials/ReadCredentials" => tr(m::AUDIT_SAW_CREDENTIALS),
+        "EidAccount/ReadEid" | "EidAccount/UseEid" => tr(m::AUDIT_SAW_EID),
+        "Consent/Check" | "Consent/List" => tr(m::AUDIT_SAW_CONSENTS),
         "Audit/AccessHistory" | "Audit/DiscloseAccesses" | "Audit/Query" | "Audit/ProveInclusion" => {
-            tr("who has seen the record")
+            tr(m::AUDIT_SAW_ACCESSES)
         }
         _ => "",
     }
@@ -150,7 +175,7 @@ fn result(text: &str) -> String {
 /// A short description of the data that an access revealed about a person.
 pub fn what(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
     if record.code != 0 {
-        return fill("refused: {}", &[&tr(reason(record))]);
+        return localize(m::AuditRefused { reason: language::reason(record.reason()) });
     }
     let told = person.map(|person| {
         let told = person.attributes().zip(person.verdicts());
@@ -214,6 +239,15 @@ mod tests {
             [access.basis, access.what]
         });
         assert_eq!(vietnamese, ["chức năng nhà nước", "ngày sinh, giới tính"]);
+    }
+
+    #[test]
+    fn only_built_in_purposes_are_translated() {
+        for procedure in access::procedures() {
+            let shown = |language, stated| within(language, || purpose(&procedure.procedure_code, stated));
+            assert_ne!(shown(Language::Vi, &procedure.purpose), shown(Language::En, &procedure.purpose));
+            assert_eq!(shown(Language::Vi, "stored by an operator"), "stored by an operator");
+        }
     }
 
     #[test]

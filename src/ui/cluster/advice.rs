@@ -11,7 +11,8 @@ use dancu_runtime::tls::{Circle, Expiring};
 use super::diagnosis::{Diagnosis, Finding, Trouble, is_electing, name, trouble};
 use super::upgrade::Upgrade;
 use crate::cluster::certificates;
-use crate::language::{fill, tr};
+use crate::language::{Text, localize, tr};
+use crate::m;
 use crate::time::{local, local_date};
 
 /// A backup counts as interrupted if nothing was archived for this long. The alert rules use the same threshold.
@@ -137,32 +138,25 @@ fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
 
 /// Returns the advice for a node's problem, if any. The text does not mention the node, so that it can be merged with others.
 fn node_advice(node: &NodeStatus) -> Option<Advice> {
-    let soon = |text: &str, commands: String| Advice::new(Urgency::Soon, tr(text), Place::Node, commands);
     let advice = match trouble(node)? {
-        Trouble::Silent => soon(
-            "no answer: start it again, or repair the network",
-            "systemctl restart dancu@node".to_owned(),
-        )
-        .because(&node.problem),
-        Trouble::Emptied => Advice::new(
-            Urgency::Soon,
-            tr("the data folder is lost: remove the node, and add it again as a new one"),
-            Place::Operator,
-            readd_commands(node),
-        ),
-        Trouble::OutOfService => advice_from_reason("out of service", &node.problem),
-        Trouble::NotReady => advice_from_reason("not ready: only old data is served there", &node.not_ready),
-        Trouble::DiskStalled | Trouble::Stalled => {
-            advice_from_reason("stalled", node.stall.as_ref().map_or("", |stall| &stall.detail))
+        Trouble::Silent => {
+            Advice::new(Urgency::Soon, tr(m::ADVICE_SILENT), Place::Node, "systemctl restart dancu@node")
+                .because(&node.problem)
         }
-        Trouble::DiskFills(free) => Advice {
-            urgency: if free < 5 { Urgency::Now } else { Urgency::Soon },
-            text: fill(
-                "{} % of the disk is free: make room. A node with a full disk leaves service",
-                &[&free],
-            ),
-            ..soon("", "du -xh --max-depth=3 / | sort -h | tail -n 20".to_owned())
-        },
+        Trouble::Emptied => {
+            Advice::new(Urgency::Soon, tr(m::ADVICE_EMPTIED), Place::Operator, readd_commands(node))
+        }
+        Trouble::OutOfService => advice_from_reason(m::ADVICE_OUT_OF_SERVICE, &node.problem),
+        Trouble::NotReady => advice_from_reason(m::ADVICE_NOT_READY, &node.not_ready),
+        Trouble::DiskStalled | Trouble::Stalled => {
+            advice_from_reason(m::ADVICE_STALLED, node.stall.as_ref().map_or("", |stall| &stall.detail))
+        }
+        Trouble::DiskFills(percent) => Advice::new(
+            if percent < 5 { Urgency::Now } else { Urgency::Soon },
+            localize(m::AdviceDiskLow { percent }),
+            Place::Node,
+            "du -xh --max-depth=3 / | sort -h | tail -n 20",
+        ),
         // Handled by `backup_advice`.
         Trouble::Backup => return None,
     };
@@ -170,7 +164,7 @@ fn node_advice(node: &NodeStatus) -> Option<Advice> {
 }
 
 /// Builds the advice from the reason that a node reported. If the reason quotes `dancu` commands, they become the remedy.
-fn advice_from_reason(text: &str, reason: &str) -> Advice {
+fn advice_from_reason(text: Text, reason: &str) -> Advice {
     let quoted: Vec<&str> =
         reason.split('`').skip(1).step_by(2).filter(|part| part.starts_with("dancu ")).collect();
     let (place, commands) = if quoted.is_empty() {
@@ -195,16 +189,14 @@ fn readd_commands(node: &NodeStatus) -> String {
 fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
     let backup = node.backup.as_ref()?;
     let advice = if now_ms.saturating_sub(backup.newest_ms) > BACKUP_STALE_MS {
-        let text = "nothing was written to the backup since {}: the log of the node says why";
-        Advice::new(Urgency::Now, fill(text, &[&local(backup.newest_ms)]), Place::Node, SHOW_LOG)
-            .because(&backup.problem)
+        let text = localize(m::AdviceBackupStale { time: local(backup.newest_ms) });
+        Advice::new(Urgency::Now, text, Place::Node, SHOW_LOG).because(&backup.problem)
     } else if !backup.problem.is_empty() {
-        let text = "the backup fails or is incomplete: if all disks failed now, changes would be lost";
-        Advice::new(Urgency::Soon, tr(text), Place::Node, SHOW_LOG).because(&backup.problem)
+        Advice::new(Urgency::Soon, tr(m::ADVICE_BACKUP_FAILING), Place::Node, SHOW_LOG)
+            .because(&backup.problem)
     } else if backup.gaps > 0 {
-        let text = "the backup has a gap: some instants cannot be restored. Check the connection to it";
         let shown = "runuser -u dancu -- dancu backup status --config /etc/dancu/node.toml";
-        Advice::new(Urgency::Soon, tr(text), Place::Node, shown)
+        Advice::new(Urgency::Soon, tr(m::ADVICE_BACKUP_GAP), Place::Node, shown)
     } else {
         return None;
     };
@@ -213,19 +205,12 @@ fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
 
 fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
     let about = move |(circle, what, ends): (Circle, Expiring, u64)| {
+        let date = local_date(ends);
         let text = match (what, circle) {
-            (Expiring::Certificate, Circle::Clients) => {
-                "the certificate for clients ends on {}: make a new one, and copy it to the node"
-            }
-            (Expiring::Certificate, Circle::Peers) => {
-                "the certificate for other nodes ends on {}: make a new one, and copy it to the node"
-            }
-            (Expiring::Authority, Circle::Clients) => {
-                "the authority of all certificates for clients ends on {}: replace it in three steps"
-            }
-            (Expiring::Authority, Circle::Peers) => {
-                "the authority of all certificates for nodes ends on {}: replace it in three steps"
-            }
+            (Expiring::Certificate, Circle::Clients) => localize(m::AdviceClientCertificate { date }),
+            (Expiring::Certificate, Circle::Peers) => localize(m::AdvicePeerCertificate { date }),
+            (Expiring::Authority, Circle::Clients) => localize(m::AdviceClientAuthority { date }),
+            (Expiring::Authority, Circle::Peers) => localize(m::AdvicePeerAuthority { date }),
         };
         let urgency = match (what, ends.saturating_sub(now_ms)) {
             (_, 0) => Urgency::Now,
@@ -236,7 +221,7 @@ fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Ad
             Expiring::Certificate => "dancu certs renew",
             Expiring::Authority => "dancu certs replace-authority announce",
         };
-        Advice::new(urgency, fill(text, &[&local_date(ends)]), Place::Operator, command).about(node)
+        Advice::new(urgency, text, Place::Operator, command).about(node)
     };
     certificates::due(node, now_ms).map(about)
 }
@@ -246,8 +231,10 @@ fn upgrade_advice(nodes: &[NodeStatus]) -> Option<Advice> {
     let advice = Advice::new(Urgency::Later, upgrade.remark()?, Place::Operator, "dancu cluster upgrade");
     let keepers: Vec<&str> = upgrade.waits_for.iter().map(|keeper| keeper.name.as_str()).collect();
     Some(match upgrade.rises_at_ms {
-        _ if !keepers.is_empty() => advice.because(&fill("it waits for {}", &[&keepers.join(", ")])),
+        _ if !keepers.is_empty() => {
+            advice.because(&localize(m::AdviceUpgradeBlocked { nodes: keepers.join(", ") }))
+        }
         0 => advice,
-        at_ms => advice.because(&fill("it rises by itself at {}", &[&local(at_ms)])),
+        at_ms => advice.because(&localize(m::AdviceUpgradeScheduled { time: local(at_ms) })),
     })
 }

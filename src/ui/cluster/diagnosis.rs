@@ -14,7 +14,8 @@ use dancu_proto::cluster::{NodeState, NodeStatus, StallCause};
 use dancu_runtime::config::StorageConfig;
 use dancu_runtime::machine::DiskSpace;
 
-use crate::language::{fill, tr};
+use crate::language::{localize, tr};
+use crate::m;
 
 /// Severity of a diagnosis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,21 +60,21 @@ impl Diagnosis {
     pub fn of_node(node: &NodeStatus) -> Self {
         match trouble(node) {
             _ if node.state() == NodeState::Waiting => waiting(node),
-            Some(trouble) => Self::new(Finding::Trouble, format!("{} {}", name(node), trouble.text())),
-            None => Self::new(Finding::Well, tr("all well")),
+            Some(trouble) => Self::new(Finding::Trouble, trouble.text(node)),
+            None => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
         }
     }
 
     /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
     pub fn of(nodes: &[NodeStatus]) -> Self {
         let Some(asked) = nodes.first() else {
-            return Self::new(Finding::NoWrites, tr("no node answers"));
+            return Self::new(Finding::NoWrites, tr(m::DIAGNOSIS_NO_ANSWER));
         };
         if asked.state() == NodeState::Waiting {
             return waiting(asked);
         }
         if asked.removed {
-            let what = fill("{} was removed from the cluster: ask another node (-e)", &[&name(asked)]);
+            let what = localize(m::DiagnosisRemoved { node: name(asked) });
             return Self::new(Finding::NoWrites, what);
         }
         let voters: Vec<_> = nodes.iter().filter(|node| node.voter).collect();
@@ -82,11 +83,12 @@ impl Diagnosis {
         let missing: Vec<_> =
             voters.iter().filter(|node| !is_participating(node)).map(|node| name(node)).collect();
         if participating < needed {
-            let what = fill(
-                "NO WRITES: {} of {} voters can be reached, {} are needed. Start {} again, or repair the network. If \
-                 they are lost for good: `dancu recover look`",
-                &[&participating, &voters.len(), &needed, &missing.join(tr(" and "))],
-            );
+            let what = localize(m::DiagnosisNoQuorum {
+                reachable: participating,
+                voters: voters.len(),
+                needed,
+                missing: missing.join(tr(m::DIAGNOSIS_NODE_SEPARATOR)),
+            });
             return Self::new(Finding::NoWrites, what);
         }
         let stalled: Vec<_> = voters
@@ -95,24 +97,18 @@ impl Diagnosis {
             .map(|node| name(node))
             .collect();
         let Some(spare) = (participating - stalled.len()).checked_sub(needed) else {
-            let what = fill(
-                "NO WRITES: the disk of {} is stalled, and the other voters are no majority",
-                &[&stalled.join(tr(" and "))],
-            );
+            let what =
+                localize(m::DiagnosisDisksStalled { nodes: stalled.join(tr(m::DIAGNOSIS_NODE_SEPARATOR)) });
             return Self::new(Finding::NoWrites, what);
         };
         let Some(leader) = leader_id(nodes) else {
-            let what =
-                "NO WRITES: no node leads. An election takes seconds; if it lasts, the nodes' logs say why";
-            return Self::new(Finding::NoWrites, tr(what));
+            return Self::new(Finding::NoWrites, tr(m::DIAGNOSIS_NO_LEADER));
         };
         if commits_nothing(nodes, leader) {
-            return Self::new(Finding::NoWrites, tr("NO WRITES: the leader commits nothing: see below"));
+            return Self::new(Finding::NoWrites, tr(m::DIAGNOSIS_NO_COMMITS));
         }
         if nodes.iter().any(|node| node.awaits_confirmation) {
-            let what = "AGENCIES ARE REFUSED: the register continues from an earlier state. `dancu recover confirm` shows the lost changes, and \
-                        lets them in";
-            return Self::new(Finding::Trouble, tr(what));
+            return Self::new(Finding::Trouble, tr(m::DIAGNOSIS_RECOVERY_UNCONFIRMED));
         }
         degraded(nodes, spare, &[missing, stalled].concat())
     }
@@ -120,11 +116,7 @@ impl Diagnosis {
 
 fn waiting(node: &NodeStatus) -> Diagnosis {
     let peer = node.member.as_ref().map(|member| member.peer_address.clone()).unwrap_or_default();
-    let what = fill(
-        "no cluster yet: {} waits for one. Form it with `dancu cluster init`, or ask a cluster to take it in with `dancu cluster add \
-         {}`",
-        &[&name(node), &peer],
-    );
+    let what = localize(m::DiagnosisWaiting { node: name(node), address: peer });
     Diagnosis::new(Finding::Waiting, what)
 }
 
@@ -134,19 +126,19 @@ fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis
     // Voters first, because writes depend on them.
     let first = troubled.iter().find(|(node, _)| node.voter).or(troubled.first());
     let Some((node, trouble)) = first else {
-        return Diagnosis::new(Finding::Well, fill("all well: {} nodes", &[&nodes.len()]));
+        return Diagnosis::new(Finding::Well, localize(m::DiagnosisClusterWell { count: nodes.len() }));
     };
-    let mut text = format!("{} {}", name(node), trouble.text());
+    let mut text = trouble.text(node);
     if troubled.len() > 1 {
-        text += &fill(" (and {} more, see below)", &[&(troubled.len() - 1)]);
+        text = localize(m::DiagnosisMoreNodes { problem: text, count: troubled.len() - 1 });
     }
     // Do not promise that writes continue if the leader is not ready: it may reject writes while two voters have diverged.
     let leader_is_ready =
         !nodes.iter().any(|node| node.state() == NodeState::Leader && !node.not_ready.is_empty());
     if !missing.is_empty() && leader_is_ready {
-        text += &match spare {
-            0 => tr(". Writes continue; one more voter lost stops all writes").to_owned(),
-            spare => fill(". Writes continue; they survive the loss of {} more", &[&spare]),
+        text = match spare {
+            0 => localize(m::DiagnosisNoSpareVoter { problem: text }),
+            count => localize(m::DiagnosisSpareVoters { problem: text, count }),
         };
     }
     Diagnosis::new(Finding::Trouble, text)
@@ -174,19 +166,19 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// Returns the description of the problem, as a predicate that follows the node's name.
-    fn text(self) -> String {
-        let text = match self {
-            Self::Silent => "does not answer: start it again, or repair the network",
-            Self::Emptied => "lost its data folder: see below",
-            Self::OutOfService => "is out of service: see below",
-            Self::NotReady => "is not ready: see below",
-            Self::DiskStalled => "has a stalled disk: see below",
-            Self::Stalled => "makes no progress: see below",
-            Self::Backup => "cannot keep the backup up to date: see below",
-            Self::DiskFills(free) => return fill("has {} % of its disk left: make room", &[&free]),
-        };
-        tr(text).to_owned()
+    /// Describes the problem of this node.
+    fn text(self, node: &NodeStatus) -> String {
+        let node = name(node);
+        match self {
+            Self::Silent => localize(m::DiagnosisSilent { node }),
+            Self::Emptied => localize(m::DiagnosisEmptied { node }),
+            Self::OutOfService => localize(m::DiagnosisOutOfService { node }),
+            Self::NotReady => localize(m::DiagnosisNotReady { node }),
+            Self::DiskStalled => localize(m::DiagnosisDiskStalled { node }),
+            Self::Stalled => localize(m::DiagnosisStalled { node }),
+            Self::Backup => localize(m::DiagnosisBackup { node }),
+            Self::DiskFills(percent) => localize(m::DiagnosisDiskLow { node, percent }),
+        }
     }
 }
 

@@ -9,7 +9,8 @@ use super::diagnosis::{Diagnosis, id};
 use super::upgrade::Upgrade;
 use crate::cluster::certificates;
 use crate::json::{joined, whole, word};
-use crate::language::{Language, fill, within};
+use crate::language::localize;
+use crate::m;
 use crate::output::{binary, folded, grouped, table_that_fits};
 use crate::time::utc;
 
@@ -76,8 +77,7 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
     let mut nodes = nodes.to_vec();
     nodes.sort_by_key(id);
     let rows = nodes.iter().map(|n| status_row(n, &nodes)).collect();
-    // Keep the headers in English. The Vietnamese translations are meant for people: "role" would become the role in a household.
-    let shown = within(Language::En, || table_that_fits(&COLUMNS, rows));
+    let shown = table_that_fits(&COLUMNS, rows);
     let title = if cluster_id.is_empty() { String::new() } else { format!("cluster {cluster_id}\n") };
     let mut text = format!("{}\n{title}{shown}", folded(&diagnosis.text));
     for node in &nodes {
@@ -94,12 +94,11 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
         } else {
             trouble
         };
-        let stall = node
-            .stall
-            .iter()
-            .map(|stall| fill("stalled for {} s: {}", &[&(stall.duration_ms / 1000), &stall.detail]));
+        let stall = node.stall.iter().map(|stall| {
+            localize(m::StatusStalled { seconds: stall.duration_ms / 1000, detail: &stall.detail })
+        });
         let backup = node.backup.iter().filter(|backup| !backup.problem.is_empty());
-        let backup = backup.map(|backup| fill("its backup: {}", &[&backup.problem]));
+        let backup = backup.map(|backup| localize(m::StatusBackup { problem: &backup.problem }));
         let trouble =
             Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(stall).chain(backup);
         let notices = certificates::notices(node).into_iter().map(|notice| notice.to_string());
@@ -120,23 +119,21 @@ pub fn under_way(n: &NodeStatus) -> Vec<String> {
     let ids = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let receiving = n.receiving.map(|it| {
         let percent = it.present_bytes.saturating_mul(100) / it.size_bytes.max(1);
-        fill("it receives a snapshot and has {} % of {}", &[&percent, &binary(it.size_bytes)])
+        localize(m::StatusReceivingSnapshot { percent, size: binary(it.size_bytes) })
     });
-    let change = n.voter_change.as_ref().filter(|_| n.state() == NodeState::Leader).map(|it| {
-        fill(
-            "the voters change from {} to {}: until that is finished, writes need a majority of both",
-            &[&ids(&it.before), &ids(&it.after)],
-        )
-    });
+    let change = n
+        .voter_change
+        .as_ref()
+        .filter(|_| n.state() == NodeState::Leader)
+        .map(|it| localize(m::StatusVoterChange { before: ids(&it.before), after: ids(&it.after) }));
     let background = n.background.iter().filter_map(|it| {
-        let what = match it.task.as_str() {
-            "backup" => "it writes the whole state to the backup: {} % of {}",
-            "snapshot" => "it makes a snapshot: {} % of {}",
-            "statistics" => "it counts people for statistics: {} % of {}",
+        let percent = it.done.saturating_mul(100) / it.size.max(1);
+        Some(match it.task.as_str() {
+            "backup" => localize(m::StatusTaskBackup { percent, size: binary(it.size) }),
+            "snapshot" => localize(m::StatusTaskSnapshot { percent, size: binary(it.size) }),
+            "statistics" => localize(m::StatusTaskStatistics { percent, size: grouped(it.size) }),
             _ => return None,
-        };
-        let size = if it.task == "statistics" { grouped(it.size) } else { binary(it.size) };
-        Some(fill(what, &[&(it.done.saturating_mul(100) / it.size.max(1)), &size]))
+        })
     });
     receiving.into_iter().chain(change).chain(background).collect()
 }

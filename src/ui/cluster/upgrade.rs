@@ -8,7 +8,8 @@ use dancu_proto::cluster::{NodeState, NodeStatus};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::language::fill;
+use crate::language::{localize, tr};
+use crate::m;
 use crate::output::{folded, table};
 use crate::time::{local, utc};
 
@@ -105,8 +106,10 @@ impl Upgrade {
         }
         let row =
             |it: &Keeper| vec![it.node_id.to_string(), it.name.clone(), it.version.clone(), it.help.clone()];
-        let rows =
-            table(&["node", "name", "version", "what to do"], self.waits_for.iter().map(row).collect());
+        let rows = table(
+            &["node", tr(m::UPGRADE_COLUMN_NAME), "version", "what to do"],
+            self.waits_for.iter().map(row).collect(),
+        );
         write!(text, "\nThe level rises by itself once all nodes support more. It waits for:\n{rows}")
             .expect("a string takes it");
         text
@@ -115,12 +118,7 @@ impl Upgrade {
     /// A one-line notice for other commands; `None` if there is nothing to do.
     pub fn remark(&self) -> Option<String> {
         let Self { level, highest, .. } = self;
-        (!self.is_finished()).then(|| {
-            fill(
-                "the cluster is at level {} of {}: `dancu cluster upgrade` shows when it rises and what it waits for",
-                &[level, highest],
-            )
-        })
+        (!self.is_finished()).then(|| localize(m::UpgradePending { level, highest }))
     }
 }
 

@@ -1,42 +1,47 @@
 //! Localization of user-facing messages. The language is English or Vietnamese, as selected by `--lang` or the locale.
 //!
-//! The English string in the code is the key of its translation in `vietnamese/`. A string without a translation is shown in
-//! English, and `tests.rs` fails if a clerk could see such a string. JSON, CSV, exit codes and option values are the same in both
-//! languages.
+//! Messages come from the Fluent catalog of their crate, and the names of API fields and values from the API catalog. This module
+//! renders them in the reader's language. JSON, CSV, exit codes and option values are the same in both languages.
 
 #[cfg(any(test, feature = "test-util"))]
 pub mod spelling;
 pub mod syllable;
 #[cfg(test)]
 mod tests;
-mod told;
-mod vietnamese;
 
 use std::cell::Cell;
-use std::collections::HashMap;
 use std::ffi::OsString;
-use std::fmt::Display;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
-pub use self::told::told;
-use self::vietnamese::texts;
+use dancu_messages::api;
+pub use dancu_messages::{Language, Message, Text};
+use dancu_proto::error::reason_name;
+use dancu_proto::registry::ErrorReason;
 
-/// A language.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
-pub enum Language {
+pub use crate::m::CATALOG;
+
+/// A [`Language`] as a value of `--lang`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum LanguageName {
     /// English
-    #[default]
     En,
     /// Tiếng Việt
     Vi,
+}
+
+impl From<LanguageName> for Language {
+    fn from(name: LanguageName) -> Self {
+        match name {
+            LanguageName::En => Self::En,
+            LanguageName::Vi => Self::Vi,
+        }
+    }
 }
 
 /// The environment variables that set the message locale, in order of precedence.
 const LOCALE_VARIABLES: [&str; 3] = ["LC_ALL", "LC_MESSAGES", "LANG"];
 
 static PROCESS_LANGUAGE: OnceLock<Language> = OnceLock::new();
-
-static VIETNAMESE: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| texts().copied().collect());
 
 thread_local! {
     /// Overrides the process's language on this thread.
@@ -53,7 +58,8 @@ pub fn choose(words: &[OsString]) {
 
 /// Finds `--lang vi` or `--lang=vi` in the arguments. Invalid values are ignored here, and clap reports them later.
 fn from_args(words: &[OsString]) -> Option<Language> {
-    let language = |word: &str| <Language as clap::ValueEnum>::from_str(word, true).ok();
+    let language =
+        |word: &str| <LanguageName as clap::ValueEnum>::from_str(word, true).ok().map(Language::from);
     let mut words = words.iter().map(|word| word.to_str().unwrap_or_default());
     while let Some(word) = words.next() {
         match word.strip_prefix("--lang") {
@@ -84,49 +90,46 @@ pub fn within<T>(language: Language, write: impl FnOnce() -> T) -> T {
     written
 }
 
-/// Whether the current language is Vietnamese.
-pub fn is_vietnamese() -> bool {
-    THREAD_LANGUAGE.get().unwrap_or_else(chosen) == Language::Vi
+/// The reader's language: the one that [`within`] has set on this thread, or else that of the process.
+pub fn current() -> Language {
+    THREAD_LANGUAGE.get().unwrap_or_else(chosen)
 }
 
-/// Translates a string into the current language.
-pub fn tr(english: &str) -> &str {
-    if is_vietnamese() { vietnamese(english) } else { english }
+/// Whether the reader's language is Vietnamese.
+pub fn is_vietnamese() -> bool {
+    current() == Language::Vi
+}
+
+/// Renders a message without arguments in the reader's language.
+pub fn tr(text: Text) -> &'static str {
+    text.render(current())
+}
+
+/// Renders a message in the reader's language.
+pub fn localize(message: impl Into<Message>) -> String {
+    message.into().render(current())
 }
 
 /// Formats an API enum value such as `never_married`: unchanged in English, and translated in Vietnamese.
 pub fn word(api: &str) -> String {
-    if is_vietnamese() { vietnamese(&api.replace('_', " ")).to_owned() } else { api.to_owned() }
+    if is_vietnamese() { spaced_word(api) } else { api.to_owned() }
 }
 
-fn vietnamese(english: &str) -> &str {
-    VIETNAMESE.get(english).copied().unwrap_or(english)
+/// Like [`word`], but with spaces instead of underscores in English.
+pub fn spaced_word(api: &str) -> String {
+    api::CATALOG.named("word-", api).map_or_else(|| api.replace('_', " "), localize)
 }
 
 /// Returns the Vietnamese name for an API field path such as `move.movers[1].household_role`, using the last path segment that
 /// has a translation.
 pub fn field(path: &str) -> &str {
-    let name = |part: &str| {
-        let part = part.split('[').next().unwrap_or_default().replace('_', " ");
-        VIETNAMESE.get(part.as_str()).copied()
-    };
-    path.rsplit('.').find_map(name).unwrap_or(path)
+    let name = |part: &str| api::CATALOG.named("word-", part.split('[').next().unwrap_or_default());
+    path.rsplit('.').find_map(name).map_or(path, |name| name.render(Language::Vi))
 }
 
-/// Translates a template and replaces each `{}` with the next value.
-pub fn fill(english: &str, values: &[&dyn Display]) -> String {
-    substitute(tr(english), values)
-}
-
-fn substitute(text: &str, values: &[&dyn Display]) -> String {
-    let mut values = values.iter();
-    let mut parts = text.split("{}");
-    let mut result = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        if let Some(value) = values.next() {
-            result += &value.to_string();
-        }
-        result += part;
-    }
-    result
+/// Formats an error reason: its API name in English, and an explanation in Vietnamese. Returns an empty string if it is
+/// unspecified.
+pub fn reason(reason: ErrorReason) -> &'static str {
+    let name = if reason == ErrorReason::Unspecified { "" } else { reason_name(reason) };
+    api::CATALOG.named("reason-", name).filter(|_| is_vietnamese()).map_or(name, tr)
 }

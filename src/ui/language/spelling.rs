@@ -1,6 +1,8 @@
 //! Finds untranslated English in Vietnamese text, for tests. A word counts as English if it is neither a Vietnamese syllable nor
 //! a known name or abbreviation.
 
+use dancu_messages::{Catalog, Language};
+
 use crate::language::syllable::is_syllable;
 
 /// Names, abbreviations and command words that are allowed in Vietnamese text.
@@ -63,6 +65,13 @@ pub fn english(text: &str) -> Vec<String> {
     let text = text.collect::<Vec<_>>().join(" ");
     let words = text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
     words.filter(|word| !ALLOWED_WORDS.contains(word) && !is_syllable(word)).map(str::to_owned).collect()
+}
+
+/// Returns the id and the English words of each message whose Vietnamese has any. Ids that start with `help-` are exempt, because
+/// help texts contain option names and values.
+pub fn english_words_in(catalog: &'static Catalog) -> Vec<(&'static str, Vec<String>)> {
+    let texts = catalog.samples(Language::Vi).filter(|(id, _)| !id.starts_with("help-"));
+    texts.map(|(id, text)| (id, english(&text))).filter(|(_, words)| !words.is_empty()).collect()
 }
 
 /// Removes every span from `start` to `end`, including the delimiters.

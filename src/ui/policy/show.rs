@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use super::file::{agency_json, policy_json, procedure_json};
 use super::words;
 use crate::audit::Names;
-use crate::language::fill;
+use crate::language::{localize, tr};
+use crate::m;
 use crate::output::table;
 
 /// The policies of an agency.
@@ -31,7 +32,7 @@ pub fn one_text(agency: &Agency, all: &ReadPoliciesResponse) -> String {
     };
     let mut text = format!("{} {}", agency.agency_id, agency.name);
     if agency.suspended {
-        text += &format!("\n{}", fill("suspended: {}", &[&agency.suspended_because]));
+        text += &format!("\n{}", localize(m::PolicySuspended { reason: &agency.suspended_because }));
     }
     text += &rows(words::limits(agency));
     for policy in policies_of(agency, all) {
@@ -73,11 +74,18 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
         cells
     };
     let agencies = table(
-        &["agency", "name", "policies", "provinces", "calls a day", ""],
+        &[
+            tr(m::POLICY_COLUMN_AGENCY),
+            tr(m::POLICY_COLUMN_NAME),
+            "policies",
+            tr(m::POLICY_PROVINCES),
+            tr(m::POLICY_CALLS_PER_DAY),
+            "",
+        ],
         all.agencies.iter().map(agency).collect(),
     );
     let policies = table(
-        &["policy", "purposes", "bases", "reads", "verifies", "does"],
+        &["policy", tr(m::POLICY_COLUMN_PURPOSES), "bases", "reads", "verifies", "does"],
         all.policies.iter().map(policy).collect(),
     );
     let procedures = all.procedures.len();

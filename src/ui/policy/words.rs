@@ -9,7 +9,8 @@ use dancu_proto::registry::{
 use super::file::{ALL, fields, permissions};
 use crate::audit::Names;
 use crate::json::word;
-use crate::language::{fill, tr};
+use crate::language::{Text, localize, tr};
+use crate::m;
 use crate::words::in_words;
 
 /// A label and its text, both in the user's language.
@@ -17,14 +18,14 @@ pub type Line = (String, String);
 
 /// Describes the limits that apply to an agency regardless of its policies: provinces, daily quota and guess budget.
 pub fn limits(agency: &Agency) -> Vec<Line> {
-    let whole = || tr("the whole country").to_owned();
+    let whole = || tr(m::POLICY_WHOLE_COUNTRY).to_owned();
     let provinces = if agency.provinces.is_empty() { whole() } else { provinces(&agency.provinces) };
     let calls = match agency.calls_per_day {
-        0 => tr("no limit").to_owned(),
+        0 => tr(m::POLICY_NO_LIMIT).to_owned(),
         calls => calls.to_string(),
     };
-    let guesses = fill("{} about one person in 30 days", &[&budget::guesses_of(agency)]);
-    lines([("provinces", provinces), ("calls a day", calls), ("wrong claims", guesses)])
+    let guesses = localize(m::PolicyGuessesPerPerson { count: budget::guesses_of(agency) });
+    lines([(m::POLICY_PROVINCES, provinces), (m::POLICY_CALLS_PER_DAY, calls), (m::POLICY_GUESSES, guesses)])
 }
 
 /// Formats province codes as a list of names.
@@ -39,27 +40,27 @@ pub fn provinces(codes: &[String]) -> String {
 pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
     let withheld = match policy.withheld_days {
         0 => String::new(),
-        days => fill("{} days, from the person concerned", &[&days]),
+        days => localize(m::PolicyWithheldDays { days }),
     };
     lines([
-        ("for the purpose", purposes(&policy.purposes)),
-        ("legal basis", bases(policy)),
-        ("procedure", list(policy.procedures.iter().map(|code| names.procedure(code)), "; ")),
-        ("may read", some_fields(&policy.read)),
-        ("may verify", attributes(&policy.verify)),
-        ("may change", some_fields(&policy.write)),
-        ("only the papers", list(policy.papers().map(word).map(str::to_owned), ", ")),
+        (m::POLICY_LABEL_PURPOSES, purposes(&policy.purposes)),
+        (m::POLICY_LABEL_LEGAL_BASES, bases(policy)),
+        (m::POLICY_LABEL_PROCEDURES, list(policy.procedures.iter().map(|code| names.procedure(code)), "; ")),
+        (m::POLICY_LABEL_READ, some_fields(&policy.read)),
+        (m::POLICY_LABEL_VERIFY, attributes(&policy.verify)),
+        (m::POLICY_LABEL_WRITE, some_fields(&policy.write)),
+        (m::POLICY_LABEL_CREDENTIALS, list(policy.papers().map(word).map(str::to_owned), ", ")),
         (
-            "may also",
-            list(policy.operations().map(|operation| tr(describe_operation(operation)).to_owned()), "; "),
+            m::POLICY_LABEL_OPERATIONS,
+            list(policy.operations().filter_map(describe_operation).map(localize), "; "),
         ),
-        ("accesses are withheld", withheld),
-        ("by the law", policy.law.clone()),
+        (m::POLICY_LABEL_WITHHELD, withheld),
+        (m::POLICY_LABEL_LAW, policy.law.clone()),
     ])
 }
 
 /// Translates the labels, and omits lines whose text is empty.
-pub fn lines<const N: usize>(all: [(&str, String); N]) -> Vec<Line> {
+pub fn lines<const N: usize>(all: [(Text, String); N]) -> Vec<Line> {
     let all = all.into_iter().filter(|(_, text)| !text.is_empty());
     all.map(|(label, text)| (tr(label).to_owned(), text)).collect()
 }
@@ -70,29 +71,28 @@ fn list(parts: impl Iterator<Item = String>, between: &str) -> String {
 
 /// Formats a list of purposes, using the names that requests use.
 pub fn purposes(purposes: &[String]) -> String {
-    let name = |purpose: &String| if purpose == ALL { tr("every purpose") } else { purpose }.to_owned();
+    let name =
+        |purpose: &String| if purpose == ALL { tr(m::POLICY_EVERY_PURPOSE) } else { purpose }.to_owned();
     list(purposes.iter().map(name), "; ")
 }
 
 fn bases(policy: &AccessPolicy) -> String {
     let name = |of| match of {
-        LegalBasis::Unspecified => tr("none stated").to_owned(),
+        LegalBasis::Unspecified => tr(m::POLICY_NO_BASIS).to_owned(),
         of => in_words(of),
     };
     if policy.legal_bases.len() > LegalBasis::Court as usize {
-        return tr("each").to_owned();
+        return tr(m::POLICY_EVERY_BASIS).to_owned();
     }
     list(policy.legal_bases().map(name), ", ")
 }
 
 /// Returns a short summary if the list contains everything, or exactly everything that is not sensitive.
-fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<&'static str> {
+fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<Text> {
     let has_all = |all: Vec<T>| all.iter().all(|item| has.contains(item));
     match (has_all(all(true)), has_all(all(false))) {
-        (true, _) => Some("everything"),
-        (_, true) if has.len() == all(false).len() => {
-            Some("everything but ethnicity, religion and blood type")
-        }
+        (true, _) => Some(m::POLICY_ALL_FIELDS),
+        (_, true) if has.len() == all(false).len() => Some(m::POLICY_ALL_BUT_SENSITIVE),
         _ => None,
     }
 }
@@ -101,7 +101,7 @@ fn whole<T: PartialEq>(has: &[T], all: impl Fn(bool) -> Vec<T>) -> Option<&'stat
 pub fn some_fields(numbers: &[i32]) -> String {
     let all = |sensitive| fields(&[ALL.to_owned()], "", sensitive).unwrap_or_default();
     let known = numbers.iter().filter_map(|number| PersonField::try_from(*number).ok());
-    whole(numbers, all).map_or_else(|| list(known.map(in_words), ", "), |words| tr(words).to_owned())
+    whole(numbers, all).map_or_else(|| list(known.map(in_words), ", "), localize)
 }
 
 fn attributes(verify: &[VerifyPermission]) -> String {
@@ -110,41 +110,41 @@ fn attributes(verify: &[VerifyPermission]) -> String {
     let name = |permission: &VerifyPermission| {
         let attribute = in_words(permission.attribute());
         match permission.weakest() {
-            MatchStrength::Folded => fill("{} (also without diacritics)", &[&attribute]),
-            MatchStrength::Variant => fill("{} (also in other spellings)", &[&attribute]),
+            MatchStrength::Folded => localize(m::PolicyAttributeFolded { attribute }),
+            MatchStrength::Variant => localize(m::PolicyAttributeVariant { attribute }),
             _ => attribute,
         }
     };
     let numbers: Vec<i32> = verify.iter().map(|permission| permission.attribute).collect();
-    whole(&numbers, all).map_or_else(|| list(verify.iter().map(name), ", "), |words| tr(words).to_owned())
+    whole(&numbers, all).map_or_else(|| list(verify.iter().map(name), ", "), localize)
 }
 
-/// Describes an operation in English.
-fn describe_operation(operation: Operation) -> &'static str {
-    match operation {
-        Operation::Unspecified => "",
-        Operation::Find => "search people by name",
-        Operation::History => "read earlier versions of records",
-        Operation::VerifyCredential => "check papers",
-        Operation::GrantConsent => "record consents of people",
-        Operation::Create => "add people",
-        Operation::Update => "replace whole records",
-        Operation::Patch => "change single fields",
-        Operation::Birth => "record births",
-        Operation::Death => "record deaths",
-        Operation::Marriage => "record marriages and divorces",
-        Operation::Move => "record moves",
-        Operation::Correction => "correct names, genders and birth dates",
-        Operation::Adoption => "record adoptions",
-        Operation::SetStatus => "take records out of use",
-        Operation::Merge => "merge records of the same person",
-        Operation::PersonalId => "issue and cancel personal ids",
-        Operation::Credential => "issue and change papers",
-        Operation::Eid => "change electronic identity accounts",
-        Operation::Statistics => "read exact statistics",
-        Operation::DiscloseAccesses => "tell people who has seen their data",
-        Operation::Token => "name people by tokens of its own",
-    }
+/// Describes an operation; `None` if it is unspecified or unknown to this version.
+fn describe_operation(operation: Operation) -> Option<Text> {
+    Some(match operation {
+        Operation::Unspecified => return None,
+        Operation::Find => m::POLICY_OPERATION_FIND,
+        Operation::History => m::POLICY_OPERATION_HISTORY,
+        Operation::VerifyCredential => m::POLICY_OPERATION_VERIFY_CREDENTIAL,
+        Operation::GrantConsent => m::POLICY_OPERATION_GRANT_CONSENT,
+        Operation::Create => m::POLICY_OPERATION_CREATE,
+        Operation::Update => m::POLICY_OPERATION_UPDATE,
+        Operation::Patch => m::POLICY_OPERATION_PATCH,
+        Operation::Birth => m::POLICY_OPERATION_BIRTH,
+        Operation::Death => m::POLICY_OPERATION_DEATH,
+        Operation::Marriage => m::POLICY_OPERATION_MARRIAGE,
+        Operation::Move => m::POLICY_OPERATION_MOVE,
+        Operation::Correction => m::POLICY_OPERATION_CORRECTION,
+        Operation::Adoption => m::POLICY_OPERATION_ADOPTION,
+        Operation::SetStatus => m::POLICY_OPERATION_SET_STATUS,
+        Operation::Merge => m::POLICY_OPERATION_MERGE,
+        Operation::PersonalId => m::POLICY_OPERATION_PERSONAL_ID,
+        Operation::Credential => m::POLICY_OPERATION_CREDENTIAL,
+        Operation::Eid => m::POLICY_OPERATION_EID,
+        Operation::Statistics => m::POLICY_OPERATION_STATISTICS,
+        Operation::DiscloseAccesses => m::POLICY_OPERATION_DISCLOSE_ACCESSES,
+        Operation::Token => m::POLICY_OPERATION_TOKEN,
+    })
 }
 
 #[cfg(test)]
@@ -190,8 +190,8 @@ mod tests {
     fn every_operation_is_described_in_both_languages() {
         let known = (1..64).filter_map(|number| Operation::try_from(number).ok());
         for operation in known {
-            let words = describe_operation(operation);
-            assert!(!words.is_empty() && within(Language::Vi, || tr(words) != words), "{operation:?}");
+            let words = describe_operation(operation).unwrap();
+            assert_ne!(words.render(Language::Vi), words.english(), "{operation:?}");
         }
     }
 

@@ -1,0 +1,26 @@
+## Gaps in a search. $detail is one of the two messages that follow
+
+audit-gap = of node { $node } only the first { $count } records were searched: { $detail }
+audit-gap-unreachable = it was not reached
+audit-gap-known = it had { $count } at { $time }
+
+## Column headers
+
+audit-column-caller = who
+audit-column-procedure = procedure
+audit-column-method = method
+audit-column-calls = calls
+audit-column-refused = refused
+audit-column-mismatches = mismatches
+audit-column-people = people
+
+## What an access revealed
+
+audit-refused = refused: { $reason }
+audit-withheld = withheld from the person until { $date }
+audit-saw-record = the whole record
+audit-saw-history = the whole record with its history
+audit-saw-credentials = papers
+audit-saw-eid = electronic identity account
+audit-saw-consents = consents
+audit-saw-accesses = who has seen the record

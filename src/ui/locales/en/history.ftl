@@ -1,0 +1,46 @@
+## Column headers
+
+history-column-revision = revision
+history-column-agency = agency
+history-column-officer = officer
+history-column-change = change
+
+## Versions
+
+history-oldest = the oldest version that is kept
+history-confirmed = confirmed: { $warnings }
+history-source = source: { $source }
+
+## Annulments. $what is one of the messages history-annulled-*
+
+history-annulment = takes back { $what }: { $reason } ({ $basis })
+history-annulment-of-revision = takes back { $what } of revision { $revision }: { $reason } ({ $basis })
+history-annulled-death = the death
+history-annulled-marriage = the marriage
+history-annulled-merge = the merge
+history-annulled-cancellation = the end of the personal id
+history-annulled-unspecified = a mistake
+
+## The events that explain a change
+
+history-event-death = death
+history-event-missing = declared missing
+history-event-marriage = marriage
+history-event-marriage-ended = end of a marriage
+history-event-child = birth or adoption of a child
+history-event-parents = new parents
+history-event-move = move
+history-event-correction = correction
+history-event-personal-id = new personal id
+history-event-credentials = papers
+history-event-eid = electronic identity account
+history-event-merge = merged into another record
+
+## Changed values
+
+history-died-on = died on { $date }
+history-missing-since = missing since { $date }
+history-item-added = new { $name }: { $value }
+history-item-removed = no longer { $name }: { $value }
+# A relative whose name is not known.
+history-record = record { $uid }

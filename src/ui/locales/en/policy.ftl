@@ -1,0 +1,63 @@
+## Column headers
+
+policy-column-agency = agency
+policy-column-name = name
+policy-column-purposes = purposes
+
+## An agency and its limits
+
+policy-suspended = suspended: { $reason }
+policy-provinces = provinces
+policy-calls-per-day = calls a day
+policy-whole-country = the whole country
+policy-no-limit = no limit
+policy-guesses = wrong claims
+policy-guesses-per-person = { $count } about one person in 30 days
+
+## The labels of a policy's parts
+
+policy-label-purposes = for the purpose
+policy-label-legal-bases = legal basis
+policy-label-procedures = procedure
+policy-label-read = may read
+policy-label-verify = may verify
+policy-label-write = may change
+policy-label-credentials = only the papers
+policy-label-operations = may also
+policy-label-withheld = accesses are withheld
+policy-label-law = by the law
+
+## What a policy permits
+
+policy-withheld-days = { $days } days, from the person concerned
+policy-every-purpose = every purpose
+policy-no-basis = none stated
+policy-every-basis = each
+policy-all-fields = everything
+policy-all-but-sensitive = everything but ethnicity, religion and blood type
+policy-attribute-folded = { $attribute } (also without diacritics)
+policy-attribute-variant = { $attribute } (also in other spellings)
+
+## Operations
+
+policy-operation-find = search people by name
+policy-operation-history = read earlier versions of records
+policy-operation-verify-credential = check papers
+policy-operation-grant-consent = record consents of people
+policy-operation-create = add people
+policy-operation-update = replace whole records
+policy-operation-patch = change single fields
+policy-operation-birth = record births
+policy-operation-death = record deaths
+policy-operation-marriage = record marriages and divorces
+policy-operation-move = record moves
+policy-operation-correction = correct names, genders and birth dates
+policy-operation-adoption = record adoptions
+policy-operation-set-status = take records out of use
+policy-operation-merge = merge records of the same person
+policy-operation-personal-id = issue and cancel personal ids
+policy-operation-credential = issue and change papers
+policy-operation-eid = change electronic identity accounts
+policy-operation-statistics = read exact statistics
+policy-operation-disclose-accesses = tell people who has seen their data
+policy-operation-token = name people by tokens of its own

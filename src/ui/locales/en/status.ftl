@@ -1,0 +1,14 @@
+## Problems and operations in progress, shown after the name of the node
+
+status-stalled = stalled for { $seconds } s: { $detail }
+status-backup = its backup: { $problem }
+status-receiving-snapshot = it receives a snapshot and has { $percent } % of { $size }
+status-voter-change = the voters change from { $before } to { $after }: until that is finished, writes need a majority of both
+status-task-backup = it writes the whole state to the backup: { $percent } % of { $size }
+status-task-snapshot = it makes a snapshot: { $percent } % of { $size }
+status-task-statistics = it counts people for statistics: { $percent } % of { $size }
+
+## Upgrades
+
+upgrade-column-name = name
+upgrade-pending = the cluster is at level { $level } of { $highest }: `dancu cluster upgrade` shows when it rises and what it waits for

@@ -1,0 +1,26 @@
+## Gaps in a search. $detail is one of the two messages that follow
+
+audit-gap = nút { $node }: chỉ tìm trong { $count } bản ghi đầu tiên; { $detail }
+audit-gap-unreachable = không liên lạc được với nút này
+audit-gap-known = nút này có { $count } bản ghi lúc { $time }
+
+## Column headers
+
+audit-column-caller = ai
+audit-column-procedure = thủ tục
+audit-column-method = phương thức
+audit-column-calls = số lượt
+audit-column-refused = bị từ chối
+audit-column-mismatches = không khớp
+audit-column-people = số người
+
+## What an access revealed
+
+audit-refused = đã từ chối: { $reason }
+audit-withheld = chưa được cho công dân biết đến { $date }
+audit-saw-record = toàn bộ hồ sơ
+audit-saw-history = toàn bộ hồ sơ và lịch sử thay đổi
+audit-saw-credentials = giấy tờ
+audit-saw-eid = tài khoản định danh điện tử
+audit-saw-consents = các sự đồng ý
+audit-saw-accesses = danh sách những ai đã tra cứu hồ sơ

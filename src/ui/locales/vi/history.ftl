@@ -1,0 +1,46 @@
+## Column headers
+
+history-column-revision = phiên bản
+history-column-agency = cơ quan
+history-column-officer = cán bộ
+history-column-change = thay đổi
+
+## Versions
+
+history-oldest = phiên bản cũ nhất còn lưu
+history-confirmed = đã xác nhận: { $warnings }
+history-source = nguồn: { $source }
+
+## Annulments. $what is one of the messages history-annulled-*
+
+history-annulment = hủy { $what }: { $reason } ({ $basis })
+history-annulment-of-revision = hủy { $what } của phiên bản { $revision }: { $reason } ({ $basis })
+history-annulled-death = việc khai tử
+history-annulled-marriage = việc kết hôn
+history-annulled-merge = việc hợp nhất hồ sơ
+history-annulled-cancellation = việc hủy số định danh
+history-annulled-unspecified = một sai sót
+
+## The events that explain a change
+
+history-event-death = khai tử
+history-event-missing = bị Tòa án tuyên bố mất tích
+history-event-marriage = kết hôn
+history-event-marriage-ended = chấm dứt hôn nhân
+history-event-child = sinh con hoặc nhận con nuôi
+history-event-parents = thay đổi cha mẹ
+history-event-move = thay đổi nơi cư trú
+history-event-correction = cải chính
+history-event-personal-id = cấp số định danh
+history-event-credentials = giấy tờ
+history-event-eid = tài khoản định danh điện tử
+history-event-merge = hợp nhất vào hồ sơ khác
+
+## Changed values
+
+history-died-on = chết ngày { $date }
+history-missing-since = mất tích từ ngày { $date }
+history-item-added = thêm { $name }: { $value }
+history-item-removed = không còn { $name }: { $value }
+# A relative whose name is not known.
+history-record = hồ sơ { $uid }

@@ -1,0 +1,14 @@
+## Problems and operations in progress, shown after the name of the node
+
+status-stalled = đình trệ { $seconds } giây: { $detail }
+status-backup = bản sao lưu của nút: { $problem }
+status-receiving-snapshot = nút đang nhận một ảnh chụp dữ liệu, đã có { $percent } % của { $size }
+status-voter-change = các nút biểu quyết đang đổi từ { $before } sang { $after }: cho đến khi xong, mỗi lượt ghi cần đa số của cả hai nhóm
+status-task-backup = nút đang ghi toàn bộ trạng thái vào bản sao lưu: { $percent } % của { $size }
+status-task-snapshot = nút đang tạo một ảnh chụp dữ liệu: { $percent } % của { $size }
+status-task-statistics = nút đang đếm người để lập thống kê: { $percent } % của { $size }
+
+## Upgrades
+
+upgrade-column-name = họ và tên
+upgrade-pending = cụm đang ở mức { $level } trên { $highest }: `dancu cluster upgrade` cho biết khi nào lên mức và đang chờ nút nào
