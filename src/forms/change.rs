@@ -9,9 +9,11 @@ use dancu_proto::registry::{
     Write, WriteResponse,
 };
 use dancu_ui::json::{Fields as _, normalise};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::{Failure, words};
 use serde::{Deserialize, Serialize};
+
+use crate::m;
 
 /// A change of records. The console carries its JSON form from one page to the next.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,7 +57,7 @@ impl Change {
             if event.event.is_none() {
                 let kinds = Event::MESSAGE.fields.iter().map(|field| field.name);
                 let kinds: Vec<_> = kinds.filter(|name| *name != "source").collect();
-                return Err(Failure::Input(format!("name one event: {}", kinds.join(", "))));
+                return Err(Failure::Input(localize(m::ChangeNoKind { kinds: kinds.join(", ") })));
             }
         }
         Ok(self)
@@ -115,8 +117,7 @@ impl Change {
             Some(Life::Birth(birth)) => {
                 let has_number = birth.new_personal_id.is_some()
                     || birth.child.is_some_and(|child| !child.personal_id.is_empty());
-                let text = "The child gets no personal id, because no place of birth registration is named.";
-                (!has_number).then(|| tr(text))
+                (!has_number).then(|| tr(m::CHANGE_NO_PERSONAL_ID))
             }
             _ => None,
         }
@@ -126,9 +127,9 @@ impl Change {
     /// the wrong administrative unit, and the warning, if any.
     pub fn remarks(&self) -> Vec<String> {
         let to = match self.event().event {
-            Some(Life::Move(to)) => {
-                Some(fill("to {}", &[&to.to.as_ref().map(words::unit).unwrap_or_default()]))
-            }
+            Some(Life::Move(to)) => Some(localize(m::ChangeDestination {
+                unit: to.to.as_ref().map(words::unit).unwrap_or_default(),
+            })),
             _ => None,
         };
         to.into_iter().chain(self.warning().map(str::to_owned)).collect()

@@ -1,11 +1,12 @@
 //! Builds the console's form for each kind of event, in the user's language, and validates submitted forms.
 
-use dancu_ui::language::{fill, told, tr};
+use dancu_ui::language::{Message, localize, tr};
 
 use super::change::Change;
 use super::kind::{Kind, Part, Rule, Values};
 use super::kinds::KINDS;
 use super::values::Input;
+use crate::m;
 
 /// A field of a form.
 #[derive(Debug, Clone)]
@@ -104,7 +105,9 @@ impl Form {
         if !mistakes.is_empty() {
             return Err(mistakes);
         }
-        self.of.change(&values).map_err(|(name, why)| vec![Mistake::of(name, for_forms(&why))])
+        self.of
+            .change(&values)
+            .map_err(|conflict| vec![Mistake::of(conflict.part, for_forms(conflict.message))])
     }
 
     /// Returns the non-empty entries.
@@ -125,7 +128,7 @@ impl Form {
         };
         let has_person = |row| given.iter().any(|(part, of, _)| part.name == person.name && *of == row);
         let lost = given.iter().filter(|(part, row, _)| part.is_repeated() && !has_person(*row));
-        lost.map(|(_, row, _)| Mistake { row: *row, ..Mistake::of(&person.name, tr("this is needed")) })
+        lost.map(|(_, row, _)| Mistake { row: *row, ..Mistake::of(&person.name, tr(m::FORM_REQUIRED)) })
             .collect()
     }
 
@@ -136,14 +139,14 @@ impl Form {
             |name: &str| self.field(name).map(|field| format!("“{}”", field.label)).unwrap_or_default();
         let mistake = |part: &'static Part| match &part.rule {
             _ if !has(part.name) && part.is_required_in_form() => {
-                Some(Mistake::of(part.name, tr("this is needed")))
+                Some(Mistake::of(part.name, tr(m::FORM_REQUIRED)))
             }
             Rule::Unless(others) if !has(part.name) && !others.iter().any(|other| has(other)) => {
-                Some(Mistake::of(part.name, tr("both of the couple are needed")))
+                Some(Mistake::of(part.name, tr(m::FORM_COUPLE_REQUIRED)))
             }
-            Rule::With(other, why) if has(part.name) && !has(other) => Some(Mistake::of(other, tr(why))),
+            Rule::With(other, why) if has(part.name) && !has(other) => Some(Mistake::of(other, tr(*why))),
             Rule::Without(other) if has(part.name) && has(other) => {
-                let text = fill("this cannot go together with {}", &[&label(other)]);
+                let text = localize(m::FormConflict { label: label(other) });
                 Some(Mistake::of(part.name, text))
             }
             _ => None,
@@ -151,7 +154,7 @@ impl Form {
         let any = self.of.any_of.first().filter(|_| !self.of.any_of.iter().any(|name| has(name)));
         let any = any.map(|first| {
             let labels: Vec<String> = self.of.any_of.iter().map(|name| label(name)).collect();
-            Mistake::of(first, fill("at least one of these is needed: {}", &[&labels.join(", ")]))
+            Mistake::of(first, localize(m::FormAnyRequired { labels: labels.join(", ") }))
         });
         self.of.parts.iter().filter_map(mistake).chain(any).collect()
     }
@@ -173,7 +176,7 @@ impl Part {
 
 impl Field {
     fn new(part: &Part) -> Self {
-        let (label, help) = label_and_help(tr(part.text));
+        let (label, help) = (localize(part.label), part.hint.map(localize).unwrap_or_default());
         let words: Vec<String> = (part.value.words)().iter().map(|word| word.get_name().to_owned()).collect();
         let usual = if let Rule::Usual(word) = part.rule { word } else { "" };
         let (help, input) = match &part.value.input {
@@ -183,7 +186,7 @@ impl Field {
                 let all = std::iter::once(usual.to_owned()).chain(others);
                 (String::new(), Input::Choice(all.collect()))
             }
-            Input::Person => (tr("personal id or CMND number").to_owned(), Input::Person),
+            Input::Person => (tr(m::FORM_PERSON_HINT).to_owned(), Input::Person),
             input => (help, input.clone()),
         };
         let (name, repeated) = (part.name.to_owned(), part.is_repeated());
@@ -192,29 +195,20 @@ impl Field {
 }
 
 /// Returns the error message for an invalid value. `why` is the parser's message.
-fn invalid_value_message(part: &Part, why: &str) -> String {
+fn invalid_value_message(part: &Part, why: &Message) -> String {
     let text = match part.value.input {
-        Input::Date => "expected a date that exists, as in 31/01/2026, 01/2026 or 2026",
-        Input::Person => "expected a personal id of 12 digits or a CMND number of 9 digits",
-        _ if !(part.value.words)().is_empty() => "expected one of the list",
+        Input::Date => m::FORM_INVALID_DATE,
+        Input::Person => m::FORM_INVALID_PERSON,
+        _ if !(part.value.words)().is_empty() => m::FORM_INVALID_CHOICE,
         _ => return for_forms(why),
     };
     tr(text).to_owned()
 }
 
-/// Splits the description of a part into a label and a help text, dropping what applies only to the command line.
-fn label_and_help(text: &str) -> (String, String) {
-    let text = for_forms(text);
-    let ends = [": ", ", for example ", ", ví dụ ", " ["].iter().filter_map(|end| text.find(end));
-    let (label, help) = text.split_at(ends.min().unwrap_or(text.len()));
-    // Text in square brackets gives the default on the command line.
-    let help = help.split(" [").next().unwrap_or_default();
-    (label.to_owned(), help.trim_start_matches([':', ',', ' ']).to_owned())
-}
-
-/// Translates a message and removes the clauses that mention a command-line option or a command.
-pub fn for_forms(text: &str) -> String {
-    let told = told(text);
-    let parts = told.split("; ").filter(|part| !part.contains("--") && !part.contains('`'));
+/// Renders a message in the user's language, without the clauses that apply only to the command line. Those follow a semicolon,
+/// and contain an option or text in backticks.
+pub fn for_forms(message: impl Into<Message>) -> String {
+    let text = localize(message);
+    let parts = text.split("; ").filter(|part| !part.contains("--") && !part.contains('`'));
     parts.collect::<Vec<_>>().join("; ")
 }

@@ -2,20 +2,21 @@
 //! [`Change`].
 
 use dancu_lists::import::FieldPath;
-use dancu_ui::failure::malformed;
+use dancu_ui::failure::malformed_message;
 use dancu_ui::json;
-use dancu_ui::language::tr;
+use dancu_ui::language::{Message, Text};
 use serde_json::{Value, json};
 
 use super::change::Change;
 use super::values::As;
+use crate::m;
 
 /// The definition of one kind of life event or other change of records.
 pub struct Kind {
     /// Its name on the command line.
     pub name: &'static str,
     /// Its description, which is used as the command's help and the form's title.
-    pub about: &'static str,
+    pub about: Text,
     /// Its path in the JSON form of a [`Change`].
     pub place: &'static str,
     /// The names of parts of which at least one is required; empty for most kinds.
@@ -34,9 +35,12 @@ pub struct Part {
     pub value: As,
     /// When it is required or allowed.
     pub rule: Rule,
-    /// Its description. The form's label is the text before the first colon, example or square bracket. Text in square brackets,
-    /// and any clause after a semicolon that mentions an option, appears only on the command line.
-    pub text: &'static str,
+    /// The help of the option.
+    pub help: Text,
+    /// The label of the field.
+    pub label: Text,
+    /// A hint on how to fill in the field. Fields for a person or a choice need none.
+    pub hint: Option<Text>,
 }
 
 /// When a part is required or allowed.
@@ -49,14 +53,40 @@ pub enum Rule {
     /// Required unless one of these parts is given.
     Unless(&'static [&'static str]),
     /// Requires another part. Holds that part's name and the error message.
-    With(&'static str, &'static str),
+    With(&'static str, Text),
     /// Conflicts with another part.
     Without(&'static str),
 }
 
 /// Shorthand for a [`Part`] in the table of kinds.
-pub const fn part(name: &'static str, path: &'static str, value: As, rule: Rule, text: &'static str) -> Part {
-    Part { name, path, value, rule, text }
+pub const fn part(
+    name: &'static str,
+    path: &'static str,
+    value: As,
+    rule: Rule,
+    (help, label): (Text, Text),
+) -> Part {
+    Part { name, path, value, rule, help, label, hint: None }
+}
+
+/// Like [`part`], with a hint.
+pub const fn hinted(
+    name: &'static str,
+    path: &'static str,
+    value: As,
+    rule: Rule,
+    (help, label, hint): (Text, Text, Text),
+) -> Part {
+    Part { name, path, value, rule, help, label, hint: Some(hint) }
+}
+
+/// Values that conflict in a way that no [`Rule`] covers.
+#[derive(Debug)]
+pub struct Conflict {
+    /// The name of the part; empty if the conflict concerns no single part.
+    pub part: &'static str,
+    /// The error message for the command line.
+    pub message: Message,
 }
 
 /// Parts with their parsed values. The values of a repeated part are in the order of the people they belong to.
@@ -66,16 +96,14 @@ impl Kind {
     /// Builds the change from the parsed values.
     ///
     /// # Errors
-    /// If the values conflict in a way that no [`Rule`] covers. The error holds the name of the part and a message.
-    pub fn change(&self, values: &Values) -> Result<Change, (&'static str, String)> {
+    /// If the values conflict.
+    pub fn change(&self, values: &Values) -> Result<Change, Conflict> {
         let count = |name: &str| values.iter().filter(|(part, _)| part.name == name).count();
         if self.name == "move" && ![0, count("id")].contains(&count("role")) {
-            let text = "everybody who moves needs a role; give one --role for each --id";
-            return Err(("role", tr(text).to_owned()));
+            return Err(Conflict { part: "role", message: m::CONFLICT_MISSING_ROLE.into() });
         }
         if self.name == "marriage" && count("one") + count("other") + count("unregistered") != 2 {
-            let text = "name two people: each has a record, or one has a name alone; see --unregistered";
-            return Err(("unregistered", tr(text).to_owned()));
+            return Err(Conflict { part: "unregistered", message: m::CONFLICT_PARTNERS.into() });
         }
         let mut change = json!({});
         for (place, (part, value)) in values.iter().enumerate() {
@@ -88,7 +116,7 @@ impl Kind {
             };
             *FieldPath::new(&path).slot(&mut change) = value.clone();
         }
-        json::read_value(&change).map_err(|error| ("", malformed(&error).to_string()))
+        json::read_value(&change).map_err(|error| Conflict { part: "", message: malformed_message(&error) })
     }
 }
 

@@ -1,122 +1,124 @@
-//! The table of all kinds of events. Each `part` defines both an option of `dancu event` and a field of the console's form.
+//! The table of all kinds of events. Each part defines both an option of `dancu event` and a field of the console's form.
 
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
-use super::kind::{Kind, Part, part};
+use super::kind::{Kind, Part, hinted, part};
 use super::values::{
     self, ADDRESS, DATE, DOCUMENT, EMAILS, ETHNICITY, FLAG, GENDER, NAME, NATIONALITY, NUMBER, OTHER, PERSON,
     PHONES, PLACE, RESIDENCE, ROLE, STATED, text,
 };
+use crate::m;
 
-const REASON: Part = part(
+const REASON: Part = hinted(
     "reason",
     "grounds.reason",
     text("REASON"),
     Needed,
-    "The mistake in words, for example \"another person of this name\"",
+    (m::PART_REASON_HELP, m::PART_REASON_LABEL, m::PART_REASON_HINT),
 );
-const DECISION: Part = part(
+const DECISION: Part = hinted(
     "decision",
     "grounds.legal_basis",
     text("DECISION"),
     Needed,
-    "The decision that takes it back, for example \"12/2026/QĐ-UBND\"",
+    (m::PART_DECISION_HELP, m::PART_DECISION_LABEL, m::PART_DECISION_HINT),
 );
-const NEW_ROLE: Part = part(
-    "role",
-    "household.role",
-    ROLE,
-    Without("stays-out"),
-    "The role towards a new head of the household; needed if the household has one",
-);
+const NEW_ROLE: Part =
+    part("role", "household.role", ROLE, Without("stays-out"), (m::PART_ROLE_HELP, m::PART_ROLE_LABEL));
 const STAYS_OUT: Part =
-    part("stays-out", "household.stays_out", FLAG, Free, "The person does not return to the household");
-const NEW_ID: Part = part(
+    part("stays-out", "household.stays_out", FLAG, Free, (m::PART_STAYS_OUT_HELP, m::PART_STAYS_OUT_LABEL));
+const NEW_ID: Part = hinted(
     "place",
     "new_personal_id",
     values::NEW_ID,
     Free,
-    "Generate a personal id for this place of birth registration: 3 digits, or the name of the province",
+    (m::PART_PLACE_HELP, m::PART_PLACE_LABEL, m::PART_PLACE_HINT),
 );
 
 /// All kinds.
 pub const KINDS: &[Kind] = &[
     Kind {
         name: "birth",
-        about: "Record a birth",
+        about: m::BIRTH_TITLE,
         place: "event.birth",
         any_of: &[],
         parts: &[
-            part("name", "child.birth_name", NAME, Needed, "The child's whole name: family, middle, given"),
-            part("born", "child.birth_date", DATE, Needed, "The child's date of birth"),
-            part("gender", "child.gender", GENDER, Needed, "The child's gender"),
-            part(
+            hinted(
+                "name",
+                "child.birth_name",
+                NAME,
+                Needed,
+                (m::BIRTH_NAME_HELP, m::BIRTH_NAME_LABEL, m::BIRTH_NAME_HINT),
+            ),
+            part("born", "child.birth_date", DATE, Needed, (m::BIRTH_BORN_HELP, m::BIRTH_BORN_LABEL)),
+            part("gender", "child.gender", GENDER, Needed, (m::BIRTH_GENDER_HELP, m::BIRTH_GENDER_LABEL)),
+            hinted(
                 "birthplace",
                 "child.birth_place",
                 ADDRESS,
                 Free,
-                "The child's place of birth, for example \"Bệnh viện Phụ sản, phường Ngọc Hà, Hà Nội\"",
+                (m::BIRTH_BIRTHPLACE_HELP, m::BIRTH_BIRTHPLACE_LABEL, m::BIRTH_BIRTHPLACE_HINT),
             ),
-            part("ethnicity", "child.ethnicity", ETHNICITY, Free, "The child's ethnicity, for example Kinh"),
-            part(
+            hinted(
+                "ethnicity",
+                "child.ethnicity",
+                ETHNICITY,
+                Free,
+                (m::BIRTH_ETHNICITY_HELP, m::BIRTH_ETHNICITY_LABEL, m::BIRTH_ETHNICITY_HINT),
+            ),
+            hinted(
                 "nationality",
                 "child.nationalities",
                 NATIONALITY,
                 Free,
-                "The child's nationality, for example Việt Nam",
+                (m::BIRTH_NATIONALITY_HELP, m::BIRTH_NATIONALITY_LABEL, m::BIRTH_NATIONALITY_HINT),
             ),
-            part(
+            hinted(
                 "origin",
                 "child.place_of_origin",
                 ADDRESS,
                 Free,
-                "The child's place of origin, for example \"phường Hoàn Kiếm, Hà Nội\"",
+                (m::BIRTH_ORIGIN_HELP, m::BIRTH_ORIGIN_LABEL, m::BIRTH_ORIGIN_HINT),
             ),
-            part("mother", "mother", PERSON, Free, "The mother"),
-            part("father", "father", PERSON, Free, "The father"),
-            part(
+            part("mother", "mother", PERSON, Free, (m::BIRTH_MOTHER_HELP, m::BIRTH_MOTHER_LABEL)),
+            part("father", "father", PERSON, Free, (m::BIRTH_FATHER_HELP, m::BIRTH_FATHER_LABEL)),
+            hinted(
                 "home",
                 "child.permanent_residence",
                 ADDRESS,
                 Free,
-                "The child's permanent residence, for example \"Số 12, phường Hoàn Kiếm, Hà Nội\"",
+                (m::BIRTH_HOME_HELP, m::BIRTH_HOME_LABEL, m::BIRTH_HOME_HINT),
             ),
             NEW_ID,
-            part(
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the birth, for example \"GKS 12/2026\"",
+                (m::BIRTH_DOCUMENT_HELP, m::BIRTH_DOCUMENT_LABEL, m::BIRTH_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "death",
-        about: "Record a death, or that a person is missing",
+        about: m::DEATH_TITLE,
         place: "event.death",
         any_of: &[],
         parts: &[
-            part(
-                "id",
-                "person",
-                PERSON,
-                Needed,
-                "The person who is dead or missing: a personal id, a CMND number or uid=NUMBER",
-            ),
-            part("on", "on", DATE, Free, "The day of the death or disappearance [default: today]"),
-            part("missing", "missing", FLAG, Free, "A court declared the person missing"),
-            part(
+            part("id", "person", PERSON, Needed, (m::DEATH_ID_HELP, m::DEATH_ID_LABEL)),
+            part("on", "on", DATE, Free, (m::DEATH_ON_HELP, m::DEATH_ON_LABEL)),
+            part("missing", "missing", FLAG, Free, (m::DEATH_MISSING_HELP, m::DEATH_MISSING_LABEL)),
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the death, for example \"TLKT 12/2026\"",
+                (m::DEATH_DOCUMENT_HELP, m::DEATH_DOCUMENT_LABEL, m::DEATH_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "marriage",
-        about: "Record a marriage",
+        about: m::MARRIAGE_TITLE,
         place: "event.marriage",
         any_of: &[],
         parts: &[
@@ -125,237 +127,198 @@ pub const KINDS: &[Kind] = &[
                 "one",
                 PERSON,
                 Unless(&["other", "unregistered"]),
-                "The man of the couple: a personal id, a CMND number or uid=NUMBER",
+                (m::MARRIAGE_ONE_HELP, m::MARRIAGE_ONE_LABEL),
             ),
             part(
                 "other",
                 "other",
                 OTHER,
                 Unless(&["unregistered"]),
-                "The woman of the couple: a personal id, a CMND number or uid=NUMBER",
+                (m::MARRIAGE_OTHER_HELP, m::MARRIAGE_OTHER_LABEL),
             ),
-            part("unregistered", "unregistered", STATED, Free, "The name of the one who has no record"),
-            part("on", "on", DATE, Free, "The day of the marriage [default: today]"),
             part(
+                "unregistered",
+                "unregistered",
+                STATED,
+                Free,
+                (m::MARRIAGE_UNREGISTERED_HELP, m::MARRIAGE_UNREGISTERED_LABEL),
+            ),
+            part("on", "on", DATE, Free, (m::MARRIAGE_ON_HELP, m::MARRIAGE_ON_LABEL)),
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the marriage, for example \"GCNKH 12/2026\"",
+                (m::MARRIAGE_DOCUMENT_HELP, m::MARRIAGE_DOCUMENT_LABEL, m::MARRIAGE_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "divorce",
-        about: "Record a divorce",
+        about: m::DIVORCE_TITLE,
         place: "event.divorce",
         any_of: &[],
         parts: &[
-            part(
-                "one",
-                "one",
-                PERSON,
-                Unless(&["other"]),
-                "The former husband: a personal id, a CMND number or uid=NUMBER",
-            ),
-            part(
-                "other",
-                "other",
-                OTHER,
-                Free,
-                "The former wife: a personal id, a CMND number or uid=NUMBER",
-            ),
-            part("on", "on", DATE, Needed, "The day on which the judgement took effect"),
-            part("document", "source", DOCUMENT, Free, "The judgement, for example \"12/2026/QĐST-HNGĐ\""),
-        ],
-    },
-    Kind {
-        name: "adoption",
-        about: "Record an adoption",
-        place: "event.adoption",
-        any_of: &["mother", "father"],
-        parts: &[
-            part(
-                "child",
-                "child",
-                PERSON,
-                Needed,
-                "The adopted child: a personal id, a CMND number or uid=NUMBER",
-            ),
-            part("mother", "mother", PERSON, Free, "The adoptive mother"),
-            part("father", "father", PERSON, Free, "The adoptive father"),
-            part("name", "birth_name", NAME, Free, "The child's new whole name, if it changes"),
-            part(
+            part("one", "one", PERSON, Unless(&["other"]), (m::DIVORCE_ONE_HELP, m::DIVORCE_ONE_LABEL)),
+            part("other", "other", OTHER, Free, (m::DIVORCE_OTHER_HELP, m::DIVORCE_OTHER_LABEL)),
+            part("on", "on", DATE, Needed, (m::DIVORCE_ON_HELP, m::DIVORCE_ON_LABEL)),
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the adoption, for example \"GCNNCN 12/2026\"",
+                (m::DIVORCE_DOCUMENT_HELP, m::DIVORCE_DOCUMENT_LABEL, m::DIVORCE_DOCUMENT_HINT),
+            ),
+        ],
+    },
+    Kind {
+        name: "adoption",
+        about: m::ADOPTION_TITLE,
+        place: "event.adoption",
+        any_of: &["mother", "father"],
+        parts: &[
+            part("child", "child", PERSON, Needed, (m::ADOPTION_CHILD_HELP, m::ADOPTION_CHILD_LABEL)),
+            part("mother", "mother", PERSON, Free, (m::ADOPTION_MOTHER_HELP, m::ADOPTION_MOTHER_LABEL)),
+            part("father", "father", PERSON, Free, (m::ADOPTION_FATHER_HELP, m::ADOPTION_FATHER_LABEL)),
+            part("name", "birth_name", NAME, Free, (m::ADOPTION_NAME_HELP, m::ADOPTION_NAME_LABEL)),
+            hinted(
+                "document",
+                "source",
+                DOCUMENT,
+                Free,
+                (m::ADOPTION_DOCUMENT_HELP, m::ADOPTION_DOCUMENT_LABEL, m::ADOPTION_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "move",
-        about: "Record the move of one or several people to one address",
+        about: m::MOVE_TITLE,
         place: "event.move",
         any_of: &[],
         parts: &[
-            part(
-                "id",
-                "movers[].person",
-                PERSON,
-                Needed,
-                "The person; repeat --id for each person who moves",
-            ),
-            part(
-                "to",
-                "to",
-                ADDRESS,
-                Needed,
-                "The new address, for example \"Số 12, phường Hoàn Kiếm, Hà Nội\" or 00070@v34",
-            ),
-            part("kind", "kind", RESIDENCE, Usual("permanent"), "The kind of residence"),
+            part("id", "movers[].person", PERSON, Needed, (m::MOVE_ID_HELP, m::MOVE_ID_LABEL)),
+            hinted("to", "to", ADDRESS, Needed, (m::MOVE_TO_HELP, m::MOVE_TO_LABEL, m::MOVE_TO_HINT)),
+            part("kind", "kind", RESIDENCE, Usual("permanent"), (m::MOVE_KIND_HELP, m::MOVE_KIND_LABEL)),
             part(
                 "household",
                 "residence_file_no",
                 text("FILE"),
-                With("role", "a residence file was entered, so the role of everybody who moves is needed"),
-                "The residence file of the household that they join or found",
+                With("role", m::MOVE_HOUSEHOLD_INCOMPLETE),
+                (m::MOVE_HOUSEHOLD_HELP, m::MOVE_HOUSEHOLD_LABEL),
             ),
             part(
                 "role",
                 "movers[].household_role",
                 ROLE,
-                With(
-                    "household",
-                    "a role towards the head of the household was chosen, so the number of the residence file is needed",
-                ),
-                "The role towards the head of the household; one for each --id, in the same order",
+                With("household", m::MOVE_ROLE_INCOMPLETE),
+                (m::MOVE_ROLE_HELP, m::MOVE_ROLE_LABEL),
             ),
-            part("since", "since", DATE, Free, "The first day of a temporary residence"),
-            part("until", "until", DATE, Free, "The last day of a temporary residence"),
-            part(
+            part("since", "since", DATE, Free, (m::MOVE_SINCE_HELP, m::MOVE_SINCE_LABEL)),
+            part("until", "until", DATE, Free, (m::MOVE_UNTIL_HELP, m::MOVE_UNTIL_LABEL)),
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the move, for example \"CT08 12/2026\"",
+                (m::MOVE_DOCUMENT_HELP, m::MOVE_DOCUMENT_LABEL, m::MOVE_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "correct",
-        about: "Correct a name, gender or birth date",
+        about: m::CORRECT_TITLE,
         place: "event.correction",
         any_of: &["name", "gender", "born"],
         parts: &[
-            part(
-                "id",
-                "person",
-                PERSON,
-                Needed,
-                "The person whose record is corrected: a personal id, a CMND number or uid=NUMBER",
+            part("id", "person", PERSON, Needed, (m::CORRECT_ID_HELP, m::CORRECT_ID_LABEL)),
+            hinted(
+                "name",
+                "birth_name",
+                NAME,
+                Free,
+                (m::CORRECT_NAME_HELP, m::CORRECT_NAME_LABEL, m::CORRECT_NAME_HINT),
             ),
-            part("name", "birth_name", NAME, Free, "The correct whole name: family, middle, given"),
-            part("gender", "gender", GENDER, Free, "The correct gender"),
-            part("born", "birth_date", DATE, Free, "The correct date of birth"),
+            part("gender", "gender", GENDER, Free, (m::CORRECT_GENDER_HELP, m::CORRECT_GENDER_LABEL)),
+            part("born", "birth_date", DATE, Free, (m::CORRECT_BORN_HELP, m::CORRECT_BORN_LABEL)),
             NEW_ID,
-            part(
+            hinted(
                 "document",
                 "source",
                 DOCUMENT,
                 Free,
-                "The document that proves the correction, for example \"TLCC 12/2026\"",
+                (m::CORRECT_DOCUMENT_HELP, m::CORRECT_DOCUMENT_LABEL, m::CORRECT_DOCUMENT_HINT),
             ),
         ],
     },
     Kind {
         name: "number",
-        about: "Issue a personal id to a person who has none",
+        about: m::NUMBER_TITLE,
         place: "number",
         any_of: &[],
         parts: &[
-            part(
-                "id",
-                "person",
-                PERSON,
-                Needed,
-                "The person who has no personal id: a CMND number or uid=NUMBER",
-            ),
-            part(
+            part("id", "person", PERSON, Needed, (m::NUMBER_ID_HELP, m::NUMBER_ID_LABEL)),
+            hinted(
                 "place",
                 "place_code",
                 PLACE,
                 Needed,
-                "The place of birth registration: 3 digits, or the name of the province",
+                (m::NUMBER_PLACE_HELP, m::NUMBER_PLACE_LABEL, m::NUMBER_PLACE_HINT),
             ),
         ],
     },
     Kind {
         name: "contact",
-        about: "Change telephone numbers and mail addresses",
+        about: m::CONTACT_TITLE,
         place: "contacts",
         any_of: &["phone", "email"],
         parts: &[
-            part(
-                "id",
-                "person",
-                PERSON,
-                Needed,
-                "The person whose contacts change: a personal id, a CMND number or uid=NUMBER",
-            ),
-            part(
+            part("id", "person", PERSON, Needed, (m::CONTACT_ID_HELP, m::CONTACT_ID_LABEL)),
+            hinted(
                 "phone",
                 "phone_numbers",
                 PHONES,
                 Free,
-                "All telephone numbers of the person: separated by commas",
+                (m::CONTACT_PHONE_HELP, m::CONTACT_PHONE_LABEL, m::CONTACT_PHONE_HINT),
             ),
-            part(
+            hinted(
                 "email",
                 "email_addresses",
                 EMAILS,
                 Free,
-                "All mail addresses of the person: separated by commas",
+                (m::CONTACT_EMAIL_HELP, m::CONTACT_EMAIL_LABEL, m::CONTACT_EMAIL_HINT),
             ),
         ],
     },
     Kind {
         name: "merge",
-        about: "Merge two records of one person",
+        about: m::MERGE_TITLE,
         place: "merge",
         any_of: &[],
         parts: &[
-            part(
-                "keep",
-                "survivor",
-                PERSON,
-                Needed,
-                "The record that stays: a personal id, a CMND number or uid=NUMBER",
-            ),
+            part("keep", "survivor", PERSON, Needed, (m::MERGE_KEEP_HELP, m::MERGE_KEEP_LABEL)),
             part(
                 "duplicate",
                 "duplicate",
                 PERSON,
                 Needed,
-                "The duplicate, whose numbers then lead to the other record: a personal id, a CMND number or uid=NUMBER",
+                (m::MERGE_DUPLICATE_HELP, m::MERGE_DUPLICATE_LABEL),
             ),
         ],
     },
     Kind {
         name: "annul-death",
-        about: "Take back a death, or that a person is missing",
+        about: m::ANNUL_DEATH_TITLE,
         place: "event.annul_death",
         any_of: &[],
         parts: &[
+            part("id", "person", PERSON, Needed, (m::ANNUL_DEATH_ID_HELP, m::ANNUL_DEATH_ID_LABEL)),
             part(
-                "id",
-                "person",
-                PERSON,
-                Needed,
-                "The person who is alive: a personal id, a CMND number or uid=NUMBER",
+                "missing",
+                "missing",
+                FLAG,
+                Free,
+                (m::ANNUL_DEATH_MISSING_HELP, m::ANNUL_DEATH_MISSING_LABEL),
             ),
-            part("missing", "missing", FLAG, Free, "The person was recorded as missing, not as dead"),
             REASON,
             DECISION,
             NEW_ROLE,
@@ -364,7 +327,7 @@ pub const KINDS: &[Kind] = &[
     },
     Kind {
         name: "annul-marriage",
-        about: "Take back a marriage",
+        about: m::ANNUL_MARRIAGE_TITLE,
         place: "event.annul_marriage",
         any_of: &[],
         parts: &[
@@ -373,14 +336,14 @@ pub const KINDS: &[Kind] = &[
                 "one",
                 PERSON,
                 Unless(&["other"]),
-                "The man of the couple: a personal id, a CMND number or uid=NUMBER",
+                (m::ANNUL_MARRIAGE_ONE_HELP, m::ANNUL_MARRIAGE_ONE_LABEL),
             ),
             part(
                 "other",
                 "other",
                 OTHER,
                 Free,
-                "The woman of the couple: a personal id, a CMND number or uid=NUMBER",
+                (m::ANNUL_MARRIAGE_OTHER_HELP, m::ANNUL_MARRIAGE_OTHER_LABEL),
             ),
             REASON,
             DECISION,
@@ -388,7 +351,7 @@ pub const KINDS: &[Kind] = &[
     },
     Kind {
         name: "annul-merge",
-        about: "Separate two records that were merged by mistake",
+        about: m::ANNUL_MERGE_TITLE,
         place: "event.annul_merge",
         any_of: &[],
         parts: &[
@@ -397,7 +360,7 @@ pub const KINDS: &[Kind] = &[
                 "duplicate",
                 PERSON,
                 Needed,
-                "The record that was merged into another: a personal id that it had, or uid=NUMBER",
+                (m::ANNUL_MERGE_DUPLICATE_HELP, m::ANNUL_MERGE_DUPLICATE_LABEL),
             ),
             REASON,
             DECISION,
@@ -407,12 +370,24 @@ pub const KINDS: &[Kind] = &[
     },
     Kind {
         name: "revive-number",
-        about: "Put a cancelled personal id back into use",
+        about: m::REVIVE_NUMBER_TITLE,
         place: "event.revive_personal_id",
         any_of: &[],
         parts: &[
-            part("number", "personal_id", NUMBER, Needed, "The cancelled personal id: 12 digits"),
-            part("replace", "replace", FLAG, Free, "Cancel the personal id that the person has now"),
+            hinted(
+                "number",
+                "personal_id",
+                NUMBER,
+                Needed,
+                (m::REVIVE_NUMBER_NUMBER_HELP, m::REVIVE_NUMBER_NUMBER_LABEL, m::REVIVE_NUMBER_NUMBER_HINT),
+            ),
+            part(
+                "replace",
+                "replace",
+                FLAG,
+                Free,
+                (m::REVIVE_NUMBER_REPLACE_HELP, m::REVIVE_NUMBER_REPLACE_LABEL),
+            ),
             REASON,
             DECISION,
         ],

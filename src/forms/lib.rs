@@ -12,3 +12,14 @@ pub mod values;
 pub use self::change::Change;
 pub use self::form::{Field, Form, Mistake, for_forms};
 pub use self::values::Input;
+
+/// The messages of this crate, generated from `locales/`.
+mod m {
+    include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+}
+
+#[test]
+fn translations_are_vietnamese() {
+    let wrong = dancu_ui::language::spelling::english_words_in(&m::CATALOG);
+    assert!(wrong.is_empty(), "English words in translations: {wrong:#?}");
+}

@@ -10,12 +10,14 @@ use dancu_lists::import::{address, is_called, typed};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition};
 use dancu_ui::json;
+use dancu_ui::language::{Message, localize};
 use serde_json::{Value, json};
 
 use super::names::capitalize;
+use crate::m;
 
 /// Parses a string into its JSON value. The error says what was expected.
-type Read = fn(&str) -> Result<Value, String>;
+type Read = fn(&str) -> Result<Value, Message>;
 
 /// A value type: how a value is parsed and presented.
 #[derive(Clone)]
@@ -85,7 +87,7 @@ pub const NEW_ID: As = of(Input::Text, "PLACE", |text| Ok(json!({ "place_code": 
 /// A personal id, which may have been canceled.
 pub const NUMBER: As = of(Input::Text, "NUMBER", |text| match text.parse() {
     Ok(PersonKey { key: Some(Key::PersonalId(number)) }) => Ok(json!(number)),
-    _ => Err("expected a personal id of 12 digits".to_owned()),
+    _ => Err(m::VALUE_INVALID_PERSONAL_ID.into()),
 });
 /// Comma-separated telephone numbers. An empty string clears the list.
 pub const PHONES: As = of(Input::Text, "NUMBERS", |text| {
@@ -95,27 +97,26 @@ pub const PHONES: As = of(Input::Text, "NUMBERS", |text| {
 pub const EMAILS: As = of(Input::Text, "ADDRESSES", |text| {
     Ok(text.split([',', ';']).map(str::trim).filter(|address| !address.is_empty()).collect())
 });
-pub const GENDER: As = one_of::<Gender>("GENDER", |text| {
-    check_enum::<Gender>(typed("gender", text)?, "expected nam, nữ, male, female")
-});
+pub const GENDER: As =
+    one_of::<Gender>("GENDER", |text| check_enum::<Gender>(typed("gender", text)?, m::VALUE_INVALID_GENDER));
 /// The relationship to the head of the household.
 pub const ROLE: As = one_of::<HouseholdRole>("ROLE", |text| {
-    const EXPECTED: &str = "expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..";
-    check_enum::<HouseholdRole>(typed("household_role", text)?, EXPECTED)
+    check_enum::<HouseholdRole>(typed("household_role", text)?, m::VALUE_INVALID_ROLE)
 });
 /// A kind of residence, by its name in the API.
 pub const RESIDENCE: As =
-    one_of::<ResidenceKind>("KIND", |text| check_enum::<ResidenceKind>(json!(text), ""));
+    one_of::<ResidenceKind>("KIND", |text| check_enum::<ResidenceKind>(json!(text), Message::verbatim("")));
 
-fn person(text: &str) -> Result<Value, String> {
-    text.parse::<PersonKey>().map(|person| json!(person))
+fn person(text: &str) -> Result<Value, Message> {
+    PersonKey::parse(text).map(|person| json!(person))
 }
 
 impl TypedValueParser for As {
     type Value = Value;
 
     fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<Value, clap::Error> {
-        self.read.parse_ref(command, arg, value)
+        let read = self.read;
+        (move |text: &str| read(text).map_err(localize)).parse_ref(command, arg, value)
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
@@ -125,12 +126,15 @@ impl TypedValueParser for As {
 }
 
 /// Checks that a JSON value is a valid value of the enum `T`.
-fn check_enum<T: serde::de::DeserializeOwned>(word: Value, expected: &str) -> Result<Value, String> {
-    json::read_value::<T>(&word).map(|_| word).map_err(|_| expected.to_owned())
+fn check_enum<T: serde::de::DeserializeOwned>(
+    word: Value,
+    expected: impl Into<Message>,
+) -> Result<Value, Message> {
+    json::read_value::<T>(&word).map(|_| word).map_err(|_| expected.into())
 }
 
 /// Parses a place of birth registration: either a 3-digit code or the name of a province before July 2025.
-fn place_code(text: &str) -> Result<String, String> {
+fn place_code(text: &str) -> Result<String, Message> {
     if text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(text.to_owned());
     }
@@ -138,7 +142,5 @@ fn place_code(text: &str) -> Result<String, String> {
         unit.edition == UnitEdition::V63 && unit.code.len() == 2 && is_called(unit.name, text)
     };
     let province = units::all().iter().find(is_province);
-    province
-        .map(|unit| format!("0{}", unit.code))
-        .ok_or_else(|| "expected 3 digits, as in 001, or the name of a province before July 2025".to_owned())
+    province.map(|unit| format!("0{}", unit.code)).ok_or_else(|| m::VALUE_INVALID_PLACE.into())
 }

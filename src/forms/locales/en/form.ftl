@@ -1,0 +1,31 @@
+## Mistakes in a form
+
+form-required = this is needed
+form-couple-required = both of the couple are needed
+form-conflict = this cannot go together with { $label }
+form-any-required = at least one of these is needed: { $labels }
+form-invalid-date = expected a date that exists, as in 31/01/2026, 01/2026 or 2026
+form-invalid-person = expected a personal id of 12 digits or a CMND number of 9 digits
+form-invalid-choice = expected one of the list
+
+## Hints
+
+form-person-hint = personal id or CMND number
+
+## Values that conflict. A form drops the clause that names an option
+
+conflict-missing-role = everybody who moves needs a role; give one --role for each --id
+conflict-partners = name two people: each has a record, or one has a name alone; see --unregistered
+
+## Invalid values
+
+value-invalid-personal-id = expected a personal id of 12 digits
+value-invalid-gender = expected nam, nữ, male, female
+value-invalid-role = expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..
+value-invalid-place = expected 3 digits, as in 001, or the name of a province before July 2025
+
+## Remarks about a change
+
+change-destination = to { $unit }
+change-no-personal-id = The child gets no personal id, because no place of birth registration is named.
+change-no-kind = name one event: { $kinds }

@@ -1,0 +1,31 @@
+## Mistakes in a form
+
+form-required = chưa nhập mục này
+form-couple-required = phải nhập cả bên nam và bên nữ
+form-conflict = không nhập mục này cùng với { $label }
+form-any-required = cần nhập ít nhất một trong các mục: { $labels }
+form-invalid-date = hãy nhập ngày có thật, ví dụ 31/01/2026, 01/2026 hoặc 2026
+form-invalid-person = hãy nhập số định danh cá nhân gồm 12 chữ số hoặc số CMND gồm 9 chữ số
+form-invalid-choice = hãy chọn trong danh sách
+
+## Hints
+
+form-person-hint = số định danh cá nhân hoặc số CMND
+
+## Values that conflict. A form drops the clause that names an option
+
+conflict-missing-role = mỗi người phải có mối quan hệ với chủ hộ; mỗi --id một --role
+conflict-partners = hãy nhập đúng hai người: cả hai có hồ sơ, hoặc một người có hồ sơ và họ tên của người kia; xem --unregistered
+
+## Invalid values
+
+value-invalid-personal-id = hãy nhập số định danh cá nhân gồm 12 chữ số
+value-invalid-gender = hãy nhập nam hoặc nữ
+value-invalid-role = hãy nhập chủ hộ, vợ, chồng, con, bố, mẹ ..
+value-invalid-place = hãy nhập 3 chữ số, ví dụ 001, hoặc tên tỉnh trước tháng 7/2025
+
+## Remarks about a change
+
+change-destination = đến { $unit }
+change-no-personal-id = Trẻ chưa được cấp số định danh cá nhân vì chưa nhập nơi đăng ký khai sinh.
+change-no-kind = hãy nêu đúng một sự kiện: { LOOKUP($kinds) }
