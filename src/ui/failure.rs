@@ -2,9 +2,9 @@
 //!
 //! Every subcommand returns either `Ok` or a `Failure`, which `main` prints and converts to the exit code.
 
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::Path;
 
 use dancu_proto::registry::Rejection;
@@ -13,6 +13,9 @@ use serde::de::DeserializeOwned;
 
 use crate::language::{Message, localize};
 use crate::m;
+
+/// The file mode that gives access only to the owner.
+const PRIVATE: u32 = 0o600;
 
 /// A failed command. The message says what happened, what it means for the data, and what to do next. It is already in the
 /// reader's language.
@@ -106,12 +109,21 @@ pub fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
     read.map_err(|problem| Failure::Input(format!("{}: {problem}", path.display())))
 }
 
-/// Creates or truncates a file for personal data. A new file is readable only by its owner.
+/// Creates or truncates a file for personal data, and makes it accessible only to its owner. Pipes and devices keep their mode.
 ///
 /// # Errors
-/// If the file cannot be opened.
+/// If the file cannot be opened, or if others can access it and its mode cannot be changed. Its content is then unchanged.
 pub fn create_private(path: &Path) -> io::Result<File> {
-    File::options().write(true).create(true).truncate(true).mode(0o600).open(path)
+    // The mode given here applies only to a new file.
+    let file = File::options().write(true).create(true).truncate(false).mode(PRIVATE).open(path)?;
+    let metadata = file.metadata()?;
+    if metadata.is_file() {
+        if metadata.permissions().mode() & 0o077 != 0 {
+            file.set_permissions(Permissions::from_mode(PRIVATE))?;
+        }
+        file.set_len(0)?;
+    }
+    Ok(file)
 }
 
 /// Converts a JSON parse error to a failure.
@@ -130,5 +142,36 @@ pub fn malformed_message(rejection: &Rejection) -> Message {
 impl From<AuthorityError> for Failure {
     fn from(error: AuthorityError) -> Self {
         Self::Input(error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::io::Write as _;
+    use std::os::fd::AsRawFd as _;
+
+    use super::*;
+
+    #[test]
+    fn new_and_overwritten_files_are_private() {
+        let directory = tempfile::tempdir().unwrap();
+        let [new, existing] = ["new", "existing"].map(|name| directory.path().join(name));
+        fs::write(&existing, "longer, earlier content").unwrap();
+        fs::set_permissions(&existing, Permissions::from_mode(0o644)).unwrap();
+        for path in [new, existing] {
+            create_private(&path).unwrap().write_all(b"personal").unwrap();
+            assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600, "{path:?}");
+            assert_eq!(fs::read_to_string(&path).unwrap(), "personal");
+        }
+    }
+
+    #[test]
+    fn private_output_can_be_a_pipe() {
+        let (reader, writer) = io::pipe().unwrap();
+        let path = format!("/dev/fd/{}", writer.as_raw_fd());
+        create_private(Path::new(&path)).unwrap().write_all(b"personal").unwrap();
+        drop(writer);
+        assert_eq!(io::read_to_string(reader).unwrap(), "personal");
     }
 }
