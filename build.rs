@@ -34,6 +34,17 @@ const NESTED_ONEOF: &str = "dancu.registry.v1.Extension.value";
 const BY_HAND: &[&str] = &["dancu.registry.v1.PartialDate"];
 const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
+/// Messages that were released with `Eq` and `Hash`. prost no longer derives these, because `LocalizableMessage` has a list.
+const HASHABLE: &[&str] = &[
+    "AttributeVerdict",
+    "CheckUinStructureResponse",
+    "ImportReject",
+    "LocalizableMessage",
+    "Rejection",
+    "StreamError",
+    "WriteOutcome",
+];
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = Path::new("../../proto");
     // Do not watch the whole directory, or editing its README would recompile every crate.
@@ -72,6 +83,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // These variants are boxed because a record takes a kilobyte and a write is moved many times.
     for kind in ["create", "update", "patch", "event"] {
         config.boxed(format!(".dancu.registry.v1.Write.write.{kind}"));
+    }
+    // A rejection is the error of most results, so it must stay small.
+    config.boxed(".dancu.registry.v1.Rejection.localizable");
+    for name in HASHABLE {
+        config.type_attribute(format!(".dancu.registry.v1.{name}"), "#[derive(Eq, Hash)]");
     }
     tonic_prost_build::configure().codec_path("crate::Codec").compile_fds_with_config(descriptors, config)?;
     Ok(())

@@ -8,7 +8,8 @@
 
 use std::sync::LazyLock;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{AttributeSet, ErrorReason, Person, PersonField, Procedure, Rejection};
 
 use super::data::PROCEDURES;
@@ -30,10 +31,10 @@ pub fn procedures() -> impl Iterator<Item = Procedure> {
 pub fn set_of(procedure_code: &str, found: Option<Procedure>) -> Result<AttributeSet, Rejection> {
     const FIELD: &str = "context.procedure_code";
     if procedure_code.is_empty() {
-        return Err(rejection(ErrorReason::FieldInvalid, FIELD, "required: it names the attribute set"));
+        return Err(reject(ErrorReason::FieldInvalid, FIELD, api::PROCEDURE_CODE_REQUIRED));
     }
-    let unknown = "no attribute set is known for this procedure: ListAttributeSets names those that are";
-    found.map(attribute_set).ok_or_else(|| rejection(ErrorReason::ProcedureUnknown, FIELD, unknown))
+    let unknown = api::PROCEDURE_NO_ATTRIBUTE_SET;
+    found.map(attribute_set).ok_or_else(|| reject(ErrorReason::ProcedureUnknown, FIELD, unknown))
 }
 
 /// The fields that a procedure may read.
@@ -50,17 +51,15 @@ pub fn attribute_set(procedure: Procedure) -> AttributeSet {
 /// # Errors
 /// `FIELD_INVALID` or `TOO_LARGE` at `fields`.
 pub fn fields(named: &[i32]) -> Result<Vec<PersonField>, Rejection> {
-    let refuse = |reason, field: String, detail: String| -> Rejection { rejection(reason, field, detail) };
     if named.is_empty() {
-        return Err(refuse(ErrorReason::FieldInvalid, "fields".into(), format!("1 to {FIELDS} items")));
+        return Err(reject(ErrorReason::FieldInvalid, "fields", api::OneToItems { max: FIELDS }));
     }
     if named.len() > FIELDS {
-        return Err(refuse(ErrorReason::TooLarge, "fields".into(), format!("at most {FIELDS} items")));
+        return Err(reject(ErrorReason::TooLarge, "fields", api::AtMostItems { max: FIELDS }));
     }
     let known = |number: &i32| PersonField::try_from(*number).ok().filter(|f| *f != PersonField::Unspecified);
     let field = |(i, number)| {
-        let unknown =
-            || refuse(ErrorReason::FieldInvalid, format!("fields[{i}]"), "not a known field".into());
+        let unknown = || reject(ErrorReason::FieldInvalid, format!("fields[{i}]"), api::UNKNOWN_FIELD);
         known(number).ok_or_else(unknown)
     };
     named.iter().enumerate().map(field).collect()
@@ -162,5 +161,12 @@ mod tests {
         assert_eq!(outcome(&[3, 0]), invalid("fields[1]"));
         assert_eq!(outcome(&[2]), invalid("fields[0]"));
         assert_eq!(outcome(&[3; 33]), Err(("fields".to_owned(), ErrorReason::TooLarge)));
+    }
+
+    #[test]
+    fn purposes_of_built_in_procedures_are_recognized() {
+        for Procedure { purpose, .. } in procedures() {
+            assert!(dancu_messages::Message::recognize(&purpose).id().is_some(), "{purpose}");
+        }
     }
 }

@@ -13,6 +13,7 @@
 
 use std::cmp::Ordering;
 
+use dancu_messages::api;
 use dancu_proto::registry::{Credential, CredentialStatus, CredentialVerdict, DatePrecision, PartialDate};
 
 use super::date;
@@ -40,7 +41,7 @@ fn place(on: &PartialDate, of: &PartialDate) -> DateOrder {
 pub fn issued_after(credential: &Credential, born: Option<&PartialDate>) -> Result<(), &'static str> {
     match (&credential.issued_on, born) {
         (Some(issued), Some(born)) if date::surely_before(issued, born) => {
-            Err("must not be before the birth")
+            Err(api::DATE_BEFORE_BIRTH.english())
         }
         _ => Ok(()),
     }

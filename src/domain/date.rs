@@ -4,6 +4,7 @@
 
 use std::cmp::Ordering;
 
+use dancu_messages::api;
 use dancu_proto::registry::{DatePrecision, PartialDate};
 
 /// The years allowed in a record.
@@ -12,15 +13,15 @@ pub const YEARS: std::ops::RangeInclusive<u32> = 1800..=2399;
 /// Checks that a date is in the calendar, at its precision. The error states the expected form.
 pub fn check(date: &PartialDate) -> Result<(), &'static str> {
     if !YEARS.contains(&date.year) {
-        return Err("the year must be from 1800 to 2399");
+        return Err(api::DATE_YEAR_RANGE.english());
     }
     match (date.month, date.day) {
         (0, 0) => Ok(()),
-        (0, _) => Err("a day needs a month"),
+        (0, _) => Err(api::DATE_DAY_WITHOUT_MONTH.english()),
         (1..=12, day) if day <= days_in_month(date.year, date.month) => Ok(()),
-        (2, 29) => Err("29 February is a day of leap years only"),
-        (1..=12, _) => Err("the month has no such day"),
-        _ => Err("the month must be from 1 to 12, or 0 when unknown"),
+        (2, 29) => Err(api::DATE_NOT_LEAP_YEAR.english()),
+        (1..=12, _) => Err(api::DATE_NO_SUCH_DAY.english()),
+        _ => Err(api::DATE_MONTH_RANGE.english()),
     }
 }
 

@@ -17,6 +17,7 @@
 
 use std::fmt;
 
+use dancu_messages::api;
 use dancu_proto::registry::{Gender, PartialDate};
 
 /// Digits of a personal id.
@@ -33,7 +34,7 @@ impl PersonalId {
     pub fn parse(number: &str) -> Result<Self, &'static str> {
         match number.as_bytes().try_into() {
             Ok(digits) if is_personal_id(number) && !number.starts_with("000") => Ok(Self(digits)),
-            _ => Err("a personal id has 12 digits, of which the first three are a place code other than 000"),
+            _ => Err(api::PERSONAL_ID_FORMAT.english()),
         }
     }
 
@@ -78,15 +79,15 @@ pub fn is_old_id(number: &str) -> bool {
 /// expected value. `GENDER_UNKNOWN` is an error, because digit 4 cannot represent it.
 pub fn start(place_code: &str, gender: Gender, birth_year: u32) -> Result<String, &'static str> {
     if !is_place_code(place_code) {
-        return Err("a place code has three digits and is not 000");
+        return Err(api::PERSONAL_ID_PLACE_CODE_FORMAT.english());
     }
     let woman = match gender {
         Gender::Male => 0,
         Gender::Female => 1,
-        Gender::Unspecified | Gender::Unknown => return Err("digit 4 says MALE or FEMALE"),
+        Gender::Unspecified | Gender::Unknown => return Err(api::PERSONAL_ID_GENDER_REQUIRED.english()),
     };
     if !(1900..2400).contains(&birth_year) {
-        return Err("a personal id says a birth year from 1900 to 2399");
+        return Err(api::PERSONAL_ID_BIRTH_YEAR_RANGE.english());
     }
     let century = (birth_year - 1900) / 100 * 2 + woman;
     Ok(format!("{place_code}{century}{:02}", birth_year % 100))
@@ -103,14 +104,14 @@ pub fn check_structure(number: &str, birth: &PartialDate, gender: Gender) -> Res
     let id = PersonalId::parse(number)?;
     // Check digit 4 before digits 5 and 6, so that the error identifies the digit that is wrong.
     if id.birth_year() / 100 != birth.year / 100 {
-        return Err("digit 4 must agree with the century of birth");
+        return Err(api::PERSONAL_ID_CENTURY_MISMATCH.english());
     }
     let stated = matches!(gender, Gender::Male | Gender::Female);
     if stated && id.gender() != gender {
-        return Err("digit 4 must agree with the gender");
+        return Err(api::PERSONAL_ID_GENDER_MISMATCH.english());
     }
     if id.birth_year() != birth.year {
-        return Err("digits 5 and 6 must be the last two of the birth year");
+        return Err(api::PERSONAL_ID_BIRTH_YEAR_MISMATCH.english());
     }
     Ok(())
 }

@@ -31,16 +31,18 @@
 //!
 //! In versions 0 and 1, every node decides each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. This includes rejection messages, which are stored with the reply and compared
-//! between nodes. From version 2 on, only the leader decides, so rules may differ between releases.
+//! between nodes; [`as_released`] restores their original wording. From version 2 on, only the leader decides, so rules may differ
+//! between releases.
 //!
 //! To add a version, add a row to this table and an arm to [`added`], raise [`HIGHEST`], and extend [`needed`] for each new kind
 //! of command.
 
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{AccessPolicy, Operation, PersonKey, Write};
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{AccessPolicy, Operation, PersonKey, Rejection, Write};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::put_policy_item::Item;
-use dancu_proto::store::{Command, PutPolicyItem};
+use dancu_proto::store::{Command, PutPolicyItem, Reply, reply};
 
 use super::command::is_annulment;
 use super::policy::refusal::named;
@@ -134,14 +136,34 @@ pub fn needed(command: &Command) -> u32 {
     }
 }
 
+/// Rewrites every rejection in a reply as the releases without message ids stored it: in their wording, and without `localizable`.
+/// Storage calls this for the commands that every node decides, so that rewording the catalog does not change the stored bytes.
+pub fn as_released(reply: &mut Reply) {
+    let rewrite = |rejection: &mut Rejection| {
+        rejection.detail = rejection.message().released();
+        rejection.localizable = None;
+    };
+    if let Some(reply::Reply::Rejected(rejection)) = &mut reply.reply {
+        rewrite(rejection);
+    }
+    for outcome in reply.outcomes_mut() {
+        if let Some(Outcome::Rejected(rejection)) = &mut outcome.outcome {
+            rewrite(rejection);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use dancu_messages::{Message, api};
+    use dancu_proto::error::reject;
     use dancu_proto::registry::event::Event as Life;
     use dancu_proto::registry::write::Write as Kind;
     use dancu_proto::registry::{
-        AnnulDeath, ApplyPoliciesRequest, Event, LiftGuessesRequest, SetPersonStatus,
+        AnnulDeath, ApplyPoliciesRequest, ErrorReason, Event, LiftGuessesRequest, SetPersonStatus,
+        WriteOutcome,
     };
-    use dancu_proto::store::{GrantConsent, WriteSet};
+    use dancu_proto::store::{GrantConsent, WriteSet, WriteSetReply};
 
     use super::*;
 
@@ -152,6 +174,41 @@ mod tests {
         }
         assert!(!is_known(HIGHEST + 1));
         assert_eq!(added(u32::MAX), "");
+    }
+
+    #[test]
+    fn every_rejection_in_a_reply_gets_its_released_form() {
+        let replies = |why: Rejection| {
+            let outcomes = vec![WriteOutcome::default(), why.clone().into(), why.clone().into()];
+            let set = reply::Reply::WriteSet(WriteSetReply { outcomes });
+            [set, reply::Reply::Write(why.clone().into()), reply::Reply::Rejected(why)]
+                .map(|reply| Reply { reply: Some(reply), revision: 7 })
+        };
+        let nested = api::DeniedRead { field: "gender", cause: api::DENIED_BECAUSE_CONSENT };
+        let doubts = api::DoubtsUnconfirmedWithPerson {
+            doubts: "NAME, RECORDED_ALREADY",
+            option_value: "name,recorded_already",
+            person_uid: 4,
+        };
+        for (message, released) in [
+            (Message::from(api::PERSON_NOT_FOUND), "no such person"),
+            (nested.into(), "the agency's policies do not let it read gender with this consent"),
+            (
+                doubts.into(),
+                "the names differ; it seems that this person is recorded already as person 4. Nothing was written. If it is right \
+                 all the same, send it again with a new request_id and NAME, RECORDED_ALREADY in context.confirmed (dancu: \
+                 --confirm name,recorded_already)",
+            ),
+        ] {
+            let reworded =
+                Rejection { detail: "reworded".into(), ..reject(ErrorReason::EventConflict, "key", message) };
+            let expected = Rejection { detail: released.into(), localizable: None, ..reworded.clone() };
+            let mut replies_now = replies(reworded);
+            replies_now.iter_mut().for_each(as_released);
+            assert_eq!(replies_now, replies(expected.clone()));
+            replies_now.iter_mut().for_each(as_released);
+            assert_eq!(replies_now, replies(expected), "a second call changes nothing");
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The rules of the registry, as pure functions that use no clock, random source, disk or network.
 //!
-//! Within dancu, this crate depends only on the protobuf messages and SHA-256. It must not depend on storage, Raft, the network
-//! or translations.
+//! Within dancu, this crate depends only on the protobuf messages, the API's message catalog and SHA-256. It must not depend on
+//! storage, Raft, the network or the reader's language.
 //!
 //! # Each write is checked twice
 //!

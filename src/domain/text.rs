@@ -11,6 +11,7 @@ use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use dancu_messages::api;
 use unicode_normalization::UnicodeNormalization;
 
 /// Letters allowed in a name.
@@ -142,11 +143,11 @@ pub fn longer_than(text: &str, max: usize) -> bool {
 /// are invisible but would break exact comparison. The error states the rule.
 pub fn check_name(name: &str) -> Result<(), &'static str> {
     if name.is_empty() {
-        return Err("must not be empty");
+        return Err(api::TEXT_EMPTY.english());
     }
     check_nfc(name)?;
     if name.starts_with(' ') || name.ends_with(' ') || name.contains("  ") {
-        return Err("must have no space at either end and no two in a row");
+        return Err(api::TEXT_EXTRA_SPACES.english());
     }
     check_name_characters(name)
 }
@@ -157,20 +158,20 @@ pub fn check_name_characters(name: &str) -> Result<(), &'static str> {
     let mut letters = 0;
     for c in name.chars() {
         if LOOKALIKES.contains(&c) {
-            return Err("has a letter that looks like Đ or đ and is another; use U+0110 or U+0111");
+            return Err(api::NAME_LOOKALIKE_LETTER.english());
         }
         if LETTERS.iter().any(|range| range.contains(&c)) {
             letters += 1;
         } else if c == BREVE {
             if !before.is_some_and(|base| BREVE_BASES.contains(&base)) {
-                return Err("has a combining mark that no letter of a name takes");
+                return Err(api::NAME_COMBINING_MARK.english());
             }
         } else if !PUNCTUATION.contains(&c) {
             return Err(invalid_character_reason(c));
         }
         before = Some(c);
     }
-    if letters == 0 { Err("must have a letter") } else { Ok(()) }
+    if letters == 0 { Err(api::NAME_NO_LETTER.english()) } else { Ok(()) }
 }
 
 /// Checks text other than names, such as the detail of an address: NFC, no invisible characters, and no white space at
@@ -181,12 +182,10 @@ pub fn check_free(text: &str) -> Result<(), &'static str> {
     }
     check_nfc(text)?;
     if text.trim().len() != text.len() {
-        return Err("must have no white space at either end");
+        return Err(api::TEXT_OUTER_WHITE_SPACE.english());
     }
-    if text.chars().any(is_hidden) { Err(HIDDEN) } else { Ok(()) }
+    if text.chars().any(is_hidden) { Err(api::TEXT_HIDDEN_CHARACTERS.english()) } else { Ok(()) }
 }
-
-const HIDDEN: &str = "must have no control characters and none that do not show";
 
 /// Replaces characters that are commonly substituted for an apostrophe with a real apostrophe.
 pub fn with_apostrophes(text: Cow<'_, str>) -> Cow<'_, str> {
@@ -208,18 +207,18 @@ fn is_hidden(c: char) -> bool {
 /// Explains why a character is not allowed in a name, so that the typist knows what to look for.
 fn invalid_character_reason(c: char) -> &'static str {
     if is_hidden(c) {
-        HIDDEN
+        api::TEXT_HIDDEN_CHARACTERS.english()
     } else if c.is_alphabetic() {
-        "has a letter of another script, or one that no name takes; Latin letters only"
+        api::NAME_NOT_LATIN.english()
     } else if c.is_numeric() {
-        "must have no digits"
+        api::NAME_HAS_DIGITS.english()
     } else {
-        "may have Latin letters, spaces, hyphens, apostrophes and full stops only"
+        api::NAME_INVALID_CHARACTER.english()
     }
 }
 
 fn check_nfc(text: &str) -> Result<(), &'static str> {
-    if text.is_ascii() || is_nfc(text) { Ok(()) } else { Err("must be in Unicode normal form NFC") }
+    if text.is_ascii() || is_nfc(text) { Ok(()) } else { Err(api::TEXT_NOT_NFC.english()) }
 }
 
 #[cfg(test)]

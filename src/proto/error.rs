@@ -1,13 +1,107 @@
 //! Constructs rejections, and names and describes error reasons and plausibility warnings ([`Doubt`]).
 //!
 //! A [`Rejection`] is a deterministic decision about a request, the same on every node. A machine fault is never a rejection.
+//!
+//! A text for people crosses the API twice: in English, and as a [`LocalizableMessage`]. [`localizable`] and [`received`] convert
+//! between that form and a [`Message`].
 
-use crate::registry::{Doubt, ErrorReason, Rejection};
+use std::ptr;
+use std::sync::LazyLock;
 
-/// Creates a rejection. `field` is a dotted path, or empty if no single field is at fault. `detail` describes the expected value
+use dancu_messages::{Catalog, Language, Message, Text, api};
+
+use crate::registry::{
+    AttributeVerdict, CheckUinStructureResponse, Doubt, ErrorReason, LocalizableMessage, MessageArgument,
+    Rejection,
+};
+
+/// Creates a rejection. `field` is a dotted path, or empty if no single field is at fault. `message` describes the expected value
 /// and must not contain personal data.
+pub fn reject(reason: ErrorReason, field: impl Into<String>, message: impl Into<Message>) -> Rejection {
+    let message = message.into();
+    Rejection {
+        reason: reason.into(),
+        field: field.into(),
+        detail: message.english(),
+        localizable: localizable(&message).map(Box::new),
+        ..Rejection::default()
+    }
+}
+
+/// Creates a rejection that has only an English text.
+#[deprecated(note = "use `reject`, which also sets `localizable`")]
 pub fn rejection(reason: ErrorReason, field: impl Into<String>, detail: impl Into<String>) -> Rejection {
-    Rejection { reason: reason.into(), field: field.into(), detail: detail.into(), ..Rejection::default() }
+    reject(reason, field, Message::verbatim(detail))
+}
+
+/// The id and the arguments of a message, for the wire; `None` for a verbatim string.
+pub fn localizable(message: &Message) -> Option<LocalizableMessage> {
+    let id = message.id()?.to_owned();
+    let arguments = message.arguments().into_iter().map(|(name, value)| MessageArgument { name, value });
+    Some(LocalizableMessage { id, arguments: arguments.collect() })
+}
+
+/// The message that a node sent. Without an id, as from an earlier release, it is recognized by its wording. With an id that this
+/// build does not know, it is the English text verbatim.
+pub fn received(localizable: Option<&LocalizableMessage>, english: &str) -> Message {
+    received_in(&[&api::CATALOG], localizable, english)
+}
+
+fn received_in(
+    catalogs: &[&'static Catalog],
+    localizable: Option<&LocalizableMessage>,
+    english: &str,
+) -> Message {
+    let Some(LocalizableMessage { id, arguments }) = localizable else {
+        return if english.is_empty() { Message::verbatim("") } else { Message::recognize(english) };
+    };
+    let argument = |name: &str| arguments.iter().find(|it| it.name == name).map(|it| it.value.as_str());
+    Message::from_flat(catalogs, id, &argument).unwrap_or_else(|| Message::verbatim(english))
+}
+
+/// The message of the API catalog whose English text this is. It is for the errors of released functions, which are `&'static str`.
+pub fn text_of(english: &'static str) -> Message {
+    static TEXTS: LazyLock<Vec<(&str, Text)>> = LazyLock::new(|| {
+        let texts = api::CATALOG.samples(Language::En).filter_map(|(id, _)| api::CATALOG.text(id));
+        texts.map(|text| (text.english(), text)).collect()
+    });
+    // `Text::english` always returns the same address, which distinguishes two messages with the same wording.
+    let found = TEXTS.iter().find(|(text, _)| ptr::eq(*text, english));
+    let found = found.or_else(|| TEXTS.iter().find(|(text, _)| *text == english));
+    found.map_or_else(|| Message::recognize(english), |(_, text)| (*text).into())
+}
+
+impl Rejection {
+    /// `detail` as a message.
+    pub fn message(&self) -> Message {
+        received(self.localizable.as_deref(), &self.detail)
+    }
+
+    /// Like [`Self::message`], for a rejection whose message may be from `catalog` instead of the API's.
+    pub fn message_in(&self, catalog: &'static Catalog) -> Message {
+        received_in(&[catalog, &api::CATALOG], self.localizable.as_deref(), &self.detail)
+    }
+}
+
+impl AttributeVerdict {
+    /// `note` as a message; an empty one if there is no note.
+    pub fn note_message(&self) -> Message {
+        let message = received(self.localizable.as_ref(), &self.note);
+        if self.localizable.is_some() || message.id().is_some() {
+            return message;
+        }
+        // Earlier releases sent "FIELD: DETAIL" for an invalid address, which has too little text of its own to be recognized.
+        self.note.split_once(": ").map_or(message, |(field, cause)| {
+            api::ClaimAddressInvalid { field, cause: Message::recognize(cause) }.into()
+        })
+    }
+}
+
+impl CheckUinStructureResponse {
+    /// `problem` as a message; an empty one if the id is valid.
+    pub fn problem_message(&self) -> Message {
+        received(self.localizable.as_ref(), &self.problem)
+    }
 }
 
 /// The reason's name without its prefix, as in `google.rpc.ErrorInfo`: "IDENTIFIER_TAKEN".
@@ -32,54 +126,77 @@ pub fn doubt_named(name: &str) -> Option<Doubt> {
 
 /// Describes a plausibility warning without quoting any record. The text for `RECORDED_ALREADY` is worded so that the person's
 /// uid can follow it.
+pub fn doubt_message(doubt: Doubt) -> Option<Text> {
+    Some(match doubt {
+        Doubt::BirthDate => api::DOUBT_BIRTH_DATE,
+        Doubt::Gender => api::DOUBT_GENDER,
+        Doubt::Name => api::DOUBT_NAME,
+        Doubt::ParentAge => api::DOUBT_PARENT_AGE,
+        Doubt::RecordedAlready => api::DOUBT_RECORDED_ALREADY,
+        Doubt::LaterMarriage => api::DOUBT_LATER_MARRIAGE,
+        Doubt::LaterChanges => api::DOUBT_LATER_CHANGES,
+        Doubt::BirthInterval => api::DOUBT_BIRTH_INTERVAL,
+        Doubt::OtherFather => api::DOUBT_OTHER_FATHER,
+        Doubt::EventDate => api::DOUBT_EVENT_DATE,
+        Doubt::AdopterAge => api::DOUBT_ADOPTER_AGE,
+        Doubt::EndedMarriage => api::DOUBT_ENDED_MARRIAGE,
+        Doubt::HouseholdAddress => api::DOUBT_HOUSEHOLD_ADDRESS,
+        Doubt::HeadLeaves => api::DOUBT_HEAD_LEAVES,
+        Doubt::TemporaryTerm => api::DOUBT_TEMPORARY_TERM,
+        Doubt::FormerUnit => api::DOUBT_FORMER_UNIT,
+        Doubt::Unspecified => return None,
+    })
+}
+
+/// [`doubt_message`] in English; empty for the unspecified value.
 pub fn doubt_text(doubt: Doubt) -> &'static str {
-    match doubt {
-        Doubt::BirthDate => "the birth dates differ",
-        Doubt::Gender => "the genders differ",
-        Doubt::Name => "the names differ",
-        Doubt::ParentAge => {
-            "the age of a parent is unlikely: at a birth a mother is 12 to 55 years old, a father 12 to 80"
-        }
-        Doubt::RecordedAlready => "it seems that this person is recorded already",
-        Doubt::LaterMarriage => {
-            "the spouse has married again, and that marriage would stand (law 52/2014/QH13 article 67): annul it first if it does not"
-        }
-        Doubt::LaterChanges => {
-            "the record that stayed has changed since the merge, and all of that would stay with it: look at its history"
-        }
-        Doubt::BirthInterval => {
-            "the mother has another child, born less than nine months before or after this one"
-        }
-        Doubt::OtherFather => "the mother is married to another man",
-        Doubt::EventDate => {
-            "the records tell of something later than this day: the marriage, the birth of a child, or a paper that was issued"
-        }
-        Doubt::AdopterAge => {
-            "an adopted child is under 16, and an adopter at least 20 years older, except step-parents, uncles and aunts (law \
-             52/2010/QH12 articles 8 and 14)"
-        }
-        Doubt::EndedMarriage => {
-            "the person was divorced or widowed since: this may be the marriage that ended. Name the spouse if registered, also one \
-             who has died"
-        }
-        Doubt::HouseholdAddress => "other members of this household live at another address",
-        Doubt::HeadLeaves => "the head leaves a household in which others stay: it needs a new head",
-        Doubt::TemporaryTerm => {
-            "a temporary residence has a last day, at most two years ahead (law 68/2020/QH14 article 27)"
-        }
-        Doubt::FormerUnit => "this administrative unit does not exist today",
-        Doubt::Unspecified => "",
-    }
+    doubt_message(doubt).map_or("", Text::english)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::json::Words as _;
 
     #[test]
     fn a_reason_is_named_without_its_prefix() {
         assert_eq!(reason_name(ErrorReason::IdentifierTaken), "IDENTIFIER_TAKEN");
         assert_eq!(reason_named("IDENTIFIER_TAKEN"), Some(ErrorReason::IdentifierTaken));
         assert_eq!(reason_named("NO_SUCH_REASON"), None);
+    }
+
+    #[test]
+    fn message_survives_a_rejection_whatever_its_english_text() {
+        let message = Message::from(api::DeniedRead { field: "gender", cause: api::DENIED_BECAUSE_PURPOSE });
+        let sent = reject(ErrorReason::AttributeNotPermitted, "fields", &message);
+        assert_eq!(sent.detail, message.english());
+        assert_eq!(Rejection { detail: "reworded".into(), ..sent }.message(), message);
+    }
+
+    #[test]
+    fn text_without_an_id_is_recognized_and_an_unknown_id_is_not() {
+        assert_eq!(received(None, "at most 8 items"), api::AtMostItems { max: 8 }.into());
+        let later = LocalizableMessage { id: "of-a-later-release".into(), arguments: Vec::new() };
+        assert_eq!(received(Some(&later), "at most 8 items"), Message::verbatim("at most 8 items"));
+        let note =
+            AttributeVerdict { note: "unit_edition: not a known edition".into(), ..Default::default() };
+        let expected = api::ClaimAddressInvalid { field: "unit_edition", cause: api::UNKNOWN_EDITION };
+        assert_eq!(note.note_message(), expected.into());
+    }
+
+    #[test]
+    fn english_text_leads_back_to_its_message() {
+        for text in api::CATALOG.samples(Language::En).filter_map(|(id, _)| api::CATALOG.text(id)) {
+            assert_eq!(text_of(text.english()), text.into());
+        }
+        assert_eq!(text_of(crate::json::DATE_EXPECTED), api::JSON_EXPECTED_DATE.into());
+        assert_eq!(text_of("in no catalog"), Message::verbatim("in no catalog"));
+    }
+
+    #[test]
+    fn every_doubt_has_the_message_that_its_name_looks_up() {
+        for doubt in Doubt::NUMBERS.iter().map(|number| Doubt::try_from(*number).unwrap()) {
+            assert_eq!(doubt_message(doubt), api::CATALOG.named("doubt-", doubt_name(doubt)));
+        }
     }
 }

@@ -2,7 +2,9 @@
 
 use std::slice;
 
-use super::error::rejection;
+use dancu_messages::api;
+
+use super::error::reject;
 use crate::registry::write_outcome::Outcome;
 use crate::registry::{ErrorReason, Rejection, Write, WriteOutcome, Written};
 use crate::store::command::Op;
@@ -59,9 +61,8 @@ impl WriteOutcome {
 
     /// The outcomes of an all-or-nothing batch of `count` writes in which the write at `position` was rejected.
     pub fn aborted(count: usize, position: usize, culprit: Rejection) -> Vec<Self> {
-        let detail =
-            format!("write {position} (from 0) of this batch was rejected, so nothing of it was applied");
-        let mut outcomes = vec![Self::from(rejection(ErrorReason::BatchAborted, "", detail)); count];
+        let detail = api::BatchWriteRejected { index: position };
+        let mut outcomes = vec![Self::from(reject(ErrorReason::BatchAborted, "", detail)); count];
         outcomes[position] = culprit.into();
         outcomes
     }

@@ -3,18 +3,23 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use dancu_messages::{Message, api};
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
-use crate::error::{doubt_name, reason_name};
-use crate::registry::{ErrorReason, Rejection};
+use crate::error::{doubt_name, localizable, reason_name};
+use crate::registry::{ErrorReason, LocalizableMessage, Rejection};
 
 /// The `ErrorInfo` domain of every reason.
 const DOMAIN: &str = "dancu";
 
 /// The metadata key for the retry delay, which gRPC libraries with built-in retries honor.
 const PUSHBACK: &str = "grpc-retry-pushback-ms";
+
+/// The most bytes that the arguments of a message may add to a status. Many gRPC clients refuse trailers of more than 8 KiB, and an
+/// argument may come from the request. A message with longer arguments is sent in English only.
+const MAX_ARGUMENT_BYTES: usize = 1 << 10;
 
 /// A builder for an error status.
 pub struct Answer {
@@ -25,13 +30,27 @@ pub struct Answer {
 }
 
 impl Answer {
-    pub fn new(reason: ErrorReason, message: impl Into<String>) -> Self {
+    /// Starts a status with the message in English. The metadata has its id as `message_id`, and each argument as `arg-NAME`.
+    pub fn new(reason: ErrorReason, message: impl Into<Message>) -> Self {
+        let message = message.into();
+        Self::from_parts(reason, message.english(), localizable(&message))
+    }
+
+    fn from_parts(reason: ErrorReason, message: String, localizable: Option<LocalizableMessage>) -> Self {
         let is_temporary = matches!(
             reason.status_code(),
             Code::Unavailable | Code::DeadlineExceeded | Code::ResourceExhausted
         );
-        let metadata = HashMap::from([("retry_safe".to_owned(), is_temporary.to_string())]);
-        Self { reason, message: message.into(), metadata, retry_after: None }
+        let mut metadata = HashMap::from([("retry_safe".to_owned(), is_temporary.to_string())]);
+        let fits = |message: &LocalizableMessage| {
+            message.arguments.iter().map(|it| it.name.len() + it.value.len()).sum::<usize>()
+                <= MAX_ARGUMENT_BYTES
+        };
+        if let Some(LocalizableMessage { id, arguments }) = localizable.filter(fits) {
+            metadata.insert("message_id".to_owned(), id);
+            metadata.extend(arguments.into_iter().map(|it| (format!("arg-{}", it.name), it.value)));
+        }
+        Self { reason, message, metadata, retry_after: None }
     }
 
     pub fn with(mut self, key: &str, value: impl ToString) -> Self {
@@ -63,15 +82,17 @@ impl Answer {
 /// Starts building the status for a rejection. The caller can add more metadata.
 pub fn answer(rejection: &Rejection) -> Answer {
     let reason = rejection.reason();
-    let message = match (reason, rejection.field.as_str()) {
-        (ErrorReason::RevisionConflict, _) => format!(
-            "the record has changed: its record_revision is now {}. Read it again and base the change on that revision",
-            rejection.current_record_revision
-        ),
-        (_, "") => rejection.detail.clone(),
-        (_, field) => format!("{field}: {}", rejection.detail),
+    let mut answer = if reason == ErrorReason::RevisionConflict {
+        Answer::new(reason, api::RevisionCurrent { revision: rejection.current_record_revision })
+    } else {
+        let english = match rejection.field.as_str() {
+            "" => rejection.detail.clone(),
+            field => format!("{field}: {}", rejection.detail),
+        };
+        // An id that this build does not know is passed on, because the leader may run a later release.
+        let sent = rejection.localizable.as_deref().cloned();
+        Answer::from_parts(reason, english, sent.or_else(|| localizable(&rejection.message())))
     };
-    let mut answer = Answer::new(reason, message);
     if !rejection.field.is_empty() {
         answer = answer.with("field", &rejection.field);
     }
@@ -93,5 +114,31 @@ pub fn answer(rejection: &Rejection) -> Answer {
 impl From<Rejection> for Status {
     fn from(rejected: Rejection) -> Self {
         answer(&rejected).status()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::reject;
+
+    #[test]
+    fn status_describes_the_detail_of_a_rejection_without_its_field() {
+        let current = reject(ErrorReason::TooLarge, "keys", api::AtMostItems { max: 8 });
+        let stored = Rejection { detail: "at most 8 items".into(), localizable: None, ..current.clone() };
+        for rejection in [current, stored] {
+            let status = answer(&rejection).status();
+            assert_eq!(status.message(), format!("keys: {}", rejection.detail));
+            let metadata = status.get_details_error_info().unwrap().metadata;
+            assert_eq!([&metadata["message_id"], &metadata["arg-max"]], ["at-most-items", "8"]);
+        }
+    }
+
+    #[test]
+    fn long_arguments_are_left_out() {
+        let long = api::PolicyInUse { agency_id: "G01", policy: "x".repeat(MAX_ARGUMENT_BYTES) };
+        let status = Answer::new(ErrorReason::FieldInvalid, long).status();
+        let metadata = status.get_details_error_info().unwrap().metadata;
+        assert_eq!(metadata.into_keys().collect::<Vec<_>>(), ["retry_safe"]);
     }
 }

@@ -15,7 +15,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Person, PersonField, Rejection};
 use dancu_proto::store::PersonalIdRow;
 
@@ -122,16 +123,16 @@ pub(super) fn keep_cancelled_ids(before: &Person, after: &mut Person) -> Result<
     };
     for id in &before.cancelled_personal_ids {
         if *id == after.personal_id {
-            return Err(rejection(ErrorReason::IdentifierTaken, ACTIVE, "this personal id was cancelled"));
+            return Err(reject(ErrorReason::IdentifierTaken, ACTIVE, api::PERSONAL_ID_CANCELLED));
         }
         if !after.cancelled_personal_ids.contains(id) {
-            let detail = "a cancelled personal id stays with its record: list those the record has";
-            return Err(rejection(ErrorReason::FieldInvalid, CANCELLED, detail));
+            let detail = api::PERSONAL_ID_CANCELLED_MISSING;
+            return Err(reject(ErrorReason::FieldInvalid, CANCELLED, detail));
         }
     }
     if order(after) != before.cancelled_personal_ids {
-        let detail = "cancelled personal ids stay in the order in which they ended";
-        return Err(rejection(ErrorReason::FieldInvalid, CANCELLED, detail));
+        let detail = api::PERSONAL_ID_CANCELLED_ORDER;
+        return Err(reject(ErrorReason::FieldInvalid, CANCELLED, detail));
     }
     Ok(())
 }
@@ -189,8 +190,8 @@ fn personal_id<V: View>(
         Some(row) if row.person_uid == uid && row.cancelled == cancelled => return Ok(None),
         Some(row) if row.person_uid == uid || is_merged_by_write(people, row.person_uid, uid) => row,
         Some(_) => {
-            let detail = "this personal id belongs to another person";
-            return Err(rejection(ErrorReason::IdentifierTaken, field(), detail).into());
+            let detail = api::PERSONAL_ID_TAKEN;
+            return Err(reject(ErrorReason::IdentifierTaken, field(), detail).into());
         }
         None => PersonalIdRow { person_uid: uid, ..PersonalIdRow::default() },
     };
@@ -205,9 +206,9 @@ fn personal_id<V: View>(
 fn credential<V: View>(people: &Drafts<'_, V>, uid: u64, alias: &Alias, path: &str) -> Step<V> {
     let holders = people.view.holders(alias, 2).map_err(Stop::View)?;
     if holders.iter().any(|&holder| holder != uid && !is_merged_by_write(people, holder, uid)) {
-        let detail = "a credential of this type and number belongs to another person";
+        let detail = api::CREDENTIAL_TAKEN;
         let field = format!("{path}.credentials");
-        return Err(rejection(ErrorReason::IdentifierTaken, field, detail).into());
+        return Err(reject(ErrorReason::IdentifierTaken, field, detail).into());
     }
     Ok(())
 }

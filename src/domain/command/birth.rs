@@ -1,6 +1,7 @@
 //! Records a birth: adds the child and links it to its registered parents.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Birth, Doubt, ErrorReason, PartialDate, Person, PersonKey, Rejection, RelationKind,
 };
@@ -92,7 +93,7 @@ pub(super) fn become_parent<V: View>(
     checks::parent(kind, people.get(parent), people.get(child), field)?;
     let other = if kind == RelationKind::Mother { RelationKind::Father } else { RelationKind::Mother };
     if relation(people.get(child), other).is_some_and(|other| other.person_uid == parent) {
-        let detail = "mother and father are two people";
+        let detail = api::PARENT_BOTH_ROLES;
         return Stop::rejected(ErrorReason::EventConflict, field, detail);
     }
     link(people.edit(child), kind, parent);
@@ -113,8 +114,8 @@ fn check_parent_was_alive(
         last.year += 1;
     }
     if date::surely_before(&last, born) {
-        let detail = "a mother lives on the day of birth, a father died at most a year before it";
-        return Err(rejection(ErrorReason::EventConflict, field, detail));
+        let detail = api::PARENT_DIED_BEFORE_BIRTH;
+        return Err(reject(ErrorReason::EventConflict, field, detail));
     }
     Ok(())
 }

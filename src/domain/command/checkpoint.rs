@@ -5,6 +5,7 @@
 //! verifiers do, using the key stored here. Only someone who has the log itself can check that a later checkpoint extends an
 //! earlier one.
 
+use dancu_messages::{Message, api};
 use dancu_proto::registry::{Checkpoint, ErrorReason};
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{AuditLogRow, Blank};
@@ -22,20 +23,20 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
     ];
     for (field, length, wanted) in lengths {
         if length != wanted && (field, length) != ("note_signature", 0) {
-            return Stop::rejected(ErrorReason::FieldInvalid, field, &format!("must be {wanted} bytes"));
+            return Stop::rejected(ErrorReason::FieldInvalid, field, api::ExactlyBytes { count: wanted });
         }
     }
     if given.size == 0 {
-        return Stop::rejected(ErrorReason::FieldInvalid, "size", "an empty log has no checkpoint");
+        return Stop::rejected(ErrorReason::FieldInvalid, "size", api::CHECKPOINT_EMPTY_LOG);
     }
     let id = given.node_id;
     if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
-        return Stop::rejected(ErrorReason::ClusterState, "node_id", "no member has this id");
+        return Stop::rejected(ErrorReason::ClusterState, "node_id", api::NODE_ID_NOT_MEMBER);
     }
     let last = view.audit_log(id).map_err(Stop::View)?.and_then(|row| row.checkpoint);
     let refused = last.as_ref().and_then(|last| contradiction(last, given));
     if let Some((field, detail)) = refused {
-        return Stop::rejected(ErrorReason::ClusterState, field, &detail);
+        return Stop::rejected(ErrorReason::ClusterState, field, detail);
     }
     let effects = if last.is_some_and(|last| last.size == given.size) {
         Vec::new()
@@ -50,16 +51,16 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
 }
 
 /// If a checkpoint contradicts the previous one, returns the field at fault and an explanation.
-fn contradiction(last: &Checkpoint, given: &Checkpoint) -> Option<(&'static str, String)> {
+fn contradiction(last: &Checkpoint, given: &Checkpoint) -> Option<(&'static str, Message)> {
     if last.public_key != given.public_key {
-        return Some(("public_key", "this node signed its last checkpoint with another key".to_owned()));
+        return Some(("public_key", api::CHECKPOINT_OTHER_KEY.into()));
     }
     if given.size < last.size {
-        let detail = format!("this node's log had {} records before: some are missing", last.size);
-        return Some(("size", detail));
+        let detail = api::CheckpointLogShorter { size: last.size };
+        return Some(("size", detail.into()));
     }
     if given.size == last.size && given.root != last.root {
-        return Some(("root", "this node's log held something else at this size before".to_owned()));
+        return Some(("root", api::CHECKPOINT_OTHER_ROOT.into()));
     }
     None
 }

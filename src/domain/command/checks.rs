@@ -12,7 +12,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::{reject, text_of};
 use dancu_proto::registry::{
     Credential, EidState, ErrorReason, Gender, HouseholdRole, Person, PhysicalStatusKind, Rejection,
     RelationKind,
@@ -62,7 +63,7 @@ fn check_issue_dates<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Result<(
     };
     for (i, paper) in person.credentials.iter().enumerate().filter(|(_, paper)| !is_held(paper)) {
         let born = issued_after(paper, person.birth_date.as_ref());
-        let born = born.map_err(|detail| rejection(ErrorReason::DateInvalid, "", detail));
+        let born = born.map_err(|detail| reject(ErrorReason::DateInvalid, "", text_of(detail)));
         let checked = people.not_in_future(paper.issued_on.as_ref(), "").and(born);
         checked
             .map_err(|why| Rejection { field: at(draft, &format!("credentials[{i}].issued_on")), ..why })?;
@@ -76,13 +77,13 @@ fn death(draft: &Draft) -> Result<(), Rejection> {
     }
     let account = draft.after.eid_account.as_ref().is_some_and(|account| account.state() != EidState::Locked);
     if draft.before().is_none() {
-        let detail = "LOCKED in the record of somebody who died";
-        let refused = || rejection(ErrorReason::FieldInvalid, at(draft, "eid_account.state"), detail);
+        let detail = api::RECORD_DECEASED_ACCOUNT_UNLOCKED;
+        let refused = || reject(ErrorReason::FieldInvalid, at(draft, "eid_account.state"), detail);
         return if account { Err(refused()) } else { Ok(()) };
     }
     if account || linked(&draft.after, RelationKind::Spouse).is_some() {
-        let detail = "record this death as an event: it ends a marriage or locks an account";
-        return Err(rejection(ErrorReason::EventConflict, at(draft, "physical_status"), detail));
+        let detail = api::RECORD_DEATH_NEEDS_EVENT;
+        return Err(reject(ErrorReason::EventConflict, at(draft, "physical_status"), detail));
     }
     Ok(())
 }
@@ -103,7 +104,7 @@ fn links<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V> {
         let back = relation.kind().backward().iter().find(|&&kind| has_link(&other, kind, person.uid));
         match (relation.kind(), back) {
             (_, None) => {
-                let detail = "a link must stand in both records";
+                let detail = api::RECORD_LINK_ONE_SIDED;
                 return Stop::rejected(ErrorReason::EventConflict, &at(draft, "relations"), detail);
             }
             (RelationKind::Child, Some(&kind)) if is_made => parent(kind, person, &other, &draft.path)?,
@@ -125,10 +126,10 @@ pub(super) fn parent(
     child: &Person,
     field: &str,
 ) -> Result<(), Rejection> {
-    let conflict = |detail: &str| Err(rejection(ErrorReason::EventConflict, field, detail));
+    let conflict = |detail: Text| Err(reject(ErrorReason::EventConflict, field, detail));
     match (kind, parent.gender()) {
-        (RelationKind::Mother, Gender::Male) => return conflict("a mother is recorded as a woman"),
-        (RelationKind::Father, Gender::Female) => return conflict("a father is recorded as a man"),
+        (RelationKind::Mother, Gender::Male) => return conflict(api::PARENT_MOTHER_GENDER),
+        (RelationKind::Father, Gender::Female) => return conflict(api::PARENT_FATHER_GENDER),
         _ => {}
     }
     older(parent, child, field)
@@ -138,8 +139,8 @@ fn older(parent: &Person, child: &Person, field: &str) -> Result<(), Rejection> 
     match (&parent.birth_date, &child.birth_date) {
         (Some(parent), Some(child)) if date::surely_before(parent, child) => Ok(()),
         _ => {
-            let detail = "a parent is born before the child, as far as both dates tell";
-            Err(rejection(ErrorReason::EventConflict, field, detail))
+            let detail = api::PARENT_NOT_OLDER;
+            Err(reject(ErrorReason::EventConflict, field, detail))
         }
     }
 }
@@ -149,7 +150,7 @@ pub(super) fn alive(person: &Person, field: &str) -> Result<(), Rejection> {
     use PhysicalStatusKind::{Deceased, Missing};
     match person.physical_status.map(|status| status.kind()) {
         Some(Deceased | Missing) => {
-            Err(rejection(ErrorReason::PersonInactive, field, "the record says DECEASED or MISSING"))
+            Err(reject(ErrorReason::PersonInactive, field, api::PERSON_DECEASED_OR_MISSING))
         }
         _ => Ok(()),
     }
@@ -188,8 +189,8 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
     let field = at(entering[0], "residence_file_no");
     let most = household_limit(people.stamp.counters.level);
     if members.len() > most {
-        let detail = format!("at most {most} people share a residence file");
-        return Stop::rejected(ErrorReason::EventConflict, &field, &detail);
+        let detail = api::HouseholdTooLarge { max: most };
+        return Stop::rejected(ErrorReason::EventConflict, &field, detail);
     }
     let is_head = |person: &Person| person.household_role() == HouseholdRole::Head;
     if !entering.iter().any(|draft| is_head(&draft.after)) {
@@ -206,7 +207,7 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
         });
     }
     if heads > 1 {
-        let detail = "the household has a head already";
+        let detail = api::HOUSEHOLD_HAS_HEAD;
         return Stop::rejected(ErrorReason::EventConflict, &at(entering[0], "household_role"), detail);
     }
     Ok(())

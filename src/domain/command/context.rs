@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection, RequestContext, Written};
 
 use super::{Counters, Effect};
@@ -65,8 +66,8 @@ impl WriteContext<'_> {
     /// Rejects a person that an earlier write of the batch has referred to or changed.
     pub(super) fn check_not_in_batch(&self, uid: u64, field: &str) -> Result<(), Rejection> {
         if self.named.is_some_and(|named| named.contains(&uid)) {
-            let detail = "an all-or-nothing batch may change a person once, events included";
-            return Err(rejection(ErrorReason::FieldInvalid, field, detail));
+            let detail = api::BATCH_PERSON_REPEATED;
+            return Err(reject(ErrorReason::FieldInvalid, field, detail));
         }
         Ok(())
     }

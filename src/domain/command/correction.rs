@@ -1,6 +1,7 @@
 //! Corrects a person's name, gender or birth date, and replaces the personal id if necessary.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{Correction, ErrorReason, Gender, Person};
 
 use super::drafts::Drafts;
@@ -23,7 +24,7 @@ pub(super) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
     match (contradicts(person), &c.new_personal_id, c.personal_id.as_str()) {
         (true, Some(new), _) => numbers::generate(people, uid, new, "correction.new_personal_id"),
         (true, None, "") => {
-            let detail = "a changed gender or birth year needs a new personal id, made or given";
+            let detail = api::CORRECTION_PERSONAL_ID_REQUIRED;
             Stop::rejected(ErrorReason::EventConflict, "correction.new_personal_id", detail)
         }
         (true, None, number) => {
@@ -37,8 +38,8 @@ pub(super) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
         (false, None, "") => Ok(()),
         (false, new, _) => {
             let field = if new.is_some() { "correction.new_personal_id" } else { "correction.personal_id" };
-            let detail = "no new personal id is due: there is none, or it still agrees with the record";
-            Err(rejection(ErrorReason::EventConflict, field, detail).into())
+            let detail = api::CORRECTION_PERSONAL_ID_NOT_DUE;
+            Err(reject(ErrorReason::EventConflict, field, detail).into())
         }
     }
 }

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use dancu_messages::api;
 use dancu_proto::registry::{CreatePerson, ErrorReason, Person};
 use dancu_proto::store::{PersonRow, PersonalIdRow};
 
@@ -33,7 +34,7 @@ pub(super) fn create<V: View>(people: &mut Drafts<'_, V>, create: &CreatePerson)
 pub(super) fn add<V: View>(people: &mut Drafts<'_, V>, mut person: Person, accept_existing: bool) -> Step<V> {
     let is_first_version = people.stamp.counters.level == 0;
     if accept_existing && person.personal_id.is_empty() && is_first_version {
-        let detail = "required with accept_existing";
+        let detail = api::CREATE_PERSONAL_ID_REQUIRED;
         return Stop::rejected(ErrorReason::FieldInvalid, "person.personal_id", detail);
     }
     protected_fields::default_physical_status(None, &mut person)?;
@@ -44,7 +45,7 @@ pub(super) fn add<V: View>(people: &mut Drafts<'_, V>, mut person: Person, accep
                 if same.is_none() && !is_first_version {
                     // Reject here, because for a duplicate head of household this message is more useful than the later one
                     // about a second head.
-                    let detail = "this personal id belongs to another person";
+                    let detail = api::PERSONAL_ID_TAKEN;
                     return Stop::rejected(ErrorReason::IdentifierTaken, "person.personal_id", detail);
                 }
                 same
@@ -132,8 +133,7 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
         doubtful = true;
     }
     if doubtful {
-        let detail = "a person of this name, birth date and gender is there, with other particulars: change that record if the \
-                      two are one person, or add this one without accept_existing";
+        let detail = api::CREATE_NAMESAKE_EXISTS;
         return Stop::rejected(ErrorReason::IdentifierTaken, "person.birth_name", detail);
     }
     Ok(None)

@@ -4,7 +4,8 @@
 //! VALID <--> SUSPENDED      both --> REVOKED (final)
 //! ```
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::{
     ChangeCredential, Credential, CredentialStatus, CredentialStatusChange, ErrorReason, PartialDate,
@@ -20,17 +21,17 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredent
         Some(Change::Issue(credential)) => issue(people, change, credential),
         Some(Change::Update(credential)) => update(people, credential),
         Some(Change::Status(status)) => set_status(people, status),
-        None => Stop::rejected(ErrorReason::FieldInvalid, "change", "name the change"),
+        None => Stop::rejected(ErrorReason::FieldInvalid, "change", api::CREDENTIAL_CHANGE_REQUIRED),
     }
 }
 
 fn issue<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential, credential: &Credential) -> Step<V> {
     let uid = people.name(change.key.as_ref(), "key", "person")?;
     if people.get(uid).is_dead() {
-        return Stop::rejected(ErrorReason::PersonInactive, "key", "the record says DECEASED");
+        return Stop::rejected(ErrorReason::PersonInactive, "key", api::PERSON_DECEASED);
     }
     if holder(people, credential.r#type, &credential.number)?.is_some() {
-        let detail = "type and number name a credential that was issued before";
+        let detail = api::CREDENTIAL_ALREADY_ISSUED;
         return Stop::rejected(ErrorReason::IdentifierTaken, "issue.number", detail);
     }
     let mut credential = credential.clone();
@@ -67,8 +68,8 @@ fn set_status<V: View>(people: &mut Drafts<'_, V>, change: &CredentialStatusChan
         (was, is) if was == is && credential.status_since == change.since => return Ok(()),
         (Unspecified | Valid, Suspended | Revoked) | (Suspended, Valid | Revoked) => {}
         _ => {
-            let detail = "VALID goes to SUSPENDED and back, and both go to REVOKED, which is the end";
-            return Err(rejection(ErrorReason::EventConflict, "status.status", detail).into());
+            let detail = api::CREDENTIAL_STATUS_TRANSITION;
+            return Err(reject(ErrorReason::EventConflict, "status.status", detail).into());
         }
     }
     credential.status = change.status;
@@ -83,7 +84,7 @@ fn held<'p, V: View>(
     number: &str,
     field: &str,
 ) -> Step<V, &'p mut Credential> {
-    let missing = || rejection(ErrorReason::CredentialNotFound, field, "nobody has such a credential");
+    let missing = || reject(ErrorReason::CredentialNotFound, field, api::CREDENTIAL_NOT_FOUND);
     let uid = holder(people, kind, number)?.ok_or_else(missing)?;
     // For a holder outside the writer's provinces the error is the same as for an unknown number, so that the writer
     // does not learn that the number exists.

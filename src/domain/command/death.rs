@@ -1,5 +1,6 @@
 //! Records a death, or a declaration that a person is missing.
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     Death, Doubt, EidState, ErrorReason, HouseholdRole, PartialDate, PhysicalStatus, PhysicalStatusKind,
     RelationKind,
@@ -11,7 +12,8 @@ use super::{Step, Stop, View, marriage};
 use crate::date::{surely_before, years_after};
 use crate::level::CHANGES;
 
-/// The lock reason for the account of a dead person.
+/// The lock reason for the account of a dead person. It is stored and compared, so it must not come from the catalog, which may be
+/// reworded. Readers translate it with `Message::recognize`.
 pub(super) const LOCKED_BECAUSE: &str = "deceased";
 
 /// Records the event. A death ends the person's marriage and household membership, and locks the account.
@@ -27,18 +29,15 @@ pub(super) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
     }
     if person.is_dead() {
         let detail = match level {
-            0..CHANGES => "the record says DECEASED already, since another day",
-            _ => {
-                "the record says DECEASED already, since another day. To correct the day, patch physical_status with the right one \
-                 in since"
-            }
+            0..CHANGES => api::DEATH_ALREADY_RECORDED_V0,
+            _ => api::DEATH_ALREADY_RECORDED,
         };
         return Stop::rejected(ErrorReason::EventConflict, "death.person", detail);
     }
     if let (Some(on), Some(born)) = (&death.on, &person.birth_date)
         && surely_before(on, born)
     {
-        return Stop::rejected(ErrorReason::EventConflict, "death.on", "must not be before the birth");
+        return Stop::rejected(ErrorReason::EventConflict, "death.on", api::DATE_BEFORE_BIRTH);
     }
     person.physical_status = Some(status);
     if death.missing {
@@ -80,4 +79,16 @@ fn has_activity_after<V: View>(people: &Drafts<'_, V>, uid: u64, on: &PartialDat
         }
     }
     Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_messages::Message;
+
+    use super::*;
+
+    #[test]
+    fn stored_lock_reason_is_recognized() {
+        assert_eq!(Message::recognize(LOCKED_BECAUSE), api::EID_LOCK_REASON_DECEASED.into());
+    }
 }

@@ -21,7 +21,8 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::error::{doubt_name, doubt_text, rejection};
+use dancu_messages::{Message, api};
+use dancu_proto::error::{doubt_name, reject};
 use dancu_proto::registry::{
     Doubt, ErrorReason, MatchStrength, PartialDate, Person, Rejection, RelationKind,
 };
@@ -71,22 +72,16 @@ impl Warnings {
     }
 
     fn rejection(self) -> Rejection {
-        let what = self.doubts.iter().map(|doubt| doubt_text(*doubt)).collect::<Vec<_>>().join("; ");
-        let who = match self.person_uid {
-            0 => String::new(),
-            uid => format!(" as person {uid}"),
-        };
         let names: Vec<&str> = self.doubts.iter().map(|doubt| doubt_name(*doubt)).collect();
-        let detail = format!(
-            "{what}{who}. Nothing was written. If it is right all the same, send it again with a new request_id and {} in \
-             context.confirmed (dancu: --confirm {})",
-            names.join(", "),
-            names.join(",").to_lowercase(),
-        );
+        let (doubts, option_value) = (names.join(", "), names.join(",").to_lowercase());
+        let detail: Message = match self.person_uid {
+            0 => api::DoubtsUnconfirmed { doubts, option_value }.into(),
+            person_uid => api::DoubtsUnconfirmedWithPerson { doubts, option_value, person_uid }.into(),
+        };
         Rejection {
             doubts: self.doubts.into_iter().map(i32::from).collect(),
             person_uid: self.person_uid,
-            ..rejection(ErrorReason::Doubtful, self.field, detail)
+            ..reject(ErrorReason::Doubtful, self.field, detail)
         }
     }
 }

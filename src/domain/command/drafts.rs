@@ -14,7 +14,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Annulment, Doubt, ErrorReason, PartialDate, Person, PersonKey, PersonStatus, Provenance, Rejection,
@@ -169,7 +170,7 @@ impl<'a, V: View> Drafts<'a, V> {
     /// Looks up the row for a key. For a CMND number, only holders that the writer may access are considered.
     fn find_row(&self, key: Option<&PersonKey>, field: &str) -> Step<V, Arc<PersonRow>> {
         let view = self.view;
-        let missing = || Stop::rejected(ErrorReason::PersonNotFound, field, "no such person");
+        let missing = || Stop::rejected(ErrorReason::PersonNotFound, field, api::PERSON_NOT_FOUND);
         let uid = match key.and_then(|key| key.key.as_ref()) {
             None => None,
             Some(Key::PersonUid(uid)) => Some(*uid),
@@ -188,7 +189,7 @@ impl<'a, V: View> Drafts<'a, V> {
                 return match near.len() {
                     0 | 1 => near.pop().map_or_else(missing, Ok),
                     _ => {
-                        let detail = "several people hold this CMND number: use another key";
+                        let detail = api::PERSON_OLD_ID_AMBIGUOUS;
                         let field = format!("{field}.old_id_number");
                         Stop::rejected(ErrorReason::AmbiguousKey, &field, detail)
                     }
@@ -207,7 +208,7 @@ impl<'a, V: View> Drafts<'a, V> {
 
     fn person_row(&self, uid: u64, field: &str) -> Step<V, Arc<PersonRow>> {
         let row = self.view.person(uid).map_err(Stop::View)?.filter(|row| row.person.is_some());
-        row.map_or_else(|| Stop::rejected(ErrorReason::PersonNotFound, field, "no such person"), Ok)
+        row.map_or_else(|| Stop::rejected(ErrorReason::PersonNotFound, field, api::PERSON_NOT_FOUND), Ok)
     }
 
     /// The row's record translated to the current cluster version, or `None` if it needs no translation.
@@ -279,12 +280,12 @@ pub(super) fn in_use(person: &Person, field: &str) -> Result<(), Rejection> {
     match person.person_status() {
         PersonStatus::Active | PersonStatus::Unspecified => Ok(()),
         PersonStatus::Inactive => {
-            let detail = "the record is out of use: set it ACTIVE first";
-            Err(rejection(ErrorReason::PersonInactive, field, detail))
+            let detail = api::PERSON_INACTIVE;
+            Err(reject(ErrorReason::PersonInactive, field, detail))
         }
         PersonStatus::Merged => {
-            let detail = "the record was merged into another: name that one";
-            Err(rejection(ErrorReason::PersonInactive, field, detail))
+            let detail = api::PERSON_MERGED;
+            Err(reject(ErrorReason::PersonInactive, field, detail))
         }
     }
 }

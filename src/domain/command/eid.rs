@@ -4,7 +4,8 @@
 //! permanent or temporary residence card: level 1 at any age, level 2 from six years on. A card counts unless it is
 //! certainly not in force on the day.
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ChangeEid, CredentialType, CredentialVerdict, EidAccountState, EidLevel, EidState, ErrorReason,
     PartialDate, Person, Rejection,
@@ -41,8 +42,8 @@ fn set_state(person: &mut Person, change: &ChangeEid) -> Result<(), Rejection> {
         checks::alive(person, "key")?;
     }
     let Some(account) = &mut person.eid_account else {
-        let detail = "the person has no account: set a level first";
-        return Err(rejection(ErrorReason::CredentialNotFound, "key", detail));
+        let detail = api::EID_NO_ACCOUNT;
+        return Err(reject(ErrorReason::CredentialNotFound, "key", detail));
     };
     if change.state() != EidState::Unspecified {
         account.state = change.state;
@@ -53,22 +54,22 @@ fn set_state(person: &mut Person, change: &ChangeEid) -> Result<(), Rejection> {
 
 fn set_level(person: &mut Person, level: EidLevel, on: &PartialDate, rules: u32) -> Result<(), Rejection> {
     checks::alive(person, "key")?;
-    let conflict = |detail: &str| Err(rejection(ErrorReason::EventConflict, "level", detail));
+    let conflict = |detail: Text| Err(reject(ErrorReason::EventConflict, "level", detail));
     if level == EidLevel::EidLevel2 && younger(person, LEVEL_2_MIN_AGE, on) {
-        return conflict("level 2 is for those from six years of age");
+        return conflict(api::EID_UNDER_AGE);
     }
     if rules == 0 {
         let had_card =
             person.credentials.iter().any(|credential| is_card_in_first_version(credential.r#type()));
         if level == EidLevel::EidLevel2 && !had_card {
-            return conflict("level 2 is for those who have, or had, an identity card");
+            return conflict(api::EID_CARD_REQUIRED_V0);
         }
     } else if !has_card(person, on) {
-        return conflict("an account needs an identity card in force, that of a foreigner a residence card");
+        return conflict(api::EID_CARD_REQUIRED);
     }
     match &mut person.eid_account {
         Some(account) if account.state() == EidState::Locked => {
-            Err(rejection(ErrorReason::EidLocked, "level", "the account is locked: unlock it first"))
+            Err(reject(ErrorReason::EidLocked, "level", api::EID_ACCOUNT_LOCKED))
         }
         account => {
             account.get_or_insert_default().set_level(level);

@@ -11,7 +11,8 @@
 //! every person that the write changes, and it ignores concurrent changes to other fields. Links to children never conflict,
 //! because a birth only adds one.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
 use dancu_proto::store::PersonRow;
 
@@ -31,11 +32,11 @@ pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V> {
     }
     for draft in people.drafts().values() {
         if let Some(field) = conflicting_field(people, draft, seen)? {
-            let detail = "has changed since you saw it: look at the record again, then decide";
+            let detail = api::REVISION_FIELD_CHANGED;
             let field = [&draft.path, ".", field].concat();
             return Err(Stop::Rejected(Rejection {
                 current_record_revision: draft.before().map_or(0, |before| before.record_revision),
-                ..rejection(ErrorReason::RevisionConflict, field, detail)
+                ..reject(ErrorReason::RevisionConflict, field, detail)
             }));
         }
     }

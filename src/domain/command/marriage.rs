@@ -2,7 +2,8 @@
 
 use std::cmp::Ordering;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Divorce, Doubt, ErrorReason, Gender, MaritalStatus, Marriage, PartialDate, Person, Rejection,
     RelatedPerson, RelationKind,
@@ -27,7 +28,7 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
     }
     let other = people.name(marriage.other.as_ref(), "marriage.other", "marriage.other")?;
     if one == other {
-        return Stop::rejected(ErrorReason::FieldInvalid, "marriage.other", "name another person");
+        return Stop::rejected(ErrorReason::FieldInvalid, "marriage.other", api::PERSON_NAMED_TWICE);
     }
     if linked(people.get(one), RelationKind::Spouse) == Some(other) {
         return correct_marriage_date(people, &[one, other], &on);
@@ -36,7 +37,7 @@ pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage)
     may_marry(people, other, Some(one), &on, "marriage.other")?;
     let genders = [people.get(one).gender(), people.get(other).gender()];
     if matches!(genders, [Gender::Male, Gender::Male] | [Gender::Female, Gender::Female]) {
-        let detail = "a man and a woman marry (law 52/2014/QH13 article 8)";
+        let detail = api::MARRIAGE_SAME_GENDER;
         return Stop::rejected(ErrorReason::EventConflict, "marriage.other", detail);
     }
     // If either spouse has died since, the marriage has already ended.
@@ -126,7 +127,7 @@ pub(super) fn divorce<V: View>(people: &mut Drafts<'_, V>, divorce: &Divorce) ->
     let stated = relation(people.get(one), RelationKind::Spouse).cloned();
     let spouse = spouse::registered(people, people.get(one))?;
     if stated.is_none() && spouse.is_none() {
-        return Stop::rejected(ErrorReason::EventConflict, "divorce.one", "is not married");
+        return Stop::rejected(ErrorReason::EventConflict, "divorce.one", api::DIVORCE_NOT_MARRIED);
     }
     let other = match &divorce.other {
         // A spouse whose record is out of use is still a spouse.
@@ -135,7 +136,7 @@ pub(super) fn divorce<V: View>(people: &mut Drafts<'_, V>, divorce: &Divorce) ->
     };
     let may_be_left_out = stated.as_ref().is_none_or(|stated| !is_link(stated));
     if other != spouse.unwrap_or_default() && !(other == 0 && may_be_left_out) {
-        let detail = "must be the spouse of the first; left out when that one is not registered";
+        let detail = api::DIVORCE_NOT_SPOUSE;
         return Stop::rejected(ErrorReason::EventConflict, "divorce.other", detail);
     }
     let since = stated.and_then(|stated| stated.since);
@@ -182,14 +183,14 @@ fn may_marry<V: View>(
     if level < CHANGES || !gone.is_some_and(|gone| surely_before(on, &gone)) {
         checks::alive(person, field)?;
     }
-    let conflict = |detail: &str| Err(rejection(ErrorReason::EventConflict, field, detail).into());
+    let conflict = |detail: Text| Err(reject(ErrorReason::EventConflict, field, detail).into());
     if let Some(spouse) = relation(person, RelationKind::Spouse) {
         let is_same = |other: u64| spouse::names(spouse, people.get(other));
         let is_free = level >= CHANGES
             && !is_link(spouse)
             && (other.is_some_and(is_same) || spouse::is_deceased(people, spouse)?);
         if !is_free {
-            return conflict("has a spouse");
+            return conflict(api::MARRIAGE_HAS_SPOUSE);
         }
     }
     Ok(check_marriage_age(person, on, field, level)?)
@@ -200,8 +201,8 @@ fn check_marriage_age(person: &Person, on: &PartialDate, field: &str, level: u32
     // Rules may differ between builds only in cluster versions in which the leader alone decides.
     let later = if level < CHANGES { 0 } else { other_rules::later_marriage() };
     if younger(person, age + later, on) {
-        let detail = "a man marries from 20, a woman from 18 (law 52/2014/QH13 article 8)";
-        return Err(rejection(ErrorReason::EventConflict, field, detail));
+        let detail = api::MARRIAGE_UNDER_AGE;
+        return Err(reject(ErrorReason::EventConflict, field, detail));
     }
     Ok(())
 }

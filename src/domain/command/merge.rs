@@ -3,7 +3,8 @@
 //! The survivor keeps its content, and takes over the duplicate's personal ids, CMND numbers, credentials and links.
 //! The duplicate keeps only its name and dates, and can be read by its uid.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ErrorReason, HouseholdRole, MaritalStatus, MergePersons, Person, PersonStatus, Rejection, RelatedPerson,
     RelationKind,
@@ -13,18 +14,13 @@ use super::drafts::{Drafts, in_use};
 use super::links::{date_marriage, has_link, is_link, is_single, link, relation, remove, unlink};
 use super::{Step, Stop, View};
 
-const BOTH_PARENTS: &str = "a child of both has one as the mother and one as the father: they are two people";
-const TWO_PARENTS: &str =
-    "both have a registered father or mother, and not the same one: they are two people";
-const TWO_SPOUSES: &str = "both have a spouse, and not the same one: they are two people";
-
 /// Merges two records. Repeating a merge changes nothing if the duplicate is named by its uid: its other identifiers
 /// already lead to the survivor.
 pub(super) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -> Step<V> {
     let survivor = people.find_unmerged(merge.survivor.as_ref(), "survivor")?;
     let duplicate = people.find_unmerged(merge.duplicate.as_ref(), "duplicate")?;
     if survivor == duplicate {
-        return Stop::rejected(ErrorReason::FieldInvalid, "duplicate", "both keys lead to one record");
+        return Stop::rejected(ErrorReason::FieldInvalid, "duplicate", api::MERGE_SAME_RECORD);
     }
     in_use(people.get(survivor), "survivor")?;
     if people.get(duplicate).merged_into == survivor {
@@ -71,11 +67,7 @@ fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64
     for RelatedPerson { kind, person_uid: relative, since, .. } in relations.iter().filter(|r| is_link(r)) {
         let kind = RelationKind::try_from(*kind).unwrap_or_default();
         if *relative == survivor {
-            return Stop::rejected(
-                ErrorReason::EventConflict,
-                "duplicate",
-                "the two are related to each other: they are two people",
-            );
+            return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_RELATED);
         }
         let other = people.take(*relative, "duplicate", "duplicate")?;
         let back = kind.backward().iter().copied().filter(|&back| has_link(other, back, duplicate));
@@ -84,12 +76,12 @@ fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64
         for &back in &back {
             unlink(other, back, duplicate);
             if other_parent(other, back, survivor) {
-                return Stop::rejected(ErrorReason::EventConflict, "duplicate", BOTH_PARENTS);
+                return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_MOTHER_AND_FATHER);
             }
             link(other, back, survivor);
         }
         if other_parent(people.get(survivor), kind, *relative) {
-            return Stop::rejected(ErrorReason::EventConflict, "duplicate", BOTH_PARENTS);
+            return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_MOTHER_AND_FATHER);
         }
         adopt_link(people, survivor, kind, *relative)?;
         for (uid, spouse) in [(survivor, *relative), (*relative, survivor)] {
@@ -100,7 +92,7 @@ fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64
     if let (Some(stated), Some(spouse)) = (stated, relation(people.get(survivor), RelationKind::Spouse))
         && !same_spouse(people, spouse, stated)?
     {
-        return Stop::rejected(ErrorReason::EventConflict, "duplicate", TWO_SPOUSES);
+        return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_DIFFERENT_SPOUSES);
     }
     Ok(())
 }
@@ -127,11 +119,15 @@ fn adopt_link<V: View>(
     let there = relation(people.get(survivor), kind).filter(|_| single).cloned();
     match there {
         Some(there) if is_link(&there) && there.person_uid != relative => {
-            let detail = if kind == RelationKind::Spouse { TWO_SPOUSES } else { TWO_PARENTS };
+            let detail = if kind == RelationKind::Spouse {
+                api::MERGE_DIFFERENT_SPOUSES
+            } else {
+                api::MERGE_DIFFERENT_PARENTS
+            };
             return Stop::rejected(ErrorReason::EventConflict, "duplicate", detail);
         }
         Some(there) if kind == RelationKind::Spouse && !same_spouse(people, &link_of_duplicate, &there)? => {
-            return Stop::rejected(ErrorReason::EventConflict, "duplicate", TWO_SPOUSES);
+            return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_DIFFERENT_SPOUSES);
         }
         _ => {}
     }
@@ -148,8 +144,8 @@ fn adopt_link<V: View>(
 
 fn mark_married(survivor: &mut Person) -> Result<(), Rejection> {
     if survivor.is_dead() {
-        let detail = "the duplicate is married, and the record that stays says DECEASED";
-        return Err(rejection(ErrorReason::EventConflict, "survivor", detail));
+        let detail = api::MERGE_MARRIED_INTO_DECEASED;
+        return Err(reject(ErrorReason::EventConflict, "survivor", detail));
     }
     survivor.set_marital_status(MaritalStatus::Married);
     Ok(())

@@ -154,7 +154,8 @@ pub use overlay::{Layer, Overlay};
 pub use recovery::SKIPPED_UIDS;
 pub use shared_key::SharedKey;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Person, Rejection, RequestContext};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{
@@ -327,7 +328,7 @@ fn try_decide<V: View>(
     let is_known = |op: &&Op| counters.level > 0 || !matches!(op, Op::LiftGuesses(_) | Op::ApplyPolicies(_));
     let Some(op) = command.op.as_ref().filter(is_known) else {
         // This matches the reply of a build that does not know the operation.
-        return Stop::rejected(ErrorReason::FieldInvalid, "op", "a command must say what to do");
+        return Stop::rejected(ErrorReason::FieldInvalid, "op", api::COMMAND_EMPTY);
     };
     let licence = policy::licence(view, counters, context, command.licensed)?;
     let origin = Origin { context, entropy: &command.entropy, licence: &licence };
@@ -344,7 +345,7 @@ fn try_decide<V: View>(
         Op::ChargeGuesses(charge) => policy::charge(at, charge),
         Op::ReserveCalls(calls) => policy::reserve(at, *calls),
         Op::CompactHistory(_) => {
-            let detail = "compaction stands alone in a log entry, where storage does it without a decision";
+            let detail = api::COMMAND_COMPACTION_NOT_ALONE;
             Stop::rejected(ErrorReason::FieldInvalid, "op", detail)
         }
         Op::AllocateNode(allocate) => node::allocate(view, counters, allocate),
@@ -372,8 +373,8 @@ impl<E> From<Rejection> for Stop<E> {
 }
 
 impl<E> Stop<E> {
-    fn rejected<T>(reason: ErrorReason, field: &str, detail: &str) -> Result<T, Self> {
-        Err(Self::Rejected(rejection(reason, field, detail)))
+    fn rejected<T>(reason: ErrorReason, field: &str, detail: impl Into<Message>) -> Result<T, Self> {
+        Err(Self::Rejected(reject(reason, field, detail)))
     }
 }
 

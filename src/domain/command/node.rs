@@ -3,6 +3,7 @@
 //! When a node leaves, its row remains. Its id is never reused, but its name becomes available again. These commands come from
 //! the cluster itself, so their context may lack an agency and is not validated.
 
+use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{AllocateNode, Blank, NodeRow, RetireNode};
@@ -14,8 +15,8 @@ use crate::validate;
 pub(super) fn allocate<V: View>(view: &V, counters: Counters, allocate: &AllocateNode) -> Step<V, Decision> {
     validate::node_name(&allocate.name)?;
     if let Some(id) = view.live_node_named(&allocate.name).map_err(Stop::View)? {
-        let detail = format!("node {id} has this name: remove it first, or choose another name");
-        return Stop::rejected(ErrorReason::ClusterState, "name", &detail);
+        let detail = api::NodeNameTaken { node_id: id };
+        return Stop::rejected(ErrorReason::ClusterState, "name", detail);
     }
     let id = next(counters.next_node_id);
     let row = NodeRow { name: allocate.name.clone(), retired: false };
@@ -27,7 +28,7 @@ pub(super) fn allocate<V: View>(view: &V, counters: Counters, allocate: &Allocat
 pub(super) fn retire<V: View>(view: &V, counters: Counters, retire: &RetireNode) -> Step<V, Decision> {
     let id = retire.node_id;
     let effects = match view.node(id).map_err(Stop::View)? {
-        None => return Stop::rejected(ErrorReason::ClusterState, "node_id", "no node was given this id"),
+        None => return Stop::rejected(ErrorReason::ClusterState, "node_id", api::NODE_ID_NEVER_ASSIGNED),
         Some(row) if row.retired => Vec::new(),
         Some(row) => vec![Effect::PutNode { id, row: NodeRow { retired: true, ..row } }],
     };

@@ -8,7 +8,8 @@
 //! assigned. If all random attempts fail because nearly all numbers for a place, gender and year are taken, a linear search from
 //! one more random position looks for a free number nearby.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::{reject, text_of};
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
@@ -55,7 +56,7 @@ pub fn entropy_bytes(command: &Command) -> usize {
 pub(super) fn assign<V: View>(people: &mut Drafts<'_, V>, assign: &AssignPersonalId) -> Step<V> {
     let uid = people.name(assign.key.as_ref(), "key", "person")?;
     if !people.get(uid).personal_id.is_empty() && !assign.replace {
-        let detail = "the person has a personal id: replace it, or leave it";
+        let detail = api::PERSONAL_ID_EXISTS;
         return Stop::rejected(ErrorReason::EventConflict, "replace", detail);
     }
     let new = assign.new_personal_id.clone().unwrap_or_default();
@@ -69,7 +70,7 @@ pub(super) fn cancel<V: View>(people: &mut Drafts<'_, V>, cancel: &CancelPersona
     let key = Key::PersonalId(number.clone()).into();
     let uid = people.name(Some(&key), "personal_id", "person")?;
     if row.is_some_and(|row| row.cancelled) {
-        return Stop::rejected(ErrorReason::IdCancelled, "personal_id", "was cancelled before");
+        return Stop::rejected(ErrorReason::IdCancelled, "personal_id", api::PERSONAL_ID_ALREADY_CANCELLED);
     }
     let person = people.edit(uid);
     let before = person.clone();
@@ -86,12 +87,12 @@ pub(super) fn generate<V: View>(
 ) -> Step<V> {
     let person = people.get(uid);
     if !matches!(person.gender(), Gender::Male | Gender::Female) {
-        let detail = "a personal id says MALE or FEMALE: the gender must be known";
+        let detail = api::PERSONAL_ID_GENDER_UNKNOWN;
         return Stop::rejected(ErrorReason::EventConflict, field, detail);
     }
     let year = person.birth_date.map_or(0, |born| born.year);
     let start = identifier::start(&new.place_code, person.gender(), year)
-        .map_err(|detail| rejection(ErrorReason::EventConflict, field, detail))?;
+        .map_err(|detail| reject(ErrorReason::EventConflict, field, text_of(detail)))?;
     let origin = people.stamp.origin;
     let number = find_unused_id(
         people.view,
@@ -140,12 +141,12 @@ fn find_unused_id<V: View>(view: &V, start: &str, random: Randomness<'_>, field:
             return Ok(number);
         }
     }
-    let detail = "no number was found free for this place, gender and year of birth: name another place";
+    let detail = api::PERSONAL_ID_EXHAUSTED;
     Stop::rejected(ErrorReason::IdSpaceExhausted, field, detail)
 }
 
 fn no_entropy() -> Rejection {
-    rejection(ErrorReason::FieldInvalid, "entropy", format!("{ENTROPY_BYTES} random bytes from the leader"))
+    reject(ErrorReason::FieldInvalid, "entropy", api::CommandEntropyRequired { count: ENTROPY_BYTES })
 }
 
 #[cfg(test)]

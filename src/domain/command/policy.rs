@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     Agency, ApplyPoliciesRequest, ConsentRecord, ErrorReason, LegalBasis, LiftGuessesRequest, Operation,
     RequestContext, SuspendAgencyRequest,
@@ -32,11 +33,7 @@ pub(super) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> S
         }
         Some(Item::DeletedFeed(name)) if knows_feeds => change::deleted_feed(name),
         Some(Item::Feed(_) | Item::DeletedFeed(_)) | None => {
-            return Stop::rejected(
-                ErrorReason::FieldInvalid,
-                "item",
-                "name an agency, a procedure or a policy",
-            );
+            return Stop::rejected(ErrorReason::FieldInvalid, "item", api::POLICY_ITEM_REQUIRED);
         }
     };
     let rows = change::with_token_keys(&at.view.policies(), BTreeMap::from([(key, row)]), at.origin.entropy)?;
@@ -70,7 +67,7 @@ fn agency<V: View>(
     id: &str,
     (reason, field): (ErrorReason, &str),
 ) -> Step<V, Arc<Agency>> {
-    let unknown = || Stop::rejected(reason, field, "no agency of this id is licensed");
+    let unknown = || Stop::rejected(reason, field, api::AGENCY_NOT_FOUND);
     at.view.policies().agency(id).cloned().map_or_else(unknown, Ok)
 }
 
@@ -122,7 +119,7 @@ fn consent<V: View>(view: &V, id: &str) -> Step<V, Option<ConsentRecord>> {
 pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -> Step<V, Decision> {
     at.origin.licence.may(Operation::GrantConsent, "")?;
     let Some(asked) = &grant.consent else {
-        return Stop::rejected(ErrorReason::FieldInvalid, "consent", "is required");
+        return Stop::rejected(ErrorReason::FieldInvalid, "consent", api::CONSENT_REQUIRED);
     };
     check::consent(asked)?;
     let stamp = at.write_context(0);
@@ -136,7 +133,7 @@ pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
             Ok(decision(Vec::new(), Reply::Consent(there), at.counters))
         }
         Some(_) => {
-            let detail = "this id was used for another consent: a consent is not changed, withdraw it and record a new one";
+            let detail = api::CONSENT_ID_TAKEN;
             Stop::rejected(ErrorReason::FieldInvalid, "consent.consent_id", detail)
         }
     }
@@ -145,7 +142,7 @@ pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
 /// Withdraws a consent.
 pub(super) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V, Decision> {
     let unknown = || {
-        let detail = "there is no such consent that this agency may see";
+        let detail = api::CONSENT_NOT_VISIBLE;
         Stop::rejected(ErrorReason::ConsentUnknown, "consent_id", detail)
     };
     let Some(there) = consent(at.view, id)? else { return unknown() };
@@ -180,7 +177,7 @@ pub(super) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses
     let mut charged: Vec<u64> = charge.people.iter().map(|person| person.person_uid).collect();
     charged.sort_unstable();
     if charged.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Stop::rejected(ErrorReason::FieldInvalid, "people", "each person once");
+        return Stop::rejected(ErrorReason::FieldInvalid, "people", api::GUESSES_PERSON_REPEATED);
     }
     for person in &charge.people {
         let key = PolicyKey::Guesses(agency.agency_id.clone(), person.person_uid);

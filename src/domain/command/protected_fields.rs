@@ -3,7 +3,8 @@
 //! Each of these fields has its own operation, so an update or a patch cannot change it. The request must either omit the field
 //! or repeat its current value.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ErrorReason, Person, PersonStatus, PhysicalStatusKind, Rejection, RelatedPerson,
 };
@@ -68,8 +69,8 @@ fn keep_links(before: &Person, after: &mut Person) -> Result<(), Rejection> {
 }
 
 fn refuse(field: &str) -> Result<(), Rejection> {
-    let detail = "kept by the registry: leave it out, or state what the record holds";
-    Err(rejection(ErrorReason::FieldInvalid, format!("person.{field}"), detail))
+    let detail = api::RECORD_FIELD_PROTECTED;
+    Err(reject(ErrorReason::FieldInvalid, format!("person.{field}"), detail))
 }
 
 /// A missing status means ACTIVE.
@@ -101,8 +102,8 @@ pub(super) fn default_physical_status(before: Option<&Person>, after: &mut Perso
     }
     let alive = before.and_then(|p| p.physical_status).is_none_or(|status| status.kind() == Alive);
     if !alive {
-        let detail = "the record says DECEASED or MISSING: state the status that it shall have";
-        return Err(rejection(ErrorReason::FieldInvalid, "person.physical_status.kind", detail));
+        let detail = api::RECORD_PHYSICAL_STATUS_REQUIRED;
+        return Err(reject(ErrorReason::FieldInvalid, "person.physical_status.kind", detail));
     }
     status.set_kind(Alive);
     Ok(())

@@ -4,6 +4,7 @@
 //! its receipts, so only one key can have signed a given receipt. Keys are never removed, because receipts are kept long after
 //! their key is replaced.
 
+use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{Blank, NewReceiptKey, ReceiptKey, ReceiptKeysRow};
@@ -16,30 +17,30 @@ const MAX_KEYS: usize = 1_000;
 /// Records a node's new key. Repeating the current key changes nothing.
 pub(super) fn take<V: View>(view: &V, counters: Counters, given: &NewReceiptKey) -> Step<V, Decision> {
     if given.public_key.len() != 32 {
-        return Stop::rejected(ErrorReason::FieldInvalid, "public_key", "must be 32 bytes");
+        return Stop::rejected(ErrorReason::FieldInvalid, "public_key", api::ExactlyBytes { count: 32 });
     }
     let id = given.node_id;
     if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
-        return Stop::rejected(ErrorReason::ClusterState, "node_id", "no member has this id");
+        return Stop::rejected(ErrorReason::ClusterState, "node_id", api::NODE_ID_NOT_MEMBER);
     }
     let mut row = view.receipt_keys(id).map_err(Stop::View)?.unwrap_or_default();
     let done = |effects| Ok(decision(effects, Reply::ReceiptKeyTaken(Blank {}), counters));
     match row.keys.last_mut() {
         Some(last) if last.public_key == given.public_key => return done(Vec::new()),
         Some(last) if last.since_ms >= given.since_ms => {
-            let detail = format!("must be later than that of the last one, {}", last.since_ms);
-            return Stop::rejected(ErrorReason::ReceiptKeyRefused, "since_ms", &detail);
+            let detail = api::ReceiptKeyNotLater { since_ms: last.since_ms };
+            return Stop::rejected(ErrorReason::ReceiptKeyRefused, "since_ms", detail);
         }
         Some(last) => last.until_ms = given.since_ms,
         None => {}
     }
     if row.keys.iter().any(|key| key.public_key == given.public_key) {
-        let detail = "this node signed with it before: a key that was replaced does not come back";
+        let detail = api::RECEIPT_KEY_REUSED;
         return Stop::rejected(ErrorReason::ReceiptKeyRefused, "public_key", detail);
     }
     if row.keys.len() >= MAX_KEYS {
-        let detail = format!("this node has had {MAX_KEYS} keys: add a new node and remove this one");
-        return Stop::rejected(ErrorReason::ReceiptKeyRefused, "public_key", &detail);
+        let detail = api::ReceiptKeyLimit { max: MAX_KEYS };
+        return Stop::rejected(ErrorReason::ReceiptKeyRefused, "public_key", detail);
     }
     let key = ReceiptKey { public_key: given.public_key.clone(), since_ms: given.since_ms, until_ms: 0 };
     row.keys.push(key);

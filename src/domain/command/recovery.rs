@@ -8,6 +8,7 @@
 //! The new cluster does not serve agencies until an operator confirms the recovery. Withdrawals and suspensions after the last
 //! surviving revision are lost too, so the access that they revoked is valid again.
 
+use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::reply::Reply;
@@ -28,7 +29,7 @@ pub const SKIPPED_UIDS: u64 = 1_000_000_000;
 pub(super) fn begin<V: View>(counters: Counters, begin: &BeginCluster) -> Step<V, Decision> {
     let mut lineage = begin.lineage.clone().unwrap_or_default();
     let Some(fork) = lineage.forks.last_mut() else {
-        return Stop::rejected(ErrorReason::FieldInvalid, "lineage", "must name the earlier cluster");
+        return Stop::rejected(ErrorReason::FieldInvalid, "lineage", api::RECOVERY_LINEAGE_REQUIRED);
     };
     let revision = counters.revision.saturating_add(SKIPPED_REVISIONS);
     fork.revision = Some(counters.revision);
@@ -47,7 +48,7 @@ pub(super) fn begin<V: View>(counters: Counters, begin: &BeginCluster) -> Step<V
 /// Confirms the recovery, so that the cluster serves agencies. Repeating it changes nothing.
 pub(super) fn confirm<V: View>(view: &V, counters: Counters) -> Step<V, Decision> {
     let Some(recovery) = view.policies().recovery().cloned() else {
-        let detail = "this cluster was neither recovered nor restored: there is nothing to confirm";
+        let detail = api::RECOVERY_NOTHING_TO_CONFIRM;
         return Stop::rejected(ErrorReason::ClusterState, "", detail);
     };
     let is_new = recovery.confirmed_at_ms == 0;

@@ -1,6 +1,7 @@
 //! Replaces a record, or the fields in an update mask.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, PatchPerson, Person, Rejection, UpdatePerson};
 use dancu_proto::store::PersonRow;
 
@@ -39,9 +40,9 @@ fn expect_revision(person: &Person, expected: u64) -> Result<(), Rejection> {
     if expected == 0 || expected == person.record_revision {
         return Ok(());
     }
-    let detail = "the record has changed since: read it again, and decide again";
+    let detail = api::REVISION_OUTDATED;
     Err(Rejection {
         current_record_revision: person.record_revision,
-        ..rejection(ErrorReason::RevisionConflict, "expected_record_revision", detail)
+        ..reject(ErrorReason::RevisionConflict, "expected_record_revision", detail)
     })
 }

@@ -10,7 +10,8 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Address, Doubt, ErrorReason, HouseholdRole, Move, PartialDate, Person, ResidenceKind, TemporaryResidence,
 };
@@ -31,10 +32,10 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         let field = format!("move.movers[{i}].person");
         let uid = people.name(mover.person.as_ref(), &field, "move")?;
         if movers.iter().any(|(other, _)| *other == uid) {
-            return Stop::rejected(ErrorReason::FieldInvalid, &field, "moves twice");
+            return Stop::rejected(ErrorReason::FieldInvalid, &field, api::MOVE_PERSON_REPEATED);
         }
         if people.get(uid).is_dead() {
-            return Err(rejection(ErrorReason::PersonInactive, field, "the record says DECEASED").into());
+            return Err(reject(ErrorReason::PersonInactive, field, api::PERSON_DECEASED).into());
         }
         movers.push((uid, mover.household_role));
     }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{Atomicity, ErrorReason, Rejection, Write, WriteOutcome};
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{WriteSet, WriteSetReply};
@@ -30,7 +31,7 @@ pub(super) fn several<V: View>(at: &CommandContext<'_, V>, set: &WriteSet) -> St
     let (outcomes, effects, counters) = match Atomicity::try_from(set.atomicity) {
         Ok(Atomicity::Each) => each(at, &set.writes)?,
         Ok(Atomicity::AllOrNothing | Atomicity::Unspecified) => all(at, &set.writes)?,
-        Err(_) => return Stop::rejected(ErrorReason::FieldInvalid, "atomicity", "not a known atomicity"),
+        Err(_) => return Stop::rejected(ErrorReason::FieldInvalid, "atomicity", api::UNKNOWN_ATOMICITY),
     };
     Ok(decision(effects, Reply::WriteSet(WriteSetReply { outcomes }), counters))
 }
@@ -131,5 +132,5 @@ fn row_bytes(effects: &[Effect]) -> usize {
 /// The rejection for a batch that produces too many bytes. The output of a command is bounded because a small write to a large
 /// record creates a large row on every node.
 fn batch_too_large() -> Rejection {
-    rejection(ErrorReason::TooLarge, "", "the writes before this one changed too much: split the batch")
+    reject(ErrorReason::TooLarge, "", api::BATCH_CHANGES_TOO_LARGE)
 }

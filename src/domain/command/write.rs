@@ -1,5 +1,6 @@
 //! Decides one write: dispatches on its kind.
 
+use dancu_messages::api;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{ErrorReason, Event, Person, Write};
@@ -57,6 +58,6 @@ fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
         Some(Life::AnnulMarriage(a)) => annul::marriage(people, a),
         Some(Life::AnnulMerge(a)) => annul::merge(people, a),
         Some(Life::RevivePersonalId(r)) => annul::revive(people, r),
-        None => Stop::rejected(ErrorReason::FieldInvalid, "event", "name the event"),
+        None => Stop::rejected(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
     }
 }

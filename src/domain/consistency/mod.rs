@@ -34,6 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use facts::{Facts, kin};
 pub use home::{exists_today, is_one_home};
 
+use dancu_messages::{Text, api};
 use dancu_proto::registry::{
     Credential, HouseholdRole, MaritalStatus, PartialDate, Person, RelationKind, TemporaryResidence,
 };
@@ -47,7 +48,7 @@ pub const TWINS: u32 = 3;
 pub const PREGNANCY: u32 = 270;
 
 macro_rules! rules {
-    ($($(#[doc = $doc:literal])+ $rule:ident = $name:literal, $is_certain:literal, $text:literal;)+) => {
+    ($($(#[doc = $doc:literal])+ $rule:ident = $name:literal, $is_certain:literal, $message:expr;)+) => {
         /// A rule between records.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Rule { $($(#[doc = $doc])+ $rule,)+ }
@@ -67,8 +68,13 @@ macro_rules! rules {
             }
 
             /// A description of the violation, phrased to follow the person as its subject.
+            pub fn message(self) -> Text {
+                match self { $(Self::$rule => $message,)+ }
+            }
+
+            /// [`Self::message`] in English.
             pub fn text(self) -> &'static str {
-                match self { $(Self::$rule => $text,)+ }
+                self.message().english()
             }
         }
     };
@@ -76,35 +82,35 @@ macro_rules! rules {
 
 rules! {
     /// A link is stored in both records.
-    Link = "link", true, "is not named in the record of a relative";
+    Link = "link", true, api::RULE_LINK;
     /// Spouses name each other, and both are married.
-    Spouses = "spouses", true, "has a spouse whose record says something else";
+    Spouses = "spouses", true, api::RULE_SPOUSES;
     /// A death ends the marriage.
-    Widowed = "widowed", true, "is married to somebody who died, or married and dead";
+    Widowed = "widowed", true, api::RULE_WIDOWED;
     /// A parent is older than the child.
-    Parent = "parent", true, "is not younger than a parent";
+    Parent = "parent", true, api::RULE_PARENT;
     /// A household has one head.
-    TwoHeads = "two_heads", true, "lives in a household with several heads";
+    TwoHeads = "two_heads", true, api::RULE_TWO_HEADS;
     /// A member with the role SPOUSE is married to the current head.
-    Role = "role", true, "is recorded as the spouse of the head, and not married to them";
+    Role = "role", true, api::RULE_ROLE;
     /// No document was issued before its holder was born.
-    Paper = "paper", true, "has a paper from before the birth";
+    Paper = "paper", true, api::RULE_PAPER;
     /// A temporary residence is listed once.
-    StayTwice = "stay_twice", true, "has the same temporary residence twice";
+    StayTwice = "stay_twice", true, api::RULE_STAY_TWICE;
     /// A dead person belongs to no household.
-    Buried = "buried", true, "is dead and belongs to a household";
+    Buried = "buried", true, api::RULE_BURIED;
     /// The other roles in a household are consistent with each member's relation to the current head.
-    Kin = "kin", false, "has a role in the household that contradicts the relation to its head, or the ages";
+    Kin = "kin", false, api::RULE_KIN;
     /// A household has a head, except after a death or a move, until the next one is recorded.
-    NoHead = "no_head", false, "lives in a household without a head";
+    NoHead = "no_head", false, api::RULE_NO_HEAD;
     /// A household lives together.
-    Home = "home", false, "lives elsewhere than the head of the household";
+    Home = "home", false, api::RULE_HOME;
     /// Births to one mother are at least nine months apart, except for twins.
-    Births = "births", false, "is the mother of two children born less than nine months apart";
+    Births = "births", false, api::RULE_BIRTHS;
     /// A temporary residence has an end date within the legal maximum.
-    Stay = "stay", false, "has a temporary residence without a last day, or for more than two years";
+    Stay = "stay", false, api::RULE_STAY;
     /// A residence lies in a unit that exists.
-    Unit = "unit", false, "lives in a unit that was abolished or never existed";
+    Unit = "unit", false, api::RULE_UNIT;
 }
 
 /// A violation of a rule.

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::feed_item::Change;
 use dancu_proto::registry::{
     ErrorReason, Feed, FeedItem, FeedLeave, LegalBasis, Person, PersonField, Rejection,
@@ -36,12 +37,12 @@ impl Scope {
     /// people only by tokens.
     pub fn new(feed: Feed, licence: Licence, now_ms: u64) -> Result<Self, Rejection> {
         let nowhere = || {
-            let detail = "the agency may look into none of the provinces of the feed";
-            rejection(ErrorReason::AttributeNotPermitted, "feed.provinces", detail)
+            let detail = api::FEED_NO_PROVINCE;
+            reject(ErrorReason::AttributeNotPermitted, "feed.provinces", detail)
         };
         if !licence.knows_uids() {
-            let detail = "the agency knows people by tokens, and feeds name them by uid";
-            return Err(rejection(ErrorReason::AttributeNotPermitted, "feed.agency_id", detail));
+            let detail = api::FEED_NEEDS_UIDS;
+            return Err(reject(ErrorReason::AttributeNotPermitted, "feed.agency_id", detail));
         }
         let licence = licence.within(&feed.provinces).ok_or_else(nowhere)?;
         let mut fields: Vec<_> = feed.fields().collect();

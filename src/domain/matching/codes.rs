@@ -1,5 +1,7 @@
 //! Compares numbers and codes, which must be exactly equal, and ethnicities, which match by code or by name.
 
+use dancu_messages::{Text, api};
+use dancu_proto::error::text_of;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{MatchStrength, Person};
 use unicode_normalization::char::is_combining_mark;
@@ -13,36 +15,31 @@ use crate::{identifier, text};
 
 /// Matches only the active personal id. A cancelled id still finds the person, but it is no longer valid.
 pub(super) fn personal_id(held: &str, value: Option<&Value>) -> Comparison {
-    code(as_one(held), value, identifier::is_personal_id, "a personal id has 12 digits")
+    code(as_one(held), value, identifier::is_personal_id, api::PERSONAL_ID_LENGTH)
 }
 
 /// Matches any of the person's CMND numbers.
 pub(super) fn old_id(held: &[String], value: Option<&Value>) -> Comparison {
-    code(held.iter().map(String::as_str), value, identifier::is_old_id, "a CMND number has 9 digits")
+    code(held.iter().map(String::as_str), value, identifier::is_old_id, api::OLD_ID_LENGTH)
 }
 
 /// Matches any of the person's nationalities. A record without one means VN.
 pub(super) fn nationality(held: &[String], value: Option<&Value>) -> Comparison {
     let default = held.is_empty().then_some("VN");
-    let expected = "two capital letters of ISO 3166-1 alpha-2";
+    let expected = api::COUNTRY_CODE_FORMAT;
     code(held.iter().map(String::as_str).chain(default), value, validate::is_alpha2, expected)
 }
 
 pub(super) fn religion(held: &str, value: Option<&Value>) -> Comparison {
     let valid = |code: &str| identifier::is_digits(code, 2);
-    code(as_one(held), value, valid, "the code of a religion has two digits")
+    code(as_one(held), value, valid, api::CLAIM_RELIGION_FORMAT)
 }
 
 pub(super) fn residence_file(held: &str, value: Option<&Value>) -> Comparison {
     let valid = |text: &str| {
         validate::is_residence_file(text, HIGHEST) && (1..=RESIDENCE_FILE_CHARS).contains(&text.len())
     };
-    code(
-        as_one(held),
-        value,
-        valid,
-        "a residence file has 1 to 20 capital letters A to Z, digits, hyphens and slashes",
-    )
+    code(as_one(held), value, valid, api::CLAIM_RESIDENCE_FILE_FORMAT)
 }
 
 /// Matches by code or by name. The name may be the official one in any common spelling, or the one stored in the record.
@@ -55,11 +52,11 @@ pub(super) fn ethnicity(
     let claimed = finding::text(value)?;
     if claimed.bytes().any(|byte| byte.is_ascii_digit()) {
         let valid = |code: &str| ethnicity::name(code, level).is_some();
-        return code(as_one(&person.ethnicity), value, valid, "the code of an ethnicity is from 01 to 55");
+        return code(as_one(&person.ethnicity), value, valid, api::CLAIM_ETHNICITY_RANGE);
     }
     // The official list has "Kinh (Việt)".
     let claimed = text::with_apostrophes(claimed).replace(['(', ')'], " ");
-    text::check_name_characters(&claimed)?;
+    text::check_name_characters(&claimed).map_err(text_of)?;
     let listed = ethnicity::name(&person.ethnicity, level);
     let names = listed.into_iter().chain(spellings::of(listed)).chain(as_one(&person.ethnicity_name));
     Ok(finding::any(names.map(|held| Finding::text(likeness(&claimed, held), least))))
@@ -89,7 +86,7 @@ fn code<'a>(
     held: impl Iterator<Item = &'a str>,
     value: Option<&Value>,
     valid: impl Fn(&str) -> bool,
-    expected: &'static str,
+    expected: Text,
 ) -> Comparison {
     let claimed = finding::text(value)?;
     if !valid(&claimed) {

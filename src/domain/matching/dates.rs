@@ -2,6 +2,8 @@
 
 use std::cmp::Ordering;
 
+use dancu_messages::api;
+use dancu_proto::error::text_of;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{AgeClaim, DatePrecision, PartialDate, Verdict};
 
@@ -13,8 +15,8 @@ const AGES: std::ops::RangeInclusive<u32> = 1..=150;
 
 /// The birth date, compared at the lower of the two precisions, which is part of the verdict.
 pub(super) fn birth_date(held: Option<&PartialDate>, value: Option<&Value>) -> Comparison {
-    let Some(Value::Date(claimed)) = value else { return Err("takes a date".into()) };
-    date::check(claimed)?;
+    let Some(Value::Date(claimed)) = value else { return Err(api::CLAIM_NEEDS_DATE.into()) };
+    date::check(claimed).map_err(text_of)?;
     Ok(held.map_or(Finding::NOT_AVAILABLE, |held| {
         let (order, precision) = date::compare(held, claimed);
         Finding { precision, ..Finding::yes(order == Ordering::Equal) }
@@ -24,14 +26,14 @@ pub(super) fn birth_date(held: Option<&PartialDate>, value: Option<&Value>) -> C
 /// Whether the person has reached an age on a date. The verdict is MATCH if the latest possible birthday has passed, NO_MATCH if
 /// the earliest possible one has not, and NOT_AVAILABLE otherwise.
 pub(super) fn age(held: Option<&PartialDate>, value: Option<&Value>) -> Comparison {
-    let Some(Value::Age(AgeClaim { at_least, on })) = value else { return Err("takes an age".into()) };
+    let Some(Value::Age(AgeClaim { at_least, on })) = value else { return Err(api::CLAIM_NEEDS_AGE.into()) };
     if !AGES.contains(at_least) {
-        return Err("at_least must be from 1 to 150 years".into());
+        return Err(api::CLAIM_AGE_RANGE.into());
     }
-    let on = on.as_ref().ok_or("on is required: the day of the age, with month and day")?;
-    date::check(on)?;
+    let on = on.as_ref().ok_or(api::CLAIM_AGE_DATE_REQUIRED)?;
+    date::check(on).map_err(text_of)?;
     if date::precision(on) != DatePrecision::Day {
-        return Err("on needs its month and day".into());
+        return Err(api::CLAIM_AGE_DATE_IMPRECISE.into());
     }
     let Some(held) = held else { return Ok(Finding::NOT_AVAILABLE) };
     let [earliest, latest] = date::bounds(held).map(|birth| reached(&birth, *at_least, on));
@@ -40,12 +42,8 @@ pub(super) fn age(held: Option<&PartialDate>, value: Option<&Value>) -> Comparis
         (false, _) => Verdict::NoMatch,
         (true, false) => Verdict::NotAvailable,
     };
-    let note = if verdict == Verdict::NotAvailable {
-        "the record's birth date is too imprecise to decide"
-    } else {
-        ""
-    };
-    Ok(Finding { precision: date::precision(held), ..Finding::of(verdict) }.with_note(note))
+    let note = (verdict == Verdict::NotAvailable).then(|| api::NOTE_BIRTH_DATE_IMPRECISE.into());
+    Ok(Finding { precision: date::precision(held), note, ..Finding::of(verdict) })
 }
 
 /// Whether a birthday has been reached on a day. In a common year, 29 February counts as 1 March.

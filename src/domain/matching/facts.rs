@@ -2,6 +2,7 @@
 //!
 //! A stored value of UNKNOWN matches the claim UNKNOWN, and makes any other claim NOT_AVAILABLE.
 
+use dancu_messages::{Text, api};
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{
     BloodType, EidAccountState, EidLevel, EidState, Gender, HouseholdRole, MaritalStatus, Person,
@@ -11,47 +12,53 @@ use dancu_proto::registry::{
 use super::finding::{Comparison, Finding};
 
 pub(super) fn gender(held: Gender, value: Option<&Value>) -> Comparison {
-    let Some(Value::Gender(claimed)) = value else { return Err("takes a gender".into()) };
+    let Some(Value::Gender(claimed)) = value else { return Err(api::CLAIM_NEEDS_GENDER.into()) };
     let held = stated(held, Gender::Unspecified, Gender::Unknown);
-    one_of(held, *claimed, Gender::Unspecified, "MALE, FEMALE or UNKNOWN")
+    one_of(held, *claimed, Gender::Unspecified, api::RECORD_GENDER_VALUES)
 }
 
 pub(super) fn blood_type(held: BloodType, value: Option<&Value>) -> Comparison {
-    let Some(Value::BloodType(claimed)) = value else { return Err("takes a blood type".into()) };
+    let Some(Value::BloodType(claimed)) = value else { return Err(api::CLAIM_NEEDS_BLOOD_TYPE.into()) };
     let held = stated(held, BloodType::Unspecified, BloodType::Unknown);
-    one_of(held, *claimed, BloodType::Unspecified, "A, B, AB, O or UNKNOWN")
+    one_of(held, *claimed, BloodType::Unspecified, api::CLAIM_BLOOD_TYPE_VALUES)
 }
 
 pub(super) fn marital_status(held: MaritalStatus, value: Option<&Value>) -> Comparison {
-    let Some(Value::MaritalStatus(claimed)) = value else { return Err("takes a marital status".into()) };
+    let Some(Value::MaritalStatus(claimed)) = value else {
+        return Err(api::CLAIM_NEEDS_MARITAL_STATUS.into());
+    };
     let held = stated(held, MaritalStatus::Unspecified, MaritalStatus::Unknown);
-    let expected = "NEVER_MARRIED, MARRIED, DIVORCED_OR_WIDOWED or UNKNOWN";
+    let expected = api::CLAIM_MARITAL_STATUS_VALUES;
     one_of(held, *claimed, MaritalStatus::Unspecified, expected)
 }
 
 pub(super) fn household_role(held: HouseholdRole, value: Option<&Value>) -> Comparison {
-    let Some(Value::HouseholdRole(claimed)) = value else { return Err("takes a household role".into()) };
+    let Some(Value::HouseholdRole(claimed)) = value else {
+        return Err(api::CLAIM_NEEDS_HOUSEHOLD_ROLE.into());
+    };
     let held =
         if held == HouseholdRole::Unspecified { StoredValue::Nothing } else { StoredValue::Stated(held) };
-    one_of(held, *claimed, HouseholdRole::Unspecified, "a role of HouseholdRole")
+    one_of(held, *claimed, HouseholdRole::Unspecified, api::CLAIM_HOUSEHOLD_ROLE_VALUES)
 }
 
 /// A record without a physical status means ALIVE.
 pub(super) fn physical_status(person: &Person, value: Option<&Value>) -> Comparison {
     use PhysicalStatusKind::{Alive, Unspecified};
-    let Some(Value::PhysicalStatus(claimed)) = value else { return Err("takes a physical status".into()) };
+    let Some(Value::PhysicalStatus(claimed)) = value else {
+        return Err(api::CLAIM_NEEDS_PHYSICAL_STATUS.into());
+    };
     let held = match person.physical_status.map_or(Unspecified, |status| status.kind()) {
         Unspecified => Alive,
         stated => stated,
     };
-    one_of(StoredValue::Stated(held), *claimed, Unspecified, "ALIVE, DECEASED or MISSING")
+    one_of(StoredValue::Stated(held), *claimed, Unspecified, api::CLAIM_PHYSICAL_STATUS_VALUES)
 }
 
 /// Whether there is a usable account of at least this level. No account means NO_MATCH, not NOT_AVAILABLE.
 pub(super) fn eid_level(held: Option<&EidAccountState>, value: Option<&Value>) -> Comparison {
-    let Some(Value::EidLevel(claimed)) = value else { return Err("takes a level of an account".into()) };
+    let Some(Value::EidLevel(claimed)) = value else { return Err(api::CLAIM_NEEDS_EID_LEVEL.into()) };
     if !matches!(EidLevel::try_from(*claimed), Ok(EidLevel::EidLevel1 | EidLevel::EidLevel2)) {
-        return Err("EID_LEVEL_1 or EID_LEVEL_2".into());
+        return Err(api::CLAIM_EID_LEVEL_VALUES.into());
     }
     Ok(Finding::yes(held.is_some_and(|held| held.state() == EidState::Unlocked && held.level >= *claimed)))
 }
@@ -77,7 +84,7 @@ fn one_of<E: TryFrom<i32> + PartialEq>(
     held: StoredValue<E>,
     claimed: i32,
     unspecified: E,
-    expected: &'static str,
+    expected: Text,
 ) -> Comparison {
     let claimed = E::try_from(claimed).ok().filter(|claimed| *claimed != unspecified).ok_or(expected)?;
     Ok(match held {

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use dancu_messages::{Message, Text, api};
+use dancu_proto::error::localizable;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{AttributeVerdict, Claim, DatePrecision, MatchStrength, Verdict};
 
@@ -14,20 +16,20 @@ pub(super) struct Finding {
     pub verdict: Verdict,
     pub strength: MatchStrength,
     pub precision: DatePrecision,
-    pub note: Note,
+    pub note: Option<Note>,
 }
 
 /// A finding, or the reason why the claim is invalid.
 pub(super) type Comparison = Result<Finding, Note>;
 
 /// An explanation for the caller.
-pub(super) type Note = Cow<'static, str>;
+pub(super) type Note = Message;
 
 impl Finding {
     /// A verdict without details.
     pub const fn of(verdict: Verdict) -> Self {
         let (strength, precision) = (MatchStrength::Unspecified, DatePrecision::Unspecified);
-        Self { verdict, strength, precision, note: Cow::Borrowed("") }
+        Self { verdict, strength, precision, note: None }
     }
 
     /// The record has no value to compare with.
@@ -52,12 +54,12 @@ impl Finding {
 
     /// A malformed claim, with the expected form.
     pub fn invalid(note: Note) -> Self {
-        Self { note, ..Self::of(Verdict::InvalidInput) }
+        Self { note: Some(note), ..Self::of(Verdict::InvalidInput) }
     }
 
     /// Adds a note.
-    pub fn with_note(self, note: &'static str) -> Self {
-        Self { note: note.into(), ..self }
+    pub fn with_note(self, note: Text) -> Self {
+        Self { note: Some(note.into()), ..self }
     }
 
     /// The finding as an API message.
@@ -67,7 +69,8 @@ impl Finding {
             verdict: self.verdict.into(),
             strength: self.strength.into(),
             precision: self.precision.into(),
-            note: self.note.into_owned(),
+            note: self.note.as_ref().map(Message::english).unwrap_or_default(),
+            localizable: self.note.as_ref().and_then(localizable),
         }
     }
 }
@@ -88,17 +91,21 @@ pub(super) fn required(claim: &Claim, weakest: Weakest<'_>) -> Result<MatchStren
     let asked = match MatchStrength::try_from(claim.required_strength) {
         Ok(MatchStrength::Unspecified) => MatchStrength::Canonical,
         Ok(asked) => asked,
-        Err(_) => return Err("required_strength is no known one".into()),
+        Err(_) => return Err(api::CLAIM_STRENGTH_UNKNOWN.into()),
     };
     if asked <= weakest(claim.attribute()).max(MatchStrength::Canonical) {
         return Ok(asked);
     }
-    Err("required_strength may be EXACT or CANONICAL; a weaker one needs a policy that permits it".into())
+    Err(api::CLAIM_STRENGTH_NOT_PERMITTED.into())
 }
 
 /// The claim's string value, normalized. The length limit applies after normalization.
 pub(super) fn text(value: Option<&Value>) -> Result<Cow<'_, str>, Note> {
-    let Some(Value::Text(claimed)) = value else { return Err("takes a text".into()) };
+    let Some(Value::Text(claimed)) = value else { return Err(api::CLAIM_NEEDS_TEXT.into()) };
     let claimed = text::nfc_trimmed(claimed);
-    if text::longer_than(&claimed, CLAIM_CHARS) { Err("at most 302 characters".into()) } else { Ok(claimed) }
+    if text::longer_than(&claimed, CLAIM_CHARS) {
+        Err(api::AtMostCharacters { max: CLAIM_CHARS }.into())
+    } else {
+        Ok(claimed)
+    }
 }

@@ -48,6 +48,7 @@ mod spellings;
 #[cfg(test)]
 mod tests;
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     Attribute, AttributeVerdict, Claim, MatchStrength, Person, PersonField, Verdict,
 };
@@ -141,7 +142,7 @@ fn compare_value(
     let (p, value) = (person, claim.value.as_ref());
     let name = p.birth_name.as_ref();
     match attribute {
-        A::Unspecified => Err("name the attribute".into()),
+        A::Unspecified => Err(api::CLAIM_ATTRIBUTE_REQUIRED.into()),
         A::FullName => names::full(name, value, least),
         A::FamilyName => names::part(name.map(|n| n.family.as_str()), value, least),
         A::MiddleName => names::middle(name.map(|n| n.middle.as_str()), value, least),

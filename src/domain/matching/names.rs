@@ -7,6 +7,8 @@
 
 use std::borrow::Cow;
 
+use dancu_messages::api;
+use dancu_proto::error::text_of;
 use dancu_proto::person::{full_name, joined};
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{Attribute, Claim, MatchStrength, Person, PersonName, Verdict};
@@ -15,10 +17,6 @@ use super::Weakest;
 use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::text;
-
-/// The note for a part that was compared together with its neighbors.
-const DIVIDED: &str =
-    "compared together with the neighbouring parts, because the register divides the name elsewhere";
 
 /// The whole name.
 pub(super) fn full(held: Option<&PersonName>, value: Option<&Value>, least: MatchStrength) -> Comparison {
@@ -52,7 +50,7 @@ pub(super) fn part(held: Option<&str>, value: Option<&Value>, least: MatchStreng
 pub(super) fn middle(held: Option<&str>, value: Option<&Value>, least: MatchStrength) -> Comparison {
     let claimed = finding::text(value)?;
     if !claimed.is_empty() {
-        text::check_name_characters(&claimed)?;
+        text::check_name_characters(&claimed).map_err(text_of)?;
     }
     Ok(compare(held, &claimed, least))
 }
@@ -65,7 +63,7 @@ pub(super) fn other(held: &[String], value: Option<&Value>, least: MatchStrength
 
 fn name(value: Option<&Value>) -> Result<Cow<'_, str>, Note> {
     let claimed = text::with_apostrophes(finding::text(value)?);
-    text::check_name_characters(&claimed)?;
+    text::check_name_characters(&claimed).map_err(text_of)?;
     Ok(claimed)
 }
 
@@ -98,7 +96,7 @@ pub(super) fn join_parts(person: &Person, claims: &[Claim], findings: &mut [Find
             if found.verdict != Verdict::Match && whole != MatchStrength::Unspecified && stronger {
                 // The claim was compared before, so its required strength is valid.
                 let least = finding::required(&claims[at], weakest).unwrap_or(MatchStrength::Exact);
-                *found = Finding::text(whole, least).with_note(DIVIDED);
+                *found = Finding::text(whole, least).with_note(api::NOTE_NAME_PARTS_JOINED);
             }
         }
     }

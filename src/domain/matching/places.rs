@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{Address, MatchStrength, Verdict};
 
@@ -10,18 +11,13 @@ use super::profile::strength;
 use crate::units::{Coverage, covers_former};
 use crate::{text, validate};
 
-/// The note if the unit neither certainly matches nor certainly differs.
-const UNDETERMINED_UNIT: &str = "undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list";
-/// The note if only the claim has a detail.
-const NO_DETAIL: &str = "the record has no detail of this address: claim the unit alone";
-
 /// Compares a claim with any of the addresses in the record.
 pub(super) fn address<'a>(
     held: impl IntoIterator<Item = &'a Address>,
     value: Option<&Value>,
     least: MatchStrength,
 ) -> Comparison {
-    let Some(Value::Address(claimed)) = value else { return Err("takes an address".into()) };
+    let Some(Value::Address(claimed)) = value else { return Err(api::CLAIM_NEEDS_ADDRESS.into()) };
     let claimed = valid(claimed)?;
     Ok(finding::any(held.into_iter().map(|held| compare(held, &claimed, least))))
 }
@@ -34,8 +30,9 @@ fn valid(claimed: &Address) -> Result<Cow<'_, Address>, Note> {
     } else {
         Cow::Owned(Address { detail: detail.into_owned(), ..claimed.clone() })
     };
-    validate::address(&claimed, "")
-        .map_err(|wrong| Note::from(format!("{}: {}", wrong.field, wrong.detail)))?;
+    validate::address(&claimed, "").map_err(|wrong| {
+        Note::from(api::ClaimAddressInvalid { field: &wrong.field, cause: wrong.message() })
+    })?;
     Ok(claimed)
 }
 
@@ -44,14 +41,14 @@ fn compare(held: &Address, claimed: &Address, least: MatchStrength) -> Finding {
     let place = match covers_former(claimed, held) {
         Coverage::Covers => Finding::yes(true),
         Coverage::Apart => Finding::yes(false),
-        Coverage::Undetermined => Finding::NOT_AVAILABLE.with_note(UNDETERMINED_UNIT),
+        Coverage::Undetermined => Finding::NOT_AVAILABLE.with_note(api::NOTE_UNIT_UNDETERMINED),
     };
     if place.verdict == Verdict::NoMatch || claimed.detail.is_empty() {
         return place;
     }
     if held.detail.is_empty() {
         return if place.verdict == Verdict::Match {
-            Finding::NOT_AVAILABLE.with_note(NO_DETAIL)
+            Finding::NOT_AVAILABLE.with_note(api::NOTE_NO_ADDRESS_DETAIL)
         } else {
             place
         };

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dancu_messages::{Message, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Procedure, Rejection};
 use dancu_proto::store::TokenKeyRow;
 use dancu_proto::store::policy_row::Row;
@@ -89,23 +91,26 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
         rows.insert(key, row);
     };
     for (i, item) in procedures.iter().enumerate() {
-        let checked = procedure(item);
-        take(
-            &mut after,
-            checked.map_err(at("procedure", &item.procedure_code, &format!("procedures[{i}]")))?,
-        );
+        let describe =
+            |cause: Message| api::PolicyInvalidProcedure { procedure_code: &item.procedure_code, cause };
+        let checked =
+            procedure(item).map_err(|why| at("procedure", &format!("procedures[{i}]"), why, describe));
+        take(&mut after, checked?);
     }
     for (i, item) in put.iter().enumerate() {
-        let checked = policy(item);
-        take(&mut after, checked.map_err(at("policy", &item.name, &format!("policies[{i}]")))?);
+        let describe = |cause: Message| api::PolicyInvalidPolicy { policy: &item.name, cause };
+        let checked = policy(item).map_err(|why| at("policy", &format!("policies[{i}]"), why, describe));
+        take(&mut after, checked?);
     }
     for (i, item) in agencies.iter().enumerate() {
-        let checked = agency(&after, item);
-        take(&mut after, checked.map_err(at("agency", &item.agency_id, &format!("agencies[{i}]")))?);
+        let describe = |cause: Message| api::PolicyInvalidAgency { agency_id: &item.agency_id, cause };
+        let checked =
+            agency(&after, item).map_err(|why| at("agency", &format!("agencies[{i}]"), why, describe));
+        take(&mut after, checked?);
     }
     for (i, name) in deleted_policies.iter().enumerate() {
         if let Some(agency) = after.agencies().find(|agency| agency.policies.contains(name)) {
-            let detail = format!("agency {} has the policy {name}: take it away first", agency.agency_id);
+            let detail = api::PolicyInUse { agency_id: &agency.agency_id, policy: name };
             return check::refuse(format!("deleted_policies[{i}]"), detail);
         }
         if after.has_policy(name) {
@@ -143,11 +148,14 @@ pub fn with_token_keys(
     Ok(rows)
 }
 
-/// Adds the index and the id of the rejected item.
-fn at(kind: &str, id: &str, place: &str) -> impl Fn(Rejection) -> Rejection {
-    move |why| Rejection {
-        field: why.field.replacen(kind, place, 1),
-        detail: format!("{kind} {id}: {}", why.detail),
-        ..why
-    }
+/// Replaces `kind` in the field with the item's position, and wraps the message with `describe`, which adds the item's id.
+fn at<M: Into<Message>>(
+    kind: &str,
+    place: &str,
+    why: Rejection,
+    describe: impl Fn(Message) -> M,
+) -> Rejection {
+    let Rejection { field, detail, localizable, .. } =
+        reject(why.reason(), why.field.replacen(kind, place, 1), describe(why.message()));
+    Rejection { field, detail, localizable, ..why }
 }

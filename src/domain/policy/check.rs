@@ -1,6 +1,7 @@
 //! Validates agencies, procedures, policies and consents.
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, CredentialType, ErrorReason, Feed, LegalBasis,
     LiftGuessesRequest, MatchStrength, Operation, PersonField, Procedure, Rejection, SuspendAgencyRequest,
@@ -23,27 +24,31 @@ const WITHHELD_DAYS: u32 = 3650;
 /// The maximum number of change feeds of one agency.
 const FEEDS: usize = 16;
 
-pub(super) fn refuse<T>(field: impl Into<String>, detail: impl Into<String>) -> Result<T, Rejection> {
-    Err(rejection(ErrorReason::FieldInvalid, field, detail))
+pub(super) fn refuse<T>(field: impl Into<String>, detail: impl Into<Message>) -> Result<T, Rejection> {
+    Err(reject(ErrorReason::FieldInvalid, field, detail))
 }
 
 /// Checks that a string is printable and has `least` to `most` characters.
 fn line(value: &str, field: &str, least: usize, most: usize) -> Checked {
     let long = text::longer_than(value, most);
     if value.chars().count() < least || long || text::check_free(value).is_err() {
-        return refuse(field, format!("{least} to {most} printable characters"));
+        return refuse(field, api::PrintableCharactersRange { min: least, max: most });
     }
     Ok(())
 }
 
 pub(super) fn count(field: &str, items: usize, least: usize, most: usize) -> Checked {
-    if (least..=most).contains(&items) { Ok(()) } else { refuse(field, format!("{least} to {most} items")) }
+    if (least..=most).contains(&items) {
+        Ok(())
+    } else {
+        refuse(field, api::ItemsRange { min: least, max: most })
+    }
 }
 
 /// Checks that each enum value is known and is not UNSPECIFIED.
 fn known<E: TryFrom<i32>>(numbers: &[i32], field: &str) -> Checked {
     match numbers.iter().position(|number| *number == 0 || E::try_from(*number).is_err()) {
-        Some(i) => refuse(format!("{field}[{i}]"), "not a known value"),
+        Some(i) => refuse(format!("{field}[{i}]"), api::UNKNOWN_VALUE),
         None => Ok(()),
     }
 }
@@ -54,10 +59,10 @@ pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
     line(&agency.name, "agency.name", 0, 200)?;
     count("agency.policies", agency.policies.len(), 0, 32)?;
     if let Some(i) = agency.policies.iter().position(|name| !policies.has_policy(name)) {
-        return refuse(format!("agency.policies[{i}]"), "there is no policy of this name: put it first");
+        return refuse(format!("agency.policies[{i}]"), api::POLICY_NOT_FOUND);
     }
     if agency.guesses_per_person > 1000 {
-        return refuse("agency.guesses_per_person", "at most 1000");
+        return refuse("agency.guesses_per_person", api::AtMost { max: 1000 });
     }
     provinces(&agency.provinces, "agency.provinces")
 }
@@ -68,7 +73,7 @@ fn provinces(codes: &[String], field: &str) -> Checked {
         code.len() == 2 && units::find(UnitEdition::V34, code).is_some_and(|unit| unit.province_code == *code)
     };
     match codes.iter().position(|code| !is_province(code)) {
-        Some(i) => refuse(format!("{field}[{i}]"), "2 digits of a province of the edition of 1 July 2025"),
+        Some(i) => refuse(format!("{field}[{i}]"), api::POLICY_PROVINCE_FORMAT),
         None => Ok(()),
     }
 }
@@ -79,7 +84,7 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     line(&feed.agency_id, "feed.agency_id", 1, AGENCY_CHARS)?;
     line(&feed.purpose, "feed.purpose", 1, 200)?;
     if LegalBasis::try_from(feed.legal_basis).is_err() {
-        return refuse("feed.legal_basis", "not a known value");
+        return refuse("feed.legal_basis", api::UNKNOWN_VALUE);
     }
     line(&feed.procedure_code, "feed.procedure_code", 0, 20)?;
     count("feed.fields", feed.fields.len(), 1, 32)?;
@@ -88,7 +93,7 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     let others =
         policies.feeds().filter(|other| other.agency_id == feed.agency_id && other.name != feed.name);
     if others.count() >= FEEDS {
-        return refuse("feed.agency_id", format!("an agency has at most {FEEDS} feeds"));
+        return refuse("feed.agency_id", api::FeedLimit { max: FEEDS });
     }
     Ok(())
 }
@@ -99,7 +104,7 @@ fn name(name: &str, field: &str) -> Checked {
     if name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.')) {
         return Ok(());
     }
-    refuse(field, "a to z, 0 to 9, \"-\" and \".\" only")
+    refuse(field, api::POLICY_NAME_FORMAT)
 }
 
 pub fn procedure(procedure: &Procedure) -> Checked {
@@ -117,19 +122,19 @@ pub fn policy(policy: &AccessPolicy) -> Checked {
     for (i, purpose) in policy.purposes.iter().enumerate() {
         line(purpose, &format!("policy.purposes[{i}]"), 1, 200)?;
         if purpose.contains('*') && purpose != ANY {
-            return refuse(format!("policy.purposes[{i}]"), "\"*\" stands alone, for every purpose");
+            return refuse(format!("policy.purposes[{i}]"), api::POLICY_WILDCARD_NOT_ALONE);
         }
     }
     count("policy.legal_bases", policy.legal_bases.len(), 1, 7)?;
     if let Some(i) = policy.legal_bases.iter().position(|basis| LegalBasis::try_from(*basis).is_err()) {
-        return refuse(format!("policy.legal_bases[{i}]"), "not a known value");
+        return refuse(format!("policy.legal_bases[{i}]"), api::UNKNOWN_VALUE);
     }
     count("policy.procedures", policy.procedures.len(), 0, 64)?;
     for (i, code) in policy.procedures.iter().enumerate() {
         line(code, &format!("policy.procedures[{i}]"), 1, 20)?;
     }
     if policy.withheld_days > WITHHELD_DAYS {
-        return refuse("policy.withheld_days", format!("at most {WITHHELD_DAYS}"));
+        return refuse("policy.withheld_days", api::AtMost { max: WITHHELD_DAYS });
     }
     known::<PersonField>(&policy.read, "policy.read")?;
     known::<PersonField>(&policy.write, "policy.write")?;
@@ -140,7 +145,7 @@ pub fn policy(policy: &AccessPolicy) -> Checked {
         use MatchStrength::{Canonical, Folded, Unspecified, Variant};
         let weakest = MatchStrength::try_from(permission.weakest);
         if !matches!(weakest, Ok(Unspecified | Canonical | Variant | Folded)) {
-            return refuse(format!("{field}.weakest"), "CANONICAL, VARIANT or FOLDED");
+            return refuse(format!("{field}.weakest"), api::POLICY_STRENGTH_VALUES);
         }
     }
     known::<CredentialType>(&policy.papers, "policy.papers")?;
@@ -148,7 +153,7 @@ pub fn policy(policy: &AccessPolicy) -> Checked {
 }
 
 fn nothing_sensitive(policy: &AccessPolicy) -> Checked {
-    const DETAIL: &str = "is sensitive: a policy that permits it says so by \"sensitive\"";
+    const DETAIL: Text = api::POLICY_SENSITIVE_NOT_DECLARED;
     for (list, field) in [(&policy.read, "policy.read"), (&policy.write, "policy.write")] {
         let sensitive = |number: &i32| PersonField::try_from(*number).is_ok_and(is_sensitive);
         if let Some(i) = list.iter().position(sensitive) {
@@ -186,11 +191,11 @@ pub fn consent(consent: &ConsentRecord) -> Checked {
     for (i, purpose) in consent.purposes.iter().enumerate() {
         line(purpose, &format!("consent.purposes[{i}]"), 1, 200)?;
         if purpose.contains('*') {
-            return refuse(format!("consent.purposes[{i}]"), "nobody consents to every purpose: name it");
+            return refuse(format!("consent.purposes[{i}]"), api::CONSENT_WILDCARD_PURPOSE);
         }
     }
     if consent.until_ms <= consent.from_ms || consent.until_ms - consent.from_ms > CONSENT_MS {
-        return refuse("consent.until_ms", "later than from_ms, by ten years at most");
+        return refuse("consent.until_ms", api::CONSENT_PERIOD);
     }
     Ok(())
 }

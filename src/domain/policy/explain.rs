@@ -32,7 +32,7 @@ pub fn explain(
         let what = format!("policy {name}");
         match policy.uncovered(context) {
             None => {
-                explanation.add_step(&what, true, &format!("covers the call, under {}", policy.policy.law))
+                explanation.add_step(&what, true, &format!("covers the call, under {}", policy.policy.law));
             }
             Some(uncovered) => explanation.add_step(&what, false, &why(uncovered, context)),
         }

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::json::{Fields as _, Words, word};
 use dancu_proto::registry::{
     Address, Agency, Attribute, Claim, ConsentRecord, ErrorReason, MatchStrength, Operation, PartialDate,
@@ -83,16 +84,14 @@ impl Licence {
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
     /// permits the action.
-    pub(super) fn unless(&self, does: impl Fn(&Permissions) -> bool) -> &'static str {
+    pub(super) fn unless(&self, does: impl Fn(&Permissions) -> bool) -> Text {
         let uncovered = self.uncovered.iter().filter(|(_, policy)| does(&policy.permits));
         let uncovered = uncovered.map(|(part, _)| *part);
         match uncovered.max() {
-            Some(Uncovered::Procedure) => {
-                "without the procedure that its policy is for: name it in context.procedure_code"
-            }
-            Some(_) => "on this legal basis: context.legal_basis must be one that its policy is for",
-            None if self.consenting.is_some() => "with this consent",
-            None => "for this purpose",
+            Some(Uncovered::Procedure) => api::DENIED_BECAUSE_PROCEDURE,
+            Some(_) => api::DENIED_BECAUSE_LEGAL_BASIS,
+            None if self.consenting.is_some() => api::DENIED_BECAUSE_CONSENT,
+            None => api::DENIED_BECAUSE_PURPOSE,
         }
     }
 
@@ -133,13 +132,14 @@ impl Licence {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub fn may_read(&self, fields: &[PersonField], at: &str) -> Result<(), Rejection> {
-        self.may_each("read", fields, at, |permits, field| permits.read.has(field))
+        let denied = |field, cause| api::DeniedRead { field, cause }.into();
+        self.may_each(denied, fields, at, |permits, field| permits.read.has(field))
     }
 
-    /// Checks that each item in `asked` is permitted. `verb` describes the action in the rejection message.
+    /// Checks that each item in `asked` is permitted. `denied` builds the message from the first item that is not, and the cause.
     fn may_each<E: Words>(
         &self,
-        verb: &str,
+        denied: fn(&'static str, Text) -> Message,
         asked: &[E],
         at: &str,
         does: impl Fn(&Permissions, E) -> bool,
@@ -148,8 +148,8 @@ impl Licence {
             return Ok(());
         };
         let unless = self.unless(|permits| does(permits, refused));
-        let detail = format!("the agency's policies do not let it {verb} {} {unless}", name(refused));
-        Err(rejection(ErrorReason::AttributeNotPermitted, at, detail))
+        let detail = denied(name(refused), unless);
+        Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 
     /// Checks that whole records may be read.
@@ -162,12 +162,8 @@ impl Licence {
             None => Ok(()),
             Some(field) => {
                 let unless = self.unless(|permits| permits.read.has(field));
-                let detail = format!(
-                    "a whole record holds {}, which the agency's policies do not let it read {unless}. ReadPersonAttributes reads \
-                     the permitted fields",
-                    name(field)
-                );
-                Err(rejection(ErrorReason::AttributeNotPermitted, "", detail))
+                let detail = api::DeniedWholeRecord { field: name(field), cause: unless };
+                Err(reject(ErrorReason::AttributeNotPermitted, "", detail))
             }
         }
     }
@@ -177,7 +173,8 @@ impl Licence {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub fn may_write(&self, fields: &[PersonField], at: &str) -> Result<(), Rejection> {
-        self.may_each("write", fields, at, |permits, field| permits.write.has(field))
+        let denied = |field, cause| api::DeniedWrite { field, cause }.into();
+        self.may_each(denied, fields, at, |permits, field| permits.write.has(field))
     }
 
     /// Whether replies may contain a person's identifiers.
@@ -225,8 +222,8 @@ impl Licence {
             return Ok(());
         }
         let unless = self.unless(|permits| permits.weakest(first.attribute()).is_some());
-        let detail = format!("the agency's policies let it verify none of these attributes {unless}");
-        Err(rejection(ErrorReason::AttributeNotPermitted, at, detail))
+        let detail = api::DeniedVerifyAll { cause: unless };
+        Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 
     /// Checks that these attributes may be verified.
@@ -234,7 +231,8 @@ impl Licence {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub fn may_verify(&self, attributes: &[Attribute], at: &str) -> Result<(), Rejection> {
-        self.may_each("verify", attributes, at, |permits, attribute| permits.weakest(attribute).is_some())
+        let denied = |attribute, cause| api::DeniedVerify { attribute, cause }.into();
+        self.may_each(denied, attributes, at, |permits, attribute| permits.weakest(attribute).is_some())
     }
 
     /// Whether an operation is permitted.
@@ -251,8 +249,8 @@ impl Licence {
             return Ok(());
         }
         let unless = self.unless(|permits| permits.operations.has(operation));
-        let detail = format!("the agency's policies do not permit {} {unless}", name(operation));
-        Err(rejection(ErrorReason::OperationNotPermitted, at, detail))
+        let detail = api::DeniedOperation { operation: name(operation), cause: unless };
+        Err(reject(ErrorReason::OperationNotPermitted, at, detail))
     }
 
     /// Restricts the permissions to these provinces, or leaves them unchanged if `codes` is empty. Returns `None` if none of the
@@ -320,8 +318,8 @@ impl Licence {
         if self.consenting.is_none_or(|consenting| consenting == uid) {
             return Ok(());
         }
-        let detail = "the consent that the call relies on is not this person's";
-        Err(rejection(ErrorReason::ConsentMissing, at, detail))
+        let detail = api::CONSENT_OTHER_PERSON;
+        Err(reject(ErrorReason::ConsentMissing, at, detail))
     }
 }
 

@@ -53,7 +53,8 @@ pub use token::KEY_BYTES;
 use token::TokenKey;
 pub use writes::needs_of;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
     Procedure, Rejection, RequestContext,
@@ -207,26 +208,20 @@ enum Uncovered {
 
 impl Uncovered {
     /// Returns the context field at fault and the message for the rejection.
-    fn field_and_message(self, context: &RequestContext) -> (&'static str, &'static str) {
+    fn field_and_message(self, context: &RequestContext) -> (&'static str, Text) {
         match self {
             Self::Purpose if context.purpose.is_empty() => {
-                ("context.purpose", "the call states no purpose, which every policy of this agency needs")
+                ("context.purpose", api::UNCOVERED_PURPOSE_MISSING)
             }
-            Self::Purpose => ("context.purpose", "no policy of this agency covers this purpose"),
-            Self::LegalBasis if context.legal_basis() == LegalBasis::Unspecified => (
-                "context.legal_basis",
-                "the call states no legal basis, which the agency's policies for this purpose need",
-            ),
-            Self::LegalBasis => {
-                ("context.legal_basis", "no policy of this agency covers this purpose on this legal basis")
+            Self::Purpose => ("context.purpose", api::UNCOVERED_PURPOSE),
+            Self::LegalBasis if context.legal_basis() == LegalBasis::Unspecified => {
+                ("context.legal_basis", api::UNCOVERED_LEGAL_BASIS_MISSING)
             }
-            Self::Procedure if context.procedure_code.is_empty() => (
-                "context.procedure_code",
-                "the call names no procedure, which the agency's policies for this purpose need",
-            ),
-            Self::Procedure => {
-                ("context.procedure_code", "no policy of this agency covers this purpose in this procedure")
+            Self::LegalBasis => ("context.legal_basis", api::UNCOVERED_LEGAL_BASIS),
+            Self::Procedure if context.procedure_code.is_empty() => {
+                ("context.procedure_code", api::UNCOVERED_PROCEDURE_MISSING)
             }
+            Self::Procedure => ("context.procedure_code", api::UNCOVERED_PROCEDURE),
         }
     }
 }
@@ -343,12 +338,12 @@ impl Policies {
     /// `AGENCY_UNKNOWN`, `AGENCY_SUSPENDED`.
     fn licensed(&self, id: &str) -> Result<&Arc<Agency>, Rejection> {
         let agency = self.agency(id).ok_or_else(|| {
-            let detail = "no agency of this id is licensed: an operator puts it with \"dancu policy apply\"";
-            rejection(ErrorReason::AgencyUnknown, "context.agency_id", detail)
+            let detail = api::AGENCY_NOT_LICENSED;
+            reject(ErrorReason::AgencyUnknown, "context.agency_id", detail)
         })?;
         if agency.suspended {
-            let detail = "the agency is suspended: it learns and changes nothing until an operator ends that";
-            return Err(rejection(ErrorReason::AgencySuspended, "context.agency_id", detail));
+            let detail = api::AGENCY_IS_SUSPENDED;
+            return Err(reject(ErrorReason::AgencySuspended, "context.agency_id", detail));
         }
         Ok(agency)
     }
@@ -397,11 +392,11 @@ impl Policies {
         if covered {
             return Ok(licence);
         }
-        let (field, why) = closest.map_or(("context.agency_id", "this agency has no policy"), |uncovered| {
+        let (field, why) = closest.map_or(("context.agency_id", api::UNCOVERED_NO_POLICY), |uncovered| {
             uncovered.field_and_message(context)
         });
-        let detail = format!("{why}: `dancu policy explain` shows what each covers");
-        Err(rejection(ErrorReason::PurposeNotLicensed, field, detail))
+        let detail = api::UncoveredCall { cause: why };
+        Err(reject(ErrorReason::PurposeNotLicensed, field, detail))
     }
 }
 
@@ -413,18 +408,18 @@ fn consent_for(
     find: impl FnOnce(&str) -> Option<ConsentRecord>,
     now_ms: u64,
 ) -> Result<ConsentRecord, Rejection> {
-    let missing = |detail: &str| rejection(ErrorReason::ConsentMissing, "context.consent_id", detail);
+    let missing = |detail: Text| reject(ErrorReason::ConsentMissing, "context.consent_id", detail);
     if id.is_empty() {
-        return Err(missing("a call on the basis of CONSENT names the consent"));
+        return Err(missing(api::CONSENT_ID_REQUIRED));
     }
     // Another agency's consent gives the same error as one that does not exist.
     let consent = find(id).filter(|consent| consent.agency_id == agency_id);
-    let consent = consent.ok_or_else(|| missing("there is no such consent for this agency"))?;
+    let consent = consent.ok_or_else(|| missing(api::CONSENT_NOT_FOUND))?;
     if !in_force(&consent, now_ms) {
-        return Err(missing("the consent was withdrawn, or does not hold at this time"));
+        return Err(missing(api::CONSENT_NOT_IN_FORCE));
     }
     if !consent.purposes.contains(&context.purpose) {
-        return Err(missing("the consent was not given for this purpose"));
+        return Err(missing(api::CONSENT_OTHER_PURPOSE));
     }
     Ok(consent)
 }

@@ -4,7 +4,8 @@
 //! Each policy lists the document types to which all of its permissions apply. Several policies are combined separately for each
 //! kind of access: one policy that reads driving licenses and another that verifies passports do not permit reading a passport.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AccessPolicy, Credential, CredentialType, ErrorReason, Operation, Person, PersonField, PersonKey,
@@ -120,8 +121,8 @@ impl Licence {
         match &key.key {
             Some(Key::Credential(paper)) => self.covers_paper(|papers| papers.name, paper.r#type, at),
             Some(Key::PersonUid(_)) if !self.knows_uids() => {
-                let detail = "the agency knows people by tokens, and names nobody by uid";
-                Err(rejection(ErrorReason::AttributeNotPermitted, at, detail))
+                let detail = api::TOKEN_UID_NOT_ALLOWED;
+                Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
             }
             _ => Ok(()),
         }
@@ -140,7 +141,7 @@ impl Licence {
         }
         let name = name(CredentialType::try_from(kind).unwrap_or_default());
         let unless = self.unless(|permits| kinds(&permits.papers).contain(kind));
-        let detail = format!("the agency's policies are not about papers of the kind {name} {unless}");
-        Err(rejection(ErrorReason::AttributeNotPermitted, at, detail))
+        let detail = api::DeniedCredentialType { credential_type: name, cause: unless };
+        Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 }

@@ -22,7 +22,8 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::json;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
@@ -183,12 +184,8 @@ fn changed_since(why: &Rejection) -> Option<F> {
 /// The generic rejection that hides the real reason. It lists the fields on which that reason can depend.
 fn generic_rejection(fields: &[F]) -> Rejection {
     let fields: Vec<&str> = fields.iter().map(|field| json::word(*field)).collect();
-    let detail = format!(
-        "the register holds something that speaks against this write. Why is for agencies that may read {}, and this one may not \
-         for this purpose. The refusal is on record for these people and counts as a wrong claim about them",
-        fields.join(", ")
-    );
-    rejection(ErrorReason::EventConflict, "", detail)
+    let detail = api::DeniedRejectionReason { fields: fields.join(", ") };
+    reject(ErrorReason::EventConflict, "", detail)
 }
 
 /// Looks for a reason to reject the write using only the request and facts that any writer may learn.
@@ -231,8 +228,8 @@ fn explain<D: Directory>(
             // The outcome of an import reveals whether the stored record equals the imported one.
             explained.compares |=
                 matches!(&write.write, Some(Kind::Create(create)) if create.accept_existing);
-            let detail = "this number belongs to another person";
-            explained.reason.get_or_insert(rejection(ErrorReason::IdentifierTaken, field, detail));
+            let detail = api::IDENTIFIER_TAKEN;
+            explained.reason.get_or_insert(reject(ErrorReason::IdentifierTaken, field, detail));
         }
     }
     if let (Some((person, _)), Some(why)) = (added(write), why) {
@@ -264,8 +261,8 @@ fn is_plain_create(write: &Write) -> bool {
 }
 
 fn revision_conflict(revision: u64) -> Rejection {
-    let detail = "the record has changed since: read it again, and decide again";
-    let why = rejection(ErrorReason::RevisionConflict, "expected_record_revision", detail);
+    let detail = api::REVISION_OUTDATED;
+    let why = reject(ErrorReason::RevisionConflict, "expected_record_revision", detail);
     Rejection { current_record_revision: revision, ..why }
 }
 

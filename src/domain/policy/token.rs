@@ -32,7 +32,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::json::TOKEN_PREFIX;
 use dancu_proto::registry::{Agency, ErrorReason, Operation, PersonField, Rejection};
 use dancu_proto::store::policy_row::Row;
@@ -93,8 +94,8 @@ impl TokenKey {
 /// `FIELD_INVALID` for a command without entropy for keys.
 pub(super) fn draw(entropy: &[u8], agency_id: &str) -> Result<Vec<u8>, Rejection> {
     if entropy.len() != KEY_BYTES {
-        let detail = format!("{KEY_BYTES} random bytes from the leader");
-        return Err(rejection(ErrorReason::FieldInvalid, "entropy", detail));
+        let detail = api::CommandEntropyRequired { count: KEY_BYTES };
+        return Err(reject(ErrorReason::FieldInvalid, "entropy", detail));
     }
     let entropy = hmac::Key::new(HMAC_SHA256, entropy);
     Ok(hmac::sign(&entropy, agency_id.as_bytes()).as_ref().to_vec())
@@ -190,9 +191,8 @@ impl Policies {
                 self.agencies().filter_map(|agency| self.token_key(agency)).find_map(|key| key.uid(token))
             }
         };
-        let detail =
-            "no token of this agency: it is mistyped, another agency's, or of a licence that has ended";
-        uid.ok_or_else(|| rejection(ErrorReason::PersonNotFound, at, detail))
+        let detail = api::TOKEN_NOT_FOUND;
+        uid.ok_or_else(|| reject(ErrorReason::PersonNotFound, at, detail))
     }
 }
 

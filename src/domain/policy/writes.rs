@@ -1,6 +1,7 @@
 //! The permissions that a write needs.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
@@ -107,7 +108,7 @@ impl Licence {
         if self.covers(person) {
             return Ok(());
         }
-        Err(rejection(ErrorReason::PersonNotFound, at, "no such person"))
+        Err(reject(ErrorReason::PersonNotFound, at, api::PERSON_NOT_FOUND))
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ErrorReason, Gender, PopulationEvent, Rejection, StatisticsCount, StatisticsGroup, StatisticsProvince,
     UnitEdition,
@@ -87,20 +88,20 @@ impl Grouping {
         use StatisticsGroup::{Age, Gender, Month, Province, Unspecified, YearOfAge};
         let mut groups = Vec::new();
         for (i, number) in by.iter().enumerate() {
-            let refuse = |detail: &str| Err(rejection(ErrorReason::FieldInvalid, format!("by[{i}]"), detail));
+            let refuse = |detail: Text| Err(reject(ErrorReason::FieldInvalid, format!("by[{i}]"), detail));
             let group = StatisticsGroup::try_from(*number).unwrap_or_default();
             match (group, subject) {
-                (Unspecified, _) => return refuse("not a known value"),
-                (Age | YearOfAge, Subject::Events) => return refuse("only for the population"),
-                (Month, Subject::Population) => return refuse("only for events"),
+                (Unspecified, _) => return refuse(api::UNKNOWN_VALUE),
+                (Age | YearOfAge, Subject::Events) => return refuse(api::STATISTICS_GROUP_ONLY_POPULATION),
+                (Month, Subject::Population) => return refuse(api::STATISTICS_GROUP_ONLY_EVENTS),
                 (YearOfAge, _) if *figures == Figures::Published => {
-                    return refuse("only for exact figures: published ones have ages in steps of five years");
+                    return refuse(api::STATISTICS_GROUP_ONLY_EXACT);
                 }
                 (Province | Gender | Age | YearOfAge | Month, _) => {}
             }
             let is_age = |group: &StatisticsGroup| matches!(group, Age | YearOfAge);
             if groups.contains(&group) || (is_age(&group) && groups.iter().any(is_age)) {
-                return refuse("is there already");
+                return refuse(api::STATISTICS_GROUP_REPEATED);
             }
             groups.push(group);
         }

@@ -1,5 +1,6 @@
 //! Validates annulment requests: the people concerned and the grounds.
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     AnnulDeath, AnnulMarriage, AnnulMerge, ErrorReason, Grounds, HouseholdReturn, HouseholdRole,
     RevivePersonalId,
@@ -43,11 +44,11 @@ pub(super) fn revival(revive: &RevivePersonalId) -> Checked {
 fn grounds(given: Option<&Grounds>, event: &str) -> Checked {
     let field = at(event, "grounds");
     let Some(given) = given else {
-        return refuse(ErrorReason::FieldInvalid, &field, "required: the reason and the legal basis");
+        return refuse(ErrorReason::FieldInvalid, &field, api::ANNUL_GROUNDS_REQUIRED);
     };
     for (name, text) in [("reason", &given.reason), ("legal_basis", &given.legal_basis)] {
         if text.is_empty() {
-            return refuse(ErrorReason::FieldInvalid, &at(&field, name), "required");
+            return refuse(ErrorReason::FieldInvalid, &at(&field, name), api::REQUIRED);
         }
         at_most_chars(text, PLACE_CHARS, || at(&field, name))?;
         as_reason(text::check_free(text), ErrorReason::NameCharset, || at(&field, name))?;
@@ -58,10 +59,10 @@ fn grounds(given: Option<&Grounds>, event: &str) -> Checked {
 fn household(how: Option<&HouseholdReturn>, event: &str) -> Checked {
     let Some(how) = how else { return Ok(()) };
     let Ok(role) = HouseholdRole::try_from(how.role) else {
-        return refuse(ErrorReason::FieldInvalid, &at(event, "household.role"), "not a known role");
+        return refuse(ErrorReason::FieldInvalid, &at(event, "household.role"), api::UNKNOWN_ROLE);
     };
     if how.stays_out && role != HouseholdRole::Unspecified {
-        let detail = "left open when the person stays out";
+        let detail = api::ANNUL_ROLE_WITH_STAYS_OUT;
         return refuse(ErrorReason::FieldInvalid, &at(event, "household.role"), detail);
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! Validates one life event: its fields other than person records, and the rules between them. Field paths begin with the kind of
 //! event, as in `birth.mother` or `move.movers[1].person`.
 
+use dancu_messages::{Text, api};
 use dancu_proto::registry::event::Event as Kind;
 use dancu_proto::registry::{
     Adoption, Birth, Correction, Death, Divorce, ErrorReason, Event, Gender, HouseholdRole, Marriage, Move,
@@ -19,7 +20,7 @@ pub const MOVERS: usize = 32;
 /// Checks an event, except for the record of a child in it.
 pub(super) fn event(event: &Event) -> Checked {
     match &event.event {
-        None => refuse(ErrorReason::FieldInvalid, "event", "name the event"),
+        None => refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
         Some(Kind::Birth(b)) => birth(b),
         Some(Kind::Death(d)) => death(d),
         Some(Kind::Marriage(m)) => marriage(m),
@@ -40,7 +41,7 @@ fn birth(birth: &Birth) -> Checked {
     if let Some(new) = &birth.new_personal_id {
         new_personal_id(new, "birth.new_personal_id")?;
         if !child.personal_id.is_empty() {
-            let detail = "the child brings a personal id: it is given or made, not both";
+            let detail = api::BIRTH_PERSONAL_ID_GIVEN_AND_GENERATED;
             return refuse(ErrorReason::FieldInvalid, "birth.new_personal_id", detail);
         }
     }
@@ -53,7 +54,7 @@ fn birth(birth: &Birth) -> Checked {
         let stated = child.relations.iter().position(|relation| relation.kind() == kind);
         if let (Some(_), Some(i)) = (parent, stated) {
             let field = format!("birth.child.relations[{i}]");
-            return refuse(ErrorReason::FieldInvalid, &field, "a parent who is linked is not stated as well");
+            return refuse(ErrorReason::FieldInvalid, &field, api::BIRTH_PARENT_LINKED_AND_STATED);
         }
     }
     Ok(())
@@ -70,14 +71,14 @@ fn marriage(marriage: &Marriage) -> Checked {
     match (&marriage.other, &marriage.unregistered) {
         (Some(_), None) => key(marriage.other.as_ref(), "marriage.other"),
         (None, Some(stated)) if stated.name.is_empty() => {
-            refuse(ErrorReason::FieldInvalid, "marriage.unregistered.name", "required")
+            refuse(ErrorReason::FieldInvalid, "marriage.unregistered.name", api::REQUIRED)
         }
         (None, Some(stated)) => {
             let kind = RelationKind::Spouse.into();
             let stated = RelatedPerson { kind, person_uid: 0, ..stated.clone() };
             related_person(&stated, "marriage.unregistered")
         }
-        _ => refuse(ErrorReason::FieldInvalid, "marriage.other", "either other or unregistered"),
+        _ => refuse(ErrorReason::FieldInvalid, "marriage.other", api::MARRIAGE_SPOUSE_REQUIRED),
     }
 }
 
@@ -88,28 +89,28 @@ fn divorce(divorce: &Divorce) -> Checked {
 }
 
 fn moves(change: &Move) -> Checked {
-    let invalid = |field: &str, detail: &str| refuse(ErrorReason::FieldInvalid, field, detail);
+    let invalid = |field: &str, detail: Text| refuse(ErrorReason::FieldInvalid, field, detail);
     one_to(change.movers.len(), MOVERS, "move.movers")?;
     for (i, mover) in change.movers.iter().enumerate() {
         key(mover.person.as_ref(), &format!("move.movers[{i}].person"))?;
         let Ok(role) = HouseholdRole::try_from(mover.household_role) else {
-            return invalid(&format!("move.movers[{i}].household_role"), "not a known role");
+            return invalid(&format!("move.movers[{i}].household_role"), api::UNKNOWN_ROLE);
         };
         if change.residence_file_no.is_empty() != (role == HouseholdRole::Unspecified) {
-            let detail = "required with a residence_file_no, and left open without";
+            let detail = api::MOVE_ROLE_NEEDS_FILE;
             return invalid(&format!("move.movers[{i}].household_role"), detail);
         }
     }
-    let Some(to) = &change.to else { return invalid("move.to", "required") };
+    let Some(to) = &change.to else { return invalid("move.to", api::REQUIRED) };
     address(to, "move.to")?;
     if change.kind() == ResidenceKind::Unspecified {
-        return invalid("move.kind", "PERMANENT, TEMPORARY or CURRENT");
+        return invalid("move.kind", api::MOVE_KIND_VALUES);
     }
     if change.kind() != ResidenceKind::Permanent && !change.residence_file_no.is_empty() {
-        return invalid("move.residence_file_no", "only with PERMANENT");
+        return invalid("move.residence_file_no", api::MOVE_FILE_ONLY_PERMANENT);
     }
     if change.kind() != ResidenceKind::Temporary && (change.since.is_some() || change.until.is_some()) {
-        return invalid("move.since", "since and until go with TEMPORARY");
+        return invalid("move.since", api::MOVE_PERIOD_ONLY_TEMPORARY);
     }
     period(change.since.as_ref(), change.until.as_ref(), "move")
 }
@@ -118,22 +119,20 @@ fn correction(correction: &Correction) -> Checked {
     let c = correction;
     key(c.person.as_ref(), "correction.person")?;
     if c.birth_name.is_none() && c.gender == 0 && c.birth_date.is_none() {
-        return refuse(
-            ErrorReason::FieldInvalid,
-            "correction",
-            "name, gender or birth date: correct at least one",
-        );
+        return refuse(ErrorReason::FieldInvalid, "correction", api::CORRECTION_EMPTY);
     }
     if Gender::try_from(c.gender).is_err() {
-        return refuse(ErrorReason::FieldInvalid, "correction.gender", "MALE, FEMALE or UNKNOWN");
+        return refuse(ErrorReason::FieldInvalid, "correction.gender", api::RECORD_GENDER_VALUES);
     }
     if let Some(born) = &c.birth_date {
         as_reason(date::check(born), ErrorReason::DateInvalid, || "correction.birth_date".to_owned())?;
     }
     match &c.new_personal_id {
-        Some(_) if !c.personal_id.is_empty() => {
-            refuse(ErrorReason::FieldInvalid, "correction.new_personal_id", "made or given, not both")
-        }
+        Some(_) if !c.personal_id.is_empty() => refuse(
+            ErrorReason::FieldInvalid,
+            "correction.new_personal_id",
+            api::CORRECTION_PERSONAL_ID_GIVEN_AND_GENERATED,
+        ),
         Some(new) => new_personal_id(new, "correction.new_personal_id"),
         None => Ok(()),
     }
@@ -144,7 +143,7 @@ fn adoption(adoption: &Adoption) -> Checked {
     optional_key(adoption.mother.as_ref(), "adoption.mother")?;
     optional_key(adoption.father.as_ref(), "adoption.father")?;
     if adoption.mother.is_none() && adoption.father.is_none() {
-        return refuse(ErrorReason::FieldInvalid, "adoption.mother", "name a mother, a father or both");
+        return refuse(ErrorReason::FieldInvalid, "adoption.mother", api::ADOPTION_PARENT_REQUIRED);
     }
     Ok(())
 }

@@ -40,7 +40,8 @@ pub use write::{import_chunk, mask, write, writes};
 
 use std::ops::RangeInclusive;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, api};
+use dancu_proto::error::{reject, text_of};
 use dancu_proto::registry::{ErrorReason, Rejection};
 
 use super::text;
@@ -123,8 +124,8 @@ pub const NODE_NAME_CHARS: usize = 64;
 
 type Checked = Result<(), Rejection>;
 
-fn refuse(reason: ErrorReason, field: &str, detail: impl Into<String>) -> Checked {
-    Err(rejection(reason, field, detail))
+fn refuse(reason: ErrorReason, field: &str, detail: impl Into<Message>) -> Checked {
+    Err(reject(reason, field, detail))
 }
 
 /// The path of `name` inside `prefix`, which may be empty.
@@ -143,25 +144,25 @@ fn within(checked: Checked, path: impl FnOnce() -> String) -> Checked {
     })
 }
 
-/// Adds reason and field to the result of a low-level check.
+/// Adds reason and field to the result of a low-level check, whose error is the English text of a message.
 fn as_reason(
     checked: Result<(), &'static str>,
     reason: ErrorReason,
     field: impl FnOnce() -> String,
 ) -> Checked {
-    checked.map_err(|detail| rejection(reason, field(), detail))
+    checked.map_err(|detail| reject(reason, field(), text_of(detail)))
 }
 
 fn at_most_chars(text: &str, max: usize, field: impl FnOnce() -> String) -> Checked {
     if text::longer_than(text, max) {
-        return Err(rejection(ErrorReason::TooLarge, field(), format!("at most {max} characters")));
+        return Err(reject(ErrorReason::TooLarge, field(), api::AtMostCharacters { max }));
     }
     Ok(())
 }
 
 fn at_most_items(count: usize, max: usize, field: &str) -> Checked {
     if count > max {
-        return refuse(ErrorReason::TooLarge, field, format!("at most {max} items"));
+        return refuse(ErrorReason::TooLarge, field, api::AtMostItems { max });
     }
     Ok(())
 }
@@ -169,7 +170,7 @@ fn at_most_items(count: usize, max: usize, field: &str) -> Checked {
 /// Checks the length of a list that must have 1 to `max` items.
 fn one_to(count: usize, max: usize, field: &str) -> Checked {
     if count == 0 {
-        return refuse(ErrorReason::FieldInvalid, field, format!("1 to {max} items"));
+        return refuse(ErrorReason::FieldInvalid, field, api::OneToItems { max });
     }
     at_most_items(count, max, field)
 }

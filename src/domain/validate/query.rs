@@ -1,6 +1,7 @@
 //! Validates read requests: search terms, numbers and dates.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Address, Claim, DatePrecision, ErrorReason, FindPersonsRequest, HouseholdRole, PartialDate, Rejection,
 };
@@ -17,7 +18,7 @@ pub const FIND_DEFAULT: usize = 50;
 pub fn find(request: &FindPersonsRequest) -> Checked {
     let name = text::nfc_trimmed(&request.name);
     if name.is_empty() {
-        return refuse(ErrorReason::FieldInvalid, "name", "required: the whole birth name");
+        return refuse(ErrorReason::FieldInvalid, "name", api::FIND_NAME_REQUIRED);
     }
     at_most_chars(&name, CLAIM_CHARS, || "name".to_owned())?;
     as_reason(text::check_name_characters(&name), ErrorReason::NameCharset, || "name".to_owned())?;
@@ -26,7 +27,7 @@ pub fn find(request: &FindPersonsRequest) -> Checked {
     }
     match &request.unit {
         Some(unit) if unit.unit_code.is_empty() => {
-            refuse(ErrorReason::FieldInvalid, "unit.unit_code", "required: the code of a province or commune")
+            refuse(ErrorReason::FieldInvalid, "unit.unit_code", api::FIND_UNIT_REQUIRED)
         }
         Some(Address { unit_code, unit_edition, .. }) => {
             let (unit_code, unit_edition) = (unit_code.clone(), *unit_edition);
@@ -41,7 +42,7 @@ pub fn find_limit(limit: u32) -> Result<usize, Rejection> {
     match usize::try_from(limit) {
         Ok(0) => Ok(FIND_DEFAULT),
         Ok(limit) if limit <= FIND_LIMIT => Ok(limit),
-        _ => Err(rejection(ErrorReason::TooLarge, "limit", format!("at most {FIND_LIMIT}"))),
+        _ => Err(reject(ErrorReason::TooLarge, "limit", api::AtMost { max: FIND_LIMIT })),
     }
 }
 
@@ -51,7 +52,7 @@ pub fn personal_id(number: &str, field: &str) -> Checked {
     if identifier::is_personal_id(number) {
         return Ok(());
     }
-    refuse(ErrorReason::IdStructureInvalid, field, "a personal id has 12 digits")
+    refuse(ErrorReason::IdStructureInvalid, field, api::PERSONAL_ID_LENGTH)
 }
 
 /// A CMND number.
@@ -59,12 +60,12 @@ pub fn old_id(number: &str, field: &str) -> Checked {
     if identifier::is_old_id(number) {
         return Ok(());
     }
-    refuse(ErrorReason::IdStructureInvalid, field, "a CMND number has 9 digits")
+    refuse(ErrorReason::IdStructureInvalid, field, api::OLD_ID_LENGTH)
 }
 
 /// Validates a required date that must have a month and a day.
 pub fn day(value: Option<&PartialDate>, field: &str) -> Result<PartialDate, Rejection> {
-    let needed = || rejection(ErrorReason::FieldInvalid, field, "required, with month and day");
+    let needed = || reject(ErrorReason::FieldInvalid, field, api::DATE_DAY_REQUIRED);
     let value = value.ok_or_else(needed)?;
     as_reason(date::check(value), ErrorReason::DateInvalid, || field.to_owned())?;
     if date::precision(value) == DatePrecision::Day { Ok(*value) } else { Err(needed()) }
@@ -78,7 +79,7 @@ pub fn holder_claims(claims: &[Claim]) -> Checked {
 /// A claimed role, or UNSPECIFIED if none is claimed.
 pub fn household_role(role: i32, field: &str) -> Result<HouseholdRole, Rejection> {
     HouseholdRole::try_from(role)
-        .map_err(|_| rejection(ErrorReason::FieldInvalid, field, "not a known role in a household"))
+        .map_err(|_| reject(ErrorReason::FieldInvalid, field, api::UNKNOWN_HOUSEHOLD_ROLE))
 }
 
 #[cfg(test)]

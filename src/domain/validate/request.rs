@@ -1,6 +1,7 @@
 //! Validates the common parts of requests: contexts, keys, read options, counts.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Consistency, ErrorReason, LegalBasis, PersonKey, ReadOptions, Rejection, RequestContext, Subject,
@@ -21,7 +22,7 @@ pub fn context_for_write(context: &RequestContext) -> Checked {
     let required = [("context.request_id", &context.request_id), ("context.agency_id", &context.agency_id)];
     for (field, value) in required {
         if value.is_empty() {
-            return refuse(ErrorReason::FieldInvalid, field, "required for a write");
+            return refuse(ErrorReason::FieldInvalid, field, api::CONTEXT_REQUIRED_FOR_WRITE);
         }
     }
     context_for_read(context)
@@ -51,17 +52,17 @@ pub fn context_for_read(context: &RequestContext) -> Checked {
         as_reason(text::check_free(value), ErrorReason::NameCharset, || at("context", name))?;
     }
     if !c.request_id.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
-        return refuse(ErrorReason::FieldInvalid, "context.request_id", "printable ASCII only");
+        return refuse(ErrorReason::FieldInvalid, "context.request_id", api::PRINTABLE_ASCII_ONLY);
     }
     if !c.integration_code.bytes().all(|byte| byte.is_ascii_digit()) {
-        return refuse(ErrorReason::FieldInvalid, "context.integration_code", "digits only");
+        return refuse(ErrorReason::FieldInvalid, "context.integration_code", api::DIGITS_ONLY);
     }
     let Ok(basis) = LegalBasis::try_from(c.legal_basis) else {
-        return refuse(ErrorReason::FieldInvalid, "context.legal_basis", "not a known legal basis");
+        return refuse(ErrorReason::FieldInvalid, "context.legal_basis", api::UNKNOWN_LEGAL_BASIS);
     };
     at_most_items(c.confirmed.len(), CONFIRMED, "context.confirmed")?;
     if !c.consent_id.is_empty() && basis != LegalBasis::Consent {
-        return refuse(ErrorReason::FieldInvalid, "context.consent_id", "only with LEGAL_BASIS_CONSENT");
+        return refuse(ErrorReason::FieldInvalid, "context.consent_id", api::CONTEXT_CONSENT_WITHOUT_BASIS);
     }
     Ok(())
 }
@@ -70,13 +71,9 @@ pub fn context_for_read(context: &RequestContext) -> Checked {
 /// checked, because a cancelled id may have an invalid structure.
 pub fn key(key: Option<&PersonKey>, field: &str) -> Checked {
     match key.and_then(|key| key.key.as_ref()) {
-        None => refuse(
-            ErrorReason::FieldInvalid,
-            field,
-            "name a person by uid, personal id, CMND number or credential",
-        ),
+        None => refuse(ErrorReason::FieldInvalid, field, api::KEY_REQUIRED),
         Some(Key::PersonUid(0)) => {
-            refuse(ErrorReason::FieldInvalid, &at(field, "person_uid"), "uids count from 1")
+            refuse(ErrorReason::FieldInvalid, &at(field, "person_uid"), api::KEY_UID_ZERO)
         }
         Some(Key::PersonUid(_)) => Ok(()),
         Some(Key::PersonalId(number)) => personal_id(number, &at(field, "personal_id")),
@@ -111,20 +108,20 @@ pub fn subject(subject: &Subject) -> Checked {
 /// The read mode with its required field, and the edition of units.
 pub fn read_options(options: &ReadOptions) -> Checked {
     if UnitEdition::try_from(options.unit_edition).is_err() {
-        return refuse(ErrorReason::FieldInvalid, "options.unit_edition", "not a known edition");
+        return refuse(ErrorReason::FieldInvalid, "options.unit_edition", api::UNKNOWN_EDITION);
     }
     let Ok(consistency) = Consistency::try_from(options.consistency) else {
-        return refuse(ErrorReason::FieldInvalid, "options.consistency", "not a known read mode");
+        return refuse(ErrorReason::FieldInvalid, "options.consistency", api::UNKNOWN_CONSISTENCY);
     };
     match consistency {
-        Consistency::BoundedStale if !(1..=MAX_STALENESS_MS).contains(&options.max_staleness_ms) => {
-            refuse(ErrorReason::FieldInvalid, "options.max_staleness_ms", format!("1 to {MAX_STALENESS_MS}"))
-        }
-        Consistency::AsOf if options.revision == 0 && options.as_of_ms == 0 => refuse(
+        Consistency::BoundedStale if !(1..=MAX_STALENESS_MS).contains(&options.max_staleness_ms) => refuse(
             ErrorReason::FieldInvalid,
-            "options.revision",
-            "AS_OF needs a revision from 1, or as_of_ms",
+            "options.max_staleness_ms",
+            api::OneTo { max: MAX_STALENESS_MS },
         ),
+        Consistency::AsOf if options.revision == 0 && options.as_of_ms == 0 => {
+            refuse(ErrorReason::FieldInvalid, "options.revision", api::READ_AS_OF_REQUIRED)
+        }
         _ => Ok(()),
     }
 }
@@ -134,14 +131,14 @@ pub fn history_limit(limit: u32) -> Result<usize, Rejection> {
     match usize::try_from(limit) {
         Ok(0) => Ok(HISTORY_DEFAULT),
         Ok(limit) if limit <= HISTORY_LIMIT => Ok(limit),
-        _ => Err(rejection(ErrorReason::TooLarge, "limit", format!("at most {HISTORY_LIMIT}"))),
+        _ => Err(reject(ErrorReason::TooLarge, "limit", api::AtMost { max: HISTORY_LIMIT })),
     }
 }
 
 /// A node's name: printable text of 1 to 64 characters.
 pub fn node_name(name: &str) -> Checked {
     if name.is_empty() {
-        return refuse(ErrorReason::FieldInvalid, "name", "a node needs a name");
+        return refuse(ErrorReason::FieldInvalid, "name", api::NODE_NAME_REQUIRED);
     }
     at_most_chars(name, NODE_NAME_CHARS, || "name".to_owned())?;
     as_reason(text::check_free(name), ErrorReason::FieldInvalid, || "name".to_owned())

@@ -3,6 +3,7 @@
 //! The *frame* of a write is everything except the person records in it. [`super::super::command::decide`] uses this module to
 //! check only the frame, because it validates each resulting record separately before storing it.
 
+use dancu_messages::api;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
@@ -36,7 +37,7 @@ pub fn write(write: &Write) -> Checked {
 
 pub(crate) fn frame(write: &Write) -> Result<&Kind, Rejection> {
     let Some(kind) = &write.write else {
-        return Err(super::rejection(ErrorReason::FieldInvalid, "write", "name what to write"));
+        return Err(super::reject(ErrorReason::FieldInvalid, "write", api::WRITE_REQUIRED));
     };
     match kind {
         Kind::Create(c) => create(c),
@@ -63,7 +64,7 @@ fn update(update: &UpdatePerson) -> Checked {
     key(update.key.as_ref(), "key")?;
     match update.person {
         Some(_) => Ok(()),
-        None => refuse(ErrorReason::FieldInvalid, "person", "required"),
+        None => refuse(ErrorReason::FieldInvalid, "person", api::REQUIRED),
     }
 }
 
@@ -77,7 +78,7 @@ fn patch(patch: &PatchPerson) -> Checked {
 fn set_status(set: &SetPersonStatus) -> Checked {
     key(set.key.as_ref(), "key")?;
     if !matches!(set.status(), PersonStatus::Active | PersonStatus::Inactive) {
-        return refuse(ErrorReason::FieldInvalid, "status", "ACTIVE or INACTIVE");
+        return refuse(ErrorReason::FieldInvalid, "status", api::WRITE_STATUS_VALUES);
     }
     Ok(())
 }
@@ -86,17 +87,17 @@ fn assign(assign: &AssignPersonalId) -> Checked {
     key(assign.key.as_ref(), "key")?;
     match &assign.new_personal_id {
         Some(new) => new_personal_id(new, "new_personal_id"),
-        None => refuse(ErrorReason::FieldInvalid, "new_personal_id", "required"),
+        None => refuse(ErrorReason::FieldInvalid, "new_personal_id", api::REQUIRED),
     }
 }
 
 fn change_credential(change: &ChangeCredential) -> Checked {
     match &change.change {
-        None => refuse(ErrorReason::FieldInvalid, "change", "name the change: issue, update or status"),
+        None => refuse(ErrorReason::FieldInvalid, "change", api::CREDENTIAL_CHANGE_VALUES),
         Some(Change::Issue(issue)) => {
             key(change.key.as_ref(), "key")?;
             if !matches!(issue.status(), CredentialStatus::Unspecified | CredentialStatus::Valid) {
-                return refuse(ErrorReason::FieldInvalid, "issue.status", "VALID or left open when issued");
+                return refuse(ErrorReason::FieldInvalid, "issue.status", api::CREDENTIAL_ISSUE_STATUS);
             }
             credential(issue, "issue")
         }
@@ -107,7 +108,7 @@ fn change_credential(change: &ChangeCredential) -> Checked {
             required_date(status.since.as_ref(), "status.since")?;
             use CredentialStatus::{Revoked, Suspended, Valid};
             if !matches!(status.status(), Valid | Suspended | Revoked) {
-                return refuse(ErrorReason::FieldInvalid, "status.status", "VALID, SUSPENDED or REVOKED");
+                return refuse(ErrorReason::FieldInvalid, "status.status", api::CREDENTIAL_STATUS_VALUES);
             }
             Ok(())
         }
@@ -117,27 +118,23 @@ fn change_credential(change: &ChangeCredential) -> Checked {
 fn eid(eid: &ChangeEid) -> Checked {
     key(eid.key.as_ref(), "key")?;
     let (Ok(level), Ok(state)) = (EidLevel::try_from(eid.level), EidState::try_from(eid.state)) else {
-        return refuse(ErrorReason::FieldInvalid, "level", "level and state must be known values");
+        return refuse(ErrorReason::FieldInvalid, "level", api::EID_UNKNOWN_VALUE);
     };
     match (level, state) {
         (EidLevel::Unspecified, EidState::Unspecified) => {
-            return refuse(ErrorReason::FieldInvalid, "level", "name a level, a state or both");
+            return refuse(ErrorReason::FieldInvalid, "level", api::EID_CHANGE_REQUIRED);
         }
         (EidLevel::Unspecified, _) => {}
         _ => {
             required_date(eid.on.as_ref(), "on")?;
             if eid.on.is_some_and(|on| on.day == 0) {
-                return refuse(
-                    ErrorReason::FieldInvalid,
-                    "on",
-                    "a level needs the day, which the age is counted at",
-                );
+                return refuse(ErrorReason::FieldInvalid, "on", api::EID_DATE_REQUIRED);
             }
         }
     }
     let locks = state == EidState::Locked;
     if locks == eid.lock_reason.is_empty() {
-        let detail = "1 to 200 characters when the account is locked, and empty otherwise";
+        let detail = api::EID_LOCK_REASON_FORMAT;
         return refuse(ErrorReason::FieldInvalid, "lock_reason", detail);
     }
     at_most_chars(&eid.lock_reason, PLACE_CHARS, || "lock_reason".to_owned())?;
@@ -146,16 +143,17 @@ fn eid(eid: &ChangeEid) -> Checked {
 
 /// The paths of an update mask: at least one, each known, without repetition.
 pub fn mask(paths: &[String]) -> Checked {
-    let refuse = |detail: String| refuse(ErrorReason::FieldMaskInvalid, "update_mask", detail);
+    let refuse =
+        |detail: dancu_messages::Message| refuse(ErrorReason::FieldMaskInvalid, "update_mask", detail);
     if paths.is_empty() {
-        return refuse("name at least one field".to_owned());
+        return refuse(api::MASK_EMPTY.into());
     }
     for (i, path) in paths.iter().enumerate() {
         if !is_path(path) {
-            return refuse(format!("path {i} (from 0) names no field that callers may write"));
+            return refuse(api::MaskUnknownPath { index: i }.into());
         }
         if paths[..i].contains(path) {
-            return refuse(format!("path {i} (from 0) stands in the mask twice"));
+            return refuse(api::MaskDuplicatePath { index: i }.into());
         }
     }
     Ok(())
@@ -181,7 +179,7 @@ pub fn import_chunk(persons: &[Person]) -> Checked {
 
 fn at_most_bytes(bytes: usize, field: &str) -> Checked {
     if bytes > BATCH_BYTES {
-        return refuse(ErrorReason::TooLarge, field, format!("at most {BATCH_BYTES} bytes in all"));
+        return refuse(ErrorReason::TooLarge, field, api::AtMostBytes { max: BATCH_BYTES });
     }
     Ok(())
 }

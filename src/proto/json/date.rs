@@ -3,12 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use dancu_messages::api;
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::registry::PartialDate;
 
-/// The error message for a string that is not a date.
+/// The deserialization error for a string that is not a date, in its released wording.
 pub const DATE_EXPECTED: &str = "expected a date as YYYY-MM-DD, YYYY-MM or YYYY";
 
 impl fmt::Display for PartialDate {
@@ -41,7 +42,7 @@ impl FromStr for PartialDate {
             let (year, month, day) = (parts.next(), parts.next(), parts.next());
             Some(Self { year: number(year, 4)?, month: number(month, 2)?, day: number(day, 2)? })
         })();
-        date.ok_or(DATE_EXPECTED)
+        date.ok_or_else(|| api::JSON_EXPECTED_DATE.english())
     }
 }
 
@@ -62,7 +63,7 @@ impl<'de> Deserialize<'de> for PartialDate {
             }
 
             fn visit_str<E: de::Error>(self, text: &str) -> Result<PartialDate, E> {
-                text.parse().map_err(E::custom)
+                text.parse().map_err(|_| E::custom(DATE_EXPECTED))
             }
         }
         from.deserialize_str(DateVisitor)

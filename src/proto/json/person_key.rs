@@ -11,6 +11,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use dancu_messages::{Message, api};
 use serde::de::{self, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use unicode_normalization::UnicodeNormalization as _;
@@ -37,22 +38,29 @@ impl FromStr for PersonKey {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        Self::parse(text).map_err(|message| message.english())
+    }
+}
+
+impl PersonKey {
+    /// Parses a key in one of its string forms.
+    ///
+    /// # Errors
+    /// A message that describes the expected form.
+    pub fn parse(text: &str) -> Result<Self, Message> {
         let text = text.trim();
         // People write long numbers in groups, and some keyboards produce full-width digits.
         let number: String = text.nfkc().filter(|c| !matches!(c, ' ' | '.' | '-')).collect();
         let digits = |count| number.len() == count && number.bytes().all(|byte| byte.is_ascii_digit());
         let key = match text.split_once('=') {
             None if is_token(text) => Key::Token(text.to_owned()),
-            Some(("uid", uid)) => Key::PersonUid(uid.parse().map_err(|_| "expected uid=NUMBER".to_owned())?),
+            Some(("uid", uid)) => Key::PersonUid(uid.parse().map_err(|_| api::JSON_EXPECTED_UID)?),
             Some(("id", number)) => Key::PersonalId(number.to_owned()),
             Some(("old-id", number)) => Key::OldIdNumber(number.to_owned()),
-            Some(_) => Key::Credential(text.parse()?),
+            Some(_) => Key::Credential(CredentialKey::parse(text)?),
             None if digits(12) => Key::PersonalId(number),
             None if digits(9) => Key::OldIdNumber(number),
-            None => {
-                let expected = "expected a personal id of 12 digits, a CMND number of 9, a token, uid=NUMBER or TYPE=NUMBER";
-                return Err(expected.to_owned());
-            }
+            None => return Err(api::JSON_EXPECTED_PERSON_KEY.into()),
         };
         Ok(key.into())
     }
@@ -62,12 +70,21 @@ impl FromStr for CredentialKey {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        Self::parse(text).map_err(|message| message.english())
+    }
+}
+
+impl CredentialKey {
+    /// Parses `TYPE=NUMBER`.
+    ///
+    /// # Errors
+    /// A message that describes the expected form.
+    pub fn parse(text: &str) -> Result<Self, Message> {
         let parts = text.split_once('=');
         let key = parts.and_then(|(kind, number)| {
             Some(Self { r#type: named::<CredentialType>(kind)?.into(), number: number.to_owned() })
         });
-        let kinds = || CredentialType::WORDS.join(", ");
-        key.ok_or_else(|| format!("expected TYPE=NUMBER; the types are {}", kinds()))
+        key.ok_or_else(|| api::JsonExpectedCredentialKey { types: CredentialType::WORDS.join(", ") }.into())
     }
 }
 
@@ -95,7 +112,7 @@ impl<'de> Deserialize<'de> for PersonKey {
             }
 
             fn visit_str<E: de::Error>(self, text: &str) -> Result<PersonKey, E> {
-                text.parse().map_err(E::custom)
+                PersonKey::parse(text).map_err(|message| E::custom(message.released()))
             }
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<PersonKey, A::Error> {

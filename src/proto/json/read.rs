@@ -1,10 +1,12 @@
 //! Parses the JSON form. Errors identify the field by its API path, and never quote the input, which may be personal data.
 
+use dancu_messages::{Message, api};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_path_to_error::{Error, deserialize};
 
 use super::DATE_EXPECTED;
+use crate::error::reject;
 use crate::registry::{ErrorReason, Rejection};
 
 /// Parses one JSON value.
@@ -21,7 +23,7 @@ pub fn read<T: DeserializeOwned>(text: &[u8]) -> Result<T, Rejection> {
     }
     let mut json = serde_json::Deserializer::from_slice(text);
     let value = deserialize(&mut json).map_err(|error| to_rejection(&error))?;
-    json.end().map_err(|error| rejection(ErrorReason::FieldInvalid, "", syntax_error(&error)))?;
+    json.end().map_err(|error| reject(ErrorReason::FieldInvalid, "", syntax_error(&error)))?;
     Ok(value)
 }
 
@@ -33,10 +35,6 @@ pub fn read_value<T: DeserializeOwned>(value: &Value) -> Result<T, Rejection> {
     T::deserialize(value).or_else(|_| deserialize(value).map_err(|error| to_rejection(&error)))
 }
 
-fn rejection(reason: ErrorReason, field: &str, detail: String) -> Rejection {
-    Rejection { reason: reason.into(), field: field.to_owned(), detail, ..Rejection::default() }
-}
-
 fn to_rejection(error: &Error<serde_json::Error>) -> Rejection {
     let path = error.path().to_string();
     let path = path.trim_end_matches('?').trim_matches('.');
@@ -44,31 +42,34 @@ fn to_rejection(error: &Error<serde_json::Error>) -> Rejection {
         error if !error.is_data() => (ErrorReason::FieldInvalid, syntax_error(error)),
         error => data_error(&message(error)),
     };
-    rejection(reason, path, detail)
+    reject(reason, path, detail)
 }
 
 /// Describes an invalid field or value in syntactically valid JSON.
-fn data_error(message: &str) -> (ErrorReason, String) {
+///
+/// serde passes errors as strings only. The deserializers of this crate use the released wording of their messages, which never
+/// changes, so that [`Message::recognize`] can recover the id.
+fn data_error(message: &str) -> (ErrorReason, Message) {
     let detail = if message == DATE_EXPECTED {
-        return (ErrorReason::DateInvalid, message.to_owned());
+        return (ErrorReason::DateInvalid, api::JSON_EXPECTED_DATE.into());
     } else if message.starts_with("unknown field") {
-        "no such field exists".to_owned()
+        api::JSON_UNKNOWN_FIELD.into()
     } else if message.starts_with("duplicate field") {
         // This message quotes a field name from the schema, never from the input.
-        message.to_owned()
+        Message::recognize(message)
     } else {
         // The message has the input first and the expectation last, so the text after the last "expected" is not input.
         match message.rsplit_once("expected ") {
-            Some((_, expected)) => format!("expected {expected}"),
-            None => "not a valid value for this field".to_owned(),
+            Some((_, expected)) => Message::recognize(&format!("expected {expected}")),
+            None => api::JSON_INVALID_VALUE.into(),
         }
     };
     (ErrorReason::FieldInvalid, detail)
 }
 
 /// Describes a syntax error. The parser's message does not quote the input.
-fn syntax_error(error: &serde_json::Error) -> String {
-    format!("not JSON: {}, line {}, column {}", message(error), error.line(), error.column())
+fn syntax_error(error: &serde_json::Error) -> Message {
+    api::JsonSyntaxError { problem: message(error), line: error.line(), column: error.column() }.into()
 }
 
 /// The message without the position, which serde_json appends.

@@ -67,3 +67,33 @@ fn object_has_one_case_of_a_oneof() {
         assert!(read::<FindPersonsRequest>(bad.as_bytes()).is_err(), "{bad}");
     }
 }
+
+#[test]
+fn invalid_input_is_rejected_with_a_message_id() {
+    fn id<T: serde::de::DeserializeOwned>(text: &str) -> &'static str {
+        read::<T>(text.as_bytes()).map(drop).unwrap_err().message().id().unwrap_or_default()
+    }
+    for (text, expected) in [
+        ("{", "json-syntax-error"),
+        (r#"{"no_such":1}"#, "json-unknown-field"),
+        (r#"{"text":"x","text":"x"}"#, "json-duplicate-field"),
+        (r#"{"text":"x","gender":"male"}"#, "json-expected-one-alternative"),
+        (r#"{"text":7}"#, "json-expected-type"),
+        (r#"{"gender":"x"}"#, "json-expected-one-of"),
+        (r#"{"date":"x"}"#, "json-expected-date"),
+        (r#"{"date":true}"#, "json-expected-date-string"),
+    ] {
+        assert_eq!(id::<Claim>(text), expected, "{text}");
+    }
+    for (text, expected) in [
+        ("true", "json-expected-one-key"),
+        (r#""x""#, "json-expected-person-key"),
+        (r#""uid=x""#, "json-expected-uid"),
+        (r#""x=1""#, "json-expected-credential-key"),
+    ] {
+        assert_eq!(id::<crate::registry::PersonKey>(text), expected, "{text}");
+    }
+    assert_eq!(id::<crate::registry::PersonField>(r#""x""#), "json-expected-person-field");
+    assert_eq!(id::<FindPersonsRequest>(r#"{"page":"xx"}"#), "json-expected-hexadecimal");
+    assert_eq!(id::<FeedCursor>(r#"{"scope":"x"}"#), "json-expected-number-string");
+}

@@ -1,6 +1,7 @@
 //! Annuls a death, or the declaration that a person is missing.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AnnulDeath, AnnulledKind, CredentialKey, CredentialStatus, Doubt, EidState, ErrorReason, MaritalStatus,
     Person, PhysicalStatusKind, Rejection, RelationKind,
@@ -25,9 +26,9 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
             return Ok(());
         }
         let detail = match now {
-            PhysicalStatusKind::Deceased => "the record says DECEASED by now: annul the death first",
-            PhysicalStatusKind::Missing => "the record says MISSING: say missing to annul that declaration",
-            _ => "the record says neither DECEASED nor MISSING, and did not before: is it the right person?",
+            PhysicalStatusKind::Deceased => api::ANNUL_MISSING_BUT_DECEASED,
+            PhysicalStatusKind::Missing => api::ANNUL_DEATH_BUT_MISSING,
+            _ => api::ANNUL_DEATH_NOT_RECORDED,
         };
         return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
     }
@@ -36,7 +37,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         status(after) == now && status(before) != now && !before.is_dead()
     })?;
     let Some(history::Change { before, revision }) = mistake else {
-        let detail = "the history holds no version from before it: state the status ALIVE by an update";
+        let detail = api::ANNUL_DEATH_NO_HISTORY;
         return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
     };
     people.annuls = annulment(AnnulledKind::Death, revision, annul.grounds.as_ref());
@@ -75,13 +76,13 @@ fn reinstate(person: &mut Person, before: &Person, keys: &[CredentialKey]) -> Re
     for (i, key) in keys.iter().enumerate() {
         let field = || format!("annul_death.reinstate[{i}]");
         let Some(held) = person.credentials.iter_mut().find(|it| it.is(key.r#type, &key.number)) else {
-            let detail = "the person has no such credential";
-            return Err(rejection(ErrorReason::CredentialNotFound, field(), detail));
+            let detail = api::ANNUL_DEATH_CREDENTIAL_NOT_FOUND;
+            return Err(reject(ErrorReason::CredentialNotFound, field(), detail));
         };
         let then = before.credential(key.r#type, &key.number);
         let Some(then) = then.filter(|then| then.status() != CredentialStatus::Revoked) else {
-            let detail = "was not in use before the death: issue a new one";
-            return Err(rejection(ErrorReason::EventConflict, field(), detail));
+            let detail = api::ANNUL_DEATH_CREDENTIAL_NOT_IN_USE;
+            return Err(reject(ErrorReason::EventConflict, field(), detail));
         };
         (held.status, held.status_since) = (then.status, then.status_since);
     }
@@ -104,7 +105,7 @@ fn resume_marriage<V: View>(
         return Ok(());
     }
     if other == uid {
-        let detail = "the spouse's record was merged into this one: annul that merge first";
+        let detail = api::ANNUL_DEATH_SPOUSE_MERGED;
         return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
     }
     let widowed = people.take(other, PERSON, PERSON)?;

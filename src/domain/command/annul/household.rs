@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use dancu_messages::api;
 use dancu_proto::registry::{ErrorReason, HouseholdReturn, HouseholdRole, Person};
 
 use super::super::drafts::Drafts;
@@ -43,8 +44,7 @@ pub(super) fn rejoin<V: View>(
         }
     }
     if !known {
-        let detail =
-            "the residence file belongs to other people by now: say household.stays_out, and record a move";
+        let detail = api::ANNUL_HOUSEHOLD_REASSIGNED;
         return Stop::rejected(ErrorReason::EventConflict, &format!("{event}.household"), detail);
     }
     let role = match (how.map(HouseholdReturn::role), head) {
@@ -52,8 +52,7 @@ pub(super) fn rejoin<V: View>(
         (_, Some((head, false))) => match kin(people, uid, head)? {
             Some(role) => role,
             None => {
-                let detail = "the household has another head by now: say in household.role what the person is to them, or \
-                              household.stays_out";
+                let detail = api::ANNUL_HOUSEHOLD_NEW_HEAD;
                 return Stop::rejected(ErrorReason::EventConflict, &format!("{event}.household"), detail);
             }
         },

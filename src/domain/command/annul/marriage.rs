@@ -1,5 +1,6 @@
 //! Annuls a marriage (law 52/2014/QH13 articles 10 to 12).
 
+use dancu_messages::api;
 use dancu_proto::registry::{AnnulMarriage, AnnulledKind, ErrorReason, MaritalStatus, Person, RelationKind};
 
 use super::super::drafts::Drafts;
@@ -20,11 +21,10 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         None => 0,
     };
     if one == other {
-        return Stop::rejected(ErrorReason::FieldInvalid, OTHER, "name another person");
+        return Stop::rejected(ErrorReason::FieldInvalid, OTHER, api::PERSON_NAMED_TWICE);
     }
     let Some(mine) = wedding(people.view, one, other)? else {
-        let detail =
-            "the history knows no marriage between the two; a spouse who is not registered is left out";
+        let detail = api::ANNUL_MARRIAGE_NOT_RECORDED;
         return Stop::rejected(ErrorReason::EventConflict, OTHER, detail);
     };
     if mine.annulled {

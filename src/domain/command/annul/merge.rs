@@ -4,7 +4,8 @@
 //! one spouse, so for links that changed after the merge, the relatives' current records take precedence. A child who has been
 //! adopted since keeps the new parents, and a marriage that has ended stays ended for the duplicate too.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AnnulMerge, AnnulledKind, Doubt, ErrorReason, MaritalStatus, Person, PersonKey, Rejection, RelationKind,
@@ -39,19 +40,18 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         if history::change(people.view, duplicate, came_back)?.is_some() {
             return Ok(());
         }
-        let detail =
-            "this record was merged into no other: name the one that went, by its uid or its own personal id";
+        let detail = api::ANNUL_MERGE_NOT_RECORDED;
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, detail);
     }
     people.find_unmerged(Some(&Key::PersonUid(survivor).into()), DUPLICATE)?;
     if people.get(survivor).merged_into != 0 {
-        let detail = "the record that stayed was merged into another one since: annul that merge first";
+        let detail = api::ANNUL_MERGE_SURVIVOR_MERGED;
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, detail);
     }
     let then = history::before(people.view, duplicate, merged_at)?;
     let stayed = history::before(people.view, survivor, merged_at)?;
     let (Some(then), Some(stayed)) = (then, stayed) else {
-        let detail = "the history no longer holds what the two records were before: add the person anew";
+        let detail = api::ANNUL_MERGE_NO_HISTORY;
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, detail);
     };
     if people.get(survivor).record_revision > merged_at {
@@ -91,9 +91,8 @@ fn numbers<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Result<
     let survivor = people.edit(two.survivor);
     let is_theirs = |id: &String| then.has_personal_id(id);
     if !survivor.personal_id.is_empty() && is_theirs(&survivor.personal_id) {
-        let detail =
-            "the record that stayed uses the other's personal id by now: cancel it first, or revive its own";
-        return Err(rejection(ErrorReason::EventConflict, DUPLICATE, detail));
+        let detail = api::ANNUL_MERGE_PERSONAL_ID_IN_USE;
+        return Err(reject(ErrorReason::EventConflict, DUPLICATE, detail));
     }
     survivor.cancelled_personal_ids.retain(|id| !is_theirs(id));
     survivor

@@ -1,6 +1,7 @@
 //! Reactivates a cancelled personal id.
 
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
 
@@ -21,13 +22,13 @@ pub(in super::super) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &Rev
         return Ok(());
     }
     if !person.personal_id.is_empty() && !revive.replace {
-        let detail = "the person has another personal id by now: say replace to cancel that one, or leave it";
+        let detail = api::REVIVE_HAS_PERSONAL_ID;
         return Stop::rejected(ErrorReason::EventConflict, "revive_personal_id.replace", detail);
     }
     let born = person.birth_date.unwrap_or_default();
     identifier::check_structure(number, &born, person.gender()).map_err(|_| {
-        let detail = "the number says another gender or year of birth than the record: correct the record, or give a new number";
-        rejection(ErrorReason::EventConflict, NUMBER, detail)
+        let detail = api::REVIVE_RECORD_MISMATCH;
+        reject(ErrorReason::EventConflict, NUMBER, detail)
     })?;
     let ended = history::change(people.view, uid, |before, after| {
         before.personal_id == *number && after.personal_id != *number

@@ -1,5 +1,6 @@
 //! Validates addresses, residences and their periods.
 
+use dancu_messages::api;
 use dancu_proto::registry::{Address, ErrorReason, PartialDate, Person, TemporaryResidence, UnitEdition};
 
 use super::super::{Checked, DETAIL_CHARS, LIST_ITEMS, at, at_most_items, refuse, within};
@@ -29,31 +30,31 @@ pub fn address(address: &Address, field: &str) -> Checked {
     let a = address;
     let refuse_part = |name, detail| refuse(ErrorReason::FieldInvalid, &at(field, name), detail);
     if !a.country.is_empty() && !is_alpha2(&a.country) {
-        return refuse_part("country", "two capital letters of ISO 3166-1 alpha-2, or empty for VN");
+        return refuse_part("country", api::COUNTRY_CODE_OPTIONAL_FORMAT);
     }
     let Ok(edition) = UnitEdition::try_from(a.unit_edition) else {
-        return refuse_part("unit_edition", "not a known edition");
+        return refuse_part("unit_edition", api::UNKNOWN_EDITION);
     };
     let home = a.country.is_empty() || a.country == "VN";
     if a.unit_code.is_empty() {
         if home {
-            return refuse_part("unit_code", "required in Viet Nam; name the country of an address abroad");
+            return refuse_part("unit_code", api::ADDRESS_UNIT_REQUIRED);
         }
         if edition != UnitEdition::Unspecified {
-            return refuse_part("unit_edition", "only with a unit code");
+            return refuse_part("unit_edition", api::ADDRESS_EDITION_WITHOUT_UNIT);
         }
     } else {
         if !home {
-            return refuse_part("unit_code", "must be empty for an address abroad");
+            return refuse_part("unit_code", api::ADDRESS_UNIT_ABROAD);
         }
         let lengths: &[usize] = match edition {
-            UnitEdition::Unspecified => return refuse_part("unit_edition", "required with a unit code"),
+            UnitEdition::Unspecified => return refuse_part("unit_edition", api::ADDRESS_EDITION_REQUIRED),
             UnitEdition::V63 => &[2, 3, 5],
             UnitEdition::V34 => &[2, 5],
         };
         let digits = a.unit_code.bytes().all(|byte| byte.is_ascii_digit());
         if !digits || !lengths.contains(&a.unit_code.len()) {
-            return refuse_part("unit_code", "2 or 5 digits, or 3 in edition V63");
+            return refuse_part("unit_code", api::ADDRESS_UNIT_FORMAT);
         }
     }
     free_text(&a.detail, DETAIL_CHARS, || at(field, "detail"))
@@ -65,7 +66,7 @@ pub fn period(since: Option<&PartialDate>, until: Option<&PartialDate>, field: &
     optional_date(until, || at(field, "until"))?;
     match (since, until) {
         (Some(since), Some(until)) if date::surely_before(until, since) => {
-            refuse(ErrorReason::FieldInvalid, &at(field, "until"), "must not be before since")
+            refuse(ErrorReason::FieldInvalid, &at(field, "until"), api::DATE_BEFORE_SINCE)
         }
         _ => Ok(()),
     }
@@ -73,7 +74,7 @@ pub fn period(since: Option<&PartialDate>, until: Option<&PartialDate>, field: &
 
 fn temporary_residence(residence: &TemporaryResidence, field: &str) -> Checked {
     let Some(value) = &residence.address else {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "address"), "required");
+        return refuse(ErrorReason::FieldInvalid, &at(field, "address"), api::REQUIRED);
     };
     address(value, &at(field, "address"))?;
     period(residence.since.as_ref(), residence.until.as_ref(), field)

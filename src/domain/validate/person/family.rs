@@ -1,5 +1,6 @@
 //! Validates relatives, marital status and household.
 
+use dancu_messages::api;
 use dancu_proto::registry::{ErrorReason, HouseholdRole, MaritalStatus, Person, RelatedPerson, RelationKind};
 
 use super::super::{
@@ -16,13 +17,13 @@ pub(super) fn family(person: &Person, prefix: &str, level: u32) -> Checked {
     relations(&p.relations, &at(prefix, "relations"))?;
     if let Some(i) = p.relations.iter().position(|it| it.since.is_some()).filter(|_| level < MARRIAGE_DAYS) {
         let field = at(prefix, &format!("relations[{i}].since"));
-        return refuse(ErrorReason::FieldInvalid, &field, "not while a node runs an earlier version");
+        return refuse(ErrorReason::FieldInvalid, &field, api::RELATION_SINCE_NEEDS_UPGRADE);
     }
     known::<MaritalStatus>(p.marital_status, || at(prefix, "marital_status"))?;
     let linked = |r: &RelatedPerson| r.kind() == RelationKind::Spouse && r.person_uid != 0;
     if p.relations.iter().any(linked) && p.marital_status() != MaritalStatus::Married {
         let field = at(prefix, "marital_status");
-        return refuse(ErrorReason::FieldInvalid, &field, "MARRIED while there is a link to a spouse");
+        return refuse(ErrorReason::FieldInvalid, &field, api::RELATION_SPOUSE_NEEDS_MARRIED);
     }
     household(p, prefix, level)
 }
@@ -32,11 +33,11 @@ pub fn related_person(related: &RelatedPerson, field: &str) -> Checked {
     let r = related;
     let refuse_part = |reason, name, detail| refuse(reason, &at(field, name), detail);
     if matches!(RelationKind::try_from(r.kind), Err(_) | Ok(RelationKind::Unspecified)) {
-        return refuse_part(ErrorReason::FieldInvalid, "kind", "say what they are to the person");
+        return refuse_part(ErrorReason::FieldInvalid, "kind", api::RELATION_KIND_REQUIRED);
     }
     if !r.name.is_empty() {
         if r.person_uid != 0 {
-            return refuse_part(ErrorReason::FieldInvalid, "name", "empty in a link, whose record has it");
+            return refuse_part(ErrorReason::FieldInvalid, "name", api::RELATION_NAME_IN_LINK);
         }
         at_most_chars(&r.name, NAME_CHARS, || at(field, "name"))?;
         as_reason(text::check_name(&r.name), ErrorReason::NameCharset, || at(field, "name"))?;
@@ -48,12 +49,12 @@ pub fn related_person(related: &RelatedPerson, field: &str) -> Checked {
         within(old_id(&r.old_id_number, ""), || at(field, "old_id_number"))?;
     }
     if !r.nationality.is_empty() && !is_alpha2(&r.nationality) {
-        let detail = "two capital letters of ISO 3166-1 alpha-2, or empty for VN";
+        let detail = api::COUNTRY_CODE_OPTIONAL_FORMAT;
         return refuse_part(ErrorReason::FieldInvalid, "nationality", detail);
     }
     let Some(since) = &r.since else { return Ok(()) };
     if r.kind() != RelationKind::Spouse {
-        return refuse_part(ErrorReason::FieldInvalid, "since", "only of a spouse: the day of the marriage");
+        return refuse_part(ErrorReason::FieldInvalid, "since", api::RELATION_SINCE_ONLY_SPOUSE);
     }
     as_reason(date::check(since), ErrorReason::DateInvalid, || at(field, "since"))
 }
@@ -67,17 +68,13 @@ fn relations(relations: &[RelatedPerson], field: &str) -> Checked {
             matches!(related.kind(), RelationKind::Father | RelationKind::Mother | RelationKind::Spouse);
         if single && before.iter().any(|other| other.kind == related.kind) {
             let field = format!("{field}[{i}].kind");
-            return refuse(
-                ErrorReason::FieldInvalid,
-                &field,
-                "at most one father, one mother and one spouse",
-            );
+            return refuse(ErrorReason::FieldInvalid, &field, api::RELATION_KIND_REPEATED);
         }
         let same =
             |other: &RelatedPerson| other.kind == related.kind && other.person_uid == related.person_uid;
         if related.person_uid != 0 && before.iter().any(same) {
             let field = format!("{field}[{i}]");
-            return refuse(ErrorReason::FieldInvalid, &field, "stands in the list twice");
+            return refuse(ErrorReason::FieldInvalid, &field, api::DUPLICATE_ITEM);
         }
     }
     Ok(())
@@ -95,18 +92,18 @@ fn household(person: &Person, prefix: &str, level: u32) -> Checked {
     at_most_chars(file, RESIDENCE_FILE_CHARS, || field.clone())?;
     if !is_residence_file(file, level) {
         let detail = match level {
-            0 => "1 to 20 letters A to Z and digits, or empty",
-            _ => "1 to 20 letters A to Z, digits, hyphens and slashes, or empty",
+            0 => api::HOUSEHOLD_FILE_FORMAT_V0,
+            _ => api::HOUSEHOLD_FILE_FORMAT,
         };
         return refuse(ErrorReason::FieldInvalid, &field, detail);
     }
     if person.is_dead() && !file.is_empty() {
-        return refuse(ErrorReason::FieldInvalid, &field, "the dead belong to no household");
+        return refuse(ErrorReason::FieldInvalid, &field, api::HOUSEHOLD_MEMBER_DECEASED);
     }
     let field = at(prefix, "household_role");
     known::<HouseholdRole>(person.household_role, || field.clone())?;
     if file.is_empty() && person.household_role() != HouseholdRole::Unspecified {
-        return refuse(ErrorReason::FieldInvalid, &field, "needs a residence_file_no");
+        return refuse(ErrorReason::FieldInvalid, &field, api::HOUSEHOLD_ROLE_NEEDS_FILE);
     }
     Ok(())
 }

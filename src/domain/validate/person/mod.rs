@@ -13,6 +13,7 @@ mod papers;
 mod tests;
 mod traits;
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     ErrorReason, Gender, PartialDate, Person, PersonName, PersonStatus, PhysicalStatus, PhysicalStatusKind,
 };
@@ -82,7 +83,7 @@ pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &st
     }
     person_status(p, prefix)?;
     if p.encoded_len() > RECORD_BYTES {
-        return refuse(ErrorReason::TooLarge, prefix, format!("a record has at most {RECORD_BYTES} bytes"));
+        return refuse(ErrorReason::TooLarge, prefix, api::RecordTooLarge { max: RECORD_BYTES });
     }
     Ok(())
 }
@@ -92,7 +93,7 @@ fn numbers(p: &Person, prefix: &str) -> Checked {
     let birth = required_date(p.birth_date.as_ref(), &at(prefix, "birth_date"))?;
     let gender = match p.gender() {
         Gender::Unspecified => {
-            return refuse(ErrorReason::FieldInvalid, &at(prefix, "gender"), "MALE, FEMALE or UNKNOWN");
+            return refuse(ErrorReason::FieldInvalid, &at(prefix, "gender"), api::RECORD_GENDER_VALUES);
         }
         stated => stated,
     };
@@ -114,7 +115,7 @@ pub fn born_by(birth: Option<&PartialDate>, time_ms: u64) -> Checked {
     let latest = date::day_of(time_ms.saturating_add(DAY_MS));
     match birth {
         Some(birth) if time_ms >= FIRST_LOG_MS && date::surely_before(&latest, birth) => {
-            refuse(ErrorReason::DateInvalid, "person.birth_date", "must not lie in the future")
+            refuse(ErrorReason::DateInvalid, "person.birth_date", api::DATE_IN_FUTURE)
         }
         _ => Ok(()),
     }
@@ -127,7 +128,7 @@ pub(crate) fn is_alpha2(code: &str) -> bool {
 
 fn birth_name(name: Option<&PersonName>, field: &str, level: u32) -> Checked {
     let Some(name) = name else {
-        return refuse(ErrorReason::FieldInvalid, field, "required");
+        return refuse(ErrorReason::FieldInvalid, field, api::REQUIRED);
     };
     let parts =
         [("family", &name.family, level < 1), ("middle", &name.middle, false), ("given", &name.given, true)];
@@ -156,7 +157,7 @@ fn optional_date(value: Option<&PartialDate>, field: impl FnOnce() -> String) ->
 
 /// An enum value that this build knows; unspecified is allowed.
 fn known<E: TryFrom<i32>>(value: i32, field: impl FnOnce() -> String) -> Checked {
-    as_reason(E::try_from(value).map(drop).map_err(|_| "not a known value"), ErrorReason::FieldInvalid, field)
+    E::try_from(value).map(drop).or_else(|_| refuse(ErrorReason::FieldInvalid, &field(), api::UNKNOWN_VALUE))
 }
 
 /// Text other than names; may be empty.
@@ -172,7 +173,7 @@ fn cancelled_ids(person: &Person, field: &str) -> Checked {
         let item = format!("{field}[{i}]");
         personal_id(id, &item)?;
         if *id == person.personal_id {
-            return refuse(ErrorReason::FieldInvalid, &item, "a cancelled personal id is not the active one");
+            return refuse(ErrorReason::FieldInvalid, &item, api::PERSONAL_ID_ACTIVE_AND_CANCELLED);
         }
     }
     distinct(ids, field)
@@ -191,7 +192,7 @@ fn nationalities(codes: &[String], field: &str) -> Checked {
     for (i, code) in codes.iter().enumerate() {
         if !is_alpha2(code) {
             let item = format!("{field}[{i}]");
-            return refuse(ErrorReason::FieldInvalid, &item, "two capital letters of ISO 3166-1 alpha-2");
+            return refuse(ErrorReason::FieldInvalid, &item, api::COUNTRY_CODE_FORMAT);
         }
     }
     distinct(codes, field)
@@ -199,23 +200,23 @@ fn nationalities(codes: &[String], field: &str) -> Checked {
 
 fn distinct<T: PartialEq>(items: &[T], field: &str) -> Checked {
     match (1..items.len()).find(|&i| items[..i].contains(&items[i])) {
-        Some(i) => refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), "stands in the list twice"),
+        Some(i) => refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), api::DUPLICATE_ITEM),
         None => Ok(()),
     }
 }
 
 fn physical_status(status: &PhysicalStatus, birth: &PartialDate, field: &str) -> Checked {
     let Ok(kind) = PhysicalStatusKind::try_from(status.kind) else {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "kind"), "not a known status");
+        return refuse(ErrorReason::FieldInvalid, &at(field, "kind"), api::UNKNOWN_STATUS);
     };
     let Some(since) = &status.since else { return Ok(()) };
     let field = at(field, "since");
     if !matches!(kind, PhysicalStatusKind::Deceased | PhysicalStatusKind::Missing) {
-        return refuse(ErrorReason::FieldInvalid, &field, "only with DECEASED or MISSING");
+        return refuse(ErrorReason::FieldInvalid, &field, api::RECORD_SINCE_WHILE_ALIVE);
     }
     as_reason(date::check(since), ErrorReason::DateInvalid, || field.clone())?;
     if date::surely_before(since, birth) {
-        return refuse(ErrorReason::FieldInvalid, &field, "must not be before the birth");
+        return refuse(ErrorReason::FieldInvalid, &field, api::DATE_BEFORE_BIRTH);
     }
     Ok(())
 }
@@ -224,7 +225,7 @@ fn person_status(person: &Person, prefix: &str) -> Checked {
     known::<PersonStatus>(person.person_status, || at(prefix, "person_status"))?;
     if (person.person_status() == PersonStatus::Merged) != (person.merged_into != 0) {
         let field = at(prefix, "merged_into");
-        return refuse(ErrorReason::FieldInvalid, &field, "set in a MERGED record, and in no other");
+        return refuse(ErrorReason::FieldInvalid, &field, api::RECORD_MERGED_INTO_MISMATCH);
     }
     Ok(())
 }

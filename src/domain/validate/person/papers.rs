@@ -1,5 +1,6 @@
 //! Validates credentials, the electronic identity account and provenance.
 
+use dancu_messages::api;
 use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, ErrorReason, Person,
     PersonField, Provenance,
@@ -48,7 +49,7 @@ pub fn credential(credential: &Credential, field: &str) -> Checked {
     known::<CredentialStatus>(c.status, || at(field, "status"))?;
     match (&c.issued_on, &c.expires_on) {
         (Some(issued), Some(expires)) if date::surely_before(expires, issued) => {
-            refuse(ErrorReason::FieldInvalid, &at(field, "expires_on"), "must not be before issued_on")
+            refuse(ErrorReason::FieldInvalid, &at(field, "expires_on"), api::DATE_BEFORE_ISSUE)
         }
         _ => Ok(()),
     }
@@ -57,12 +58,12 @@ pub fn credential(credential: &Credential, field: &str) -> Checked {
 /// The key of a credential, its type and number, in the message at `field`.
 pub fn credential_key(kind: i32, number: &str, field: &str) -> Checked {
     if matches!(CredentialType::try_from(kind), Err(_) | Ok(CredentialType::Unspecified)) {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "type"), "name the kind of credential");
+        return refuse(ErrorReason::FieldInvalid, &at(field, "type"), api::CREDENTIAL_TYPE_REQUIRED);
     }
     at_most_chars(number, CREDENTIAL_NUMBER_CHARS, || at(field, "number"))?;
     let character = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || b"-/.".contains(&byte);
     if number.is_empty() || !number.bytes().all(character) {
-        let detail = "1 to 40 characters A to Z, 0 to 9, \"-\", \"/\" and \".\"";
+        let detail = api::CREDENTIAL_NUMBER_FORMAT;
         return refuse(ErrorReason::FieldInvalid, &at(field, "number"), detail);
     }
     Ok(())
@@ -80,7 +81,7 @@ pub fn provenance(provenance: &Provenance, field: &str) -> Checked {
     let unknown =
         |&value: &i32| matches!(PersonField::try_from(value), Err(_) | Ok(PersonField::Unspecified));
     if let Some(i) = p.fields.iter().position(unknown) {
-        return refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), "not a known field");
+        return refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), api::UNKNOWN_FIELD);
     }
     distinct(&p.fields, &field)
 }
@@ -91,7 +92,7 @@ fn credentials(credentials: &[Credential], field: &str) -> Checked {
         within(credential(item, ""), || format!("{field}[{i}]"))?;
         if credentials[..i].iter().any(|other| other.is(item.r#type, &item.number)) {
             let field = format!("{field}[{i}].number");
-            return refuse(ErrorReason::FieldInvalid, &field, "type and number stand in the list twice");
+            return refuse(ErrorReason::FieldInvalid, &field, api::CREDENTIAL_LISTED_TWICE);
         }
     }
     Ok(())
@@ -99,13 +100,17 @@ fn credentials(credentials: &[Credential], field: &str) -> Checked {
 
 fn eid_account(account: &EidAccountState, field: &str) -> Checked {
     if matches!(EidLevel::try_from(account.level), Err(_) | Ok(EidLevel::Unspecified)) {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "level"), "an account has level 1 or 2");
+        return refuse(ErrorReason::FieldInvalid, &at(field, "level"), api::EID_LEVEL_REQUIRED);
     }
     if matches!(EidState::try_from(account.state), Err(_) | Ok(EidState::Unspecified)) {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "state"), "UNLOCKED or LOCKED");
+        return refuse(ErrorReason::FieldInvalid, &at(field, "state"), api::EID_STATE_VALUES);
     }
     if account.state() != EidState::Locked && !account.lock_reason.is_empty() {
-        return refuse(ErrorReason::FieldInvalid, &at(field, "lock_reason"), "only when LOCKED");
+        return refuse(
+            ErrorReason::FieldInvalid,
+            &at(field, "lock_reason"),
+            api::EID_LOCK_REASON_ONLY_LOCKED,
+        );
     }
     free_text(&account.lock_reason, PLACE_CHARS, || at(field, "lock_reason"))
 }

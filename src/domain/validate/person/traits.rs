@@ -1,5 +1,6 @@
 //! Validates ethnicity, religion, blood type, contacts and extensions.
 
+use dancu_messages::{Text, api};
 use dancu_proto::registry::extension::Value;
 use dancu_proto::registry::{BloodType, ErrorReason, Extension, Person};
 
@@ -17,7 +18,7 @@ pub(super) fn traits(person: &Person, prefix: &str) -> Checked {
     let code = |value: &str| value.is_empty() || is_digits(value, 2);
     let ethnicity = p.ethnicity.parse().is_ok_and(|number: u32| ETHNICITIES.contains(&number));
     if !code(&p.ethnicity) || !(p.ethnicity.is_empty() || ethnicity) {
-        return refuse(ErrorReason::FieldInvalid, &at(prefix, "ethnicity"), "a code from 01 to 55, or empty");
+        return refuse(ErrorReason::FieldInvalid, &at(prefix, "ethnicity"), api::RECORD_ETHNICITY_FORMAT);
     }
     if !p.ethnicity_name.is_empty() {
         let field = || at(prefix, "ethnicity_name");
@@ -25,17 +26,17 @@ pub(super) fn traits(person: &Person, prefix: &str) -> Checked {
         as_reason(text::check_name(&p.ethnicity_name), ErrorReason::NameCharset, field)?;
     }
     if !code(&p.religion) {
-        return refuse(ErrorReason::FieldInvalid, &at(prefix, "religion"), "two digits, or empty");
+        return refuse(ErrorReason::FieldInvalid, &at(prefix, "religion"), api::RECORD_RELIGION_FORMAT);
     }
     known::<BloodType>(p.blood_type, || at(prefix, "blood_type"))?;
-    let phone = "8 to 15 digits after an optional plus";
+    let phone = api::RECORD_PHONE_FORMAT;
     contacts(&p.phone_numbers, is_phone, phone, &at(prefix, "phone_numbers"))?;
-    let email = "at most 100 characters of printable ASCII with one @ between them";
+    let email = api::RECORD_EMAIL_FORMAT;
     contacts(&p.email_addresses, is_email, email, &at(prefix, "email_addresses"))?;
     extensions(&p.extensions, &at(prefix, "extensions"))
 }
 
-fn contacts(items: &[String], valid: fn(&str) -> bool, expected: &str, field: &str) -> Checked {
+fn contacts(items: &[String], valid: fn(&str) -> bool, expected: Text, field: &str) -> Checked {
     at_most_items(items.len(), CONTACTS, field)?;
     if let Some(i) = items.iter().position(|item| !valid(item)) {
         return refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), expected);
@@ -61,14 +62,14 @@ fn extensions(extensions: &[Extension], field: &str) -> Checked {
         let name = &extension.name;
         let letters = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
         if name.is_empty() || name.len() > EXTENSION_NAME_CHARS || !name.bytes().all(letters) {
-            let detail = "1 to 40 characters a to z, 0 to 9 and _";
+            let detail = api::EXTENSION_NAME_FORMAT;
             return refuse(ErrorReason::FieldInvalid, &at(&item, "name"), detail);
         }
         if extensions[..i].iter().any(|other| other.name == *name) {
-            return refuse(ErrorReason::FieldInvalid, &at(&item, "name"), "stands in the list twice");
+            return refuse(ErrorReason::FieldInvalid, &at(&item, "name"), api::DUPLICATE_ITEM);
         }
         match &extension.value {
-            None => return refuse(ErrorReason::FieldInvalid, &item, "text, a number, a date or a flag"),
+            None => return refuse(ErrorReason::FieldInvalid, &item, api::EXTENSION_VALUE_REQUIRED),
             Some(Value::Text(text)) => free_text(text, EXTENSION_TEXT_CHARS, || at(&item, "text"))?,
             Some(Value::Date(date)) => optional_date(Some(date), || at(&item, "date"))?,
             Some(Value::Number(_) | Value::Flag(_)) => {}

@@ -1,0 +1,26 @@
+### Plausibility warnings. They quote no record.
+
+## The warnings, named after the values of `Doubt`
+
+doubt-birth_date = the birth dates differ
+doubt-gender = the genders differ
+doubt-name = the names differ
+doubt-parent_age = the age of a parent is unlikely: at a birth a mother is 12 to 55 years old, a father 12 to 80
+# The uid of the person may follow; see doubts-unconfirmed-with-person.
+doubt-recorded_already = it seems that this person is recorded already
+doubt-later_marriage = the spouse has married again, and that marriage would stand (law 52/2014/QH13 article 67): annul it first if it does not
+doubt-later_changes = the record that stayed has changed since the merge, and all of that would stay with it: look at its history
+doubt-birth_interval = the mother has another child, born less than nine months before or after this one
+doubt-other_father = the mother is married to another man
+doubt-event_date = the records tell of something later than this day: the marriage, the birth of a child, or a paper that was issued
+doubt-adopter_age = an adopted child is under 16, and an adopter at least 20 years older, except step-parents, uncles and aunts (law 52/2010/QH12 articles 8 and 14)
+doubt-ended_marriage = the person was divorced or widowed since: this may be the marriage that ended. Name the spouse if registered, also one who has died
+doubt-household_address = other members of this household live at another address
+doubt-head_leaves = the head leaves a household in which others stay: it needs a new head
+doubt-temporary_term = a temporary residence has a last day, at most two years ahead (law 68/2020/QH14 article 27)
+doubt-former_unit = this administrative unit does not exist today
+
+## The rejection. $doubts lists the names of the warnings, and $option_value lists them as the command line takes them.
+
+doubts-unconfirmed = { LOOKUP($doubts, prefix: "doubt-", separator: "; ") }. Nothing was written. If it is right all the same, send it again with a new request_id and { $doubts } in context.confirmed (dancu: --confirm { $option_value })
+doubts-unconfirmed-with-person = { LOOKUP($doubts, prefix: "doubt-", separator: "; ") } as person { $person_uid }. Nothing was written. If it is right all the same, send it again with a new request_id and { $doubts } in context.confirmed (dancu: --confirm { $option_value })

@@ -1,0 +1,26 @@
+### Plausibility warnings. They quote no record.
+
+## The warnings, named after the values of `Doubt`
+
+doubt-birth_date = ngày sinh khác nhau
+doubt-gender = giới tính khác nhau
+doubt-name = họ tên khác nhau
+doubt-parent_age = tuổi của cha hoặc mẹ không hợp lý: khi sinh con, mẹ từ 12 đến 55 tuổi, cha từ 12 đến 80 tuổi
+# The uid of the person may follow; see doubts-unconfirmed-with-person.
+doubt-recorded_already = có thể người này đã được đăng ký
+doubt-later_marriage = vợ hoặc chồng đã kết hôn với người khác và hôn nhân đó vẫn có hiệu lực (Điều 67 Luật Hôn nhân và gia đình)
+doubt-later_changes = hồ sơ được giữ đã thay đổi sau khi hợp nhất, và các thay đổi đó sẽ ở lại hồ sơ này: hãy xem lịch sử
+doubt-birth_interval = người mẹ có con khác sinh cách người con này chưa đến chín tháng
+doubt-other_father = người mẹ đang có chồng là người khác
+doubt-event_date = hồ sơ có việc xảy ra sau ngày này: kết hôn, sinh con hoặc cấp giấy tờ
+doubt-adopter_age = con nuôi phải dưới 16 tuổi và người nhận nuôi phải hơn con nuôi từ 20 tuổi trở lên, trừ cha dượng, mẹ kế, cô, cậu, dì, chú, bác ruột (Luật 52/2010/QH12, Điều 8 và Điều 14)
+doubt-ended_marriage = người này đã ly hôn hoặc góa: đây có thể là cuộc hôn nhân đã chấm dứt. Nếu vợ hoặc chồng có trong sổ, kể cả đã chết, hãy nhập người đó
+doubt-household_address = những người khác trong hộ này đang ở địa chỉ khác
+doubt-head_leaves = chủ hộ chuyển đi trong khi người khác ở lại: hộ cần chủ hộ mới
+doubt-temporary_term = tạm trú phải có ngày kết thúc, không quá hai năm (Luật 68/2020/QH14, Điều 27)
+doubt-former_unit = đơn vị hành chính này hiện không còn
+
+## The rejection. $doubts lists the names of the warnings, and $option_value lists them as the command line takes them.
+
+doubts-unconfirmed = { LOOKUP($doubts, prefix: "doubt-", separator: "; ") }. Chưa ghi nội dung nào. Nếu vẫn đúng, hãy gửi lại với mã yêu cầu mới và nêu `{ $doubts }` trong `context.confirmed` (dancu: --confirm { $option_value })
+doubts-unconfirmed-with-person = { LOOKUP($doubts, prefix: "doubt-", separator: "; ") } (hồ sơ số { $person_uid }). Chưa ghi nội dung nào. Nếu vẫn đúng, hãy gửi lại với mã yêu cầu mới và nêu `{ $doubts }` trong `context.confirmed` (dancu: --confirm { $option_value })
