@@ -5,3 +5,9 @@
 
 pub mod check;
 pub mod import;
+mod messages;
+
+/// The messages of this crate, generated from `locales/`.
+mod m {
+    include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+}

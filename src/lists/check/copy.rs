@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
-use dancu_ui::language::{told, tr, word};
+use dancu_ui::language::{localize, tr, word};
 use dancu_ui::output::{UTF_8, no_formula};
 use rust_xlsxwriter::{Workbook, Worksheet, XlsxError};
 use serde_json::{Value, json};
@@ -17,6 +17,7 @@ use super::finding::Finding;
 use super::journal::Journal;
 use super::list::List;
 use super::summary::{Summary, name};
+use crate::m;
 
 /// Maximum number of rows in a worksheet.
 const MAX_SHEET_ROWS: u32 = 1_048_576;
@@ -51,10 +52,7 @@ impl Format {
             "xlsx" => Ok(Self::Workbook),
             "csv" => Ok(Self::Csv),
             "ndjson" => Ok(Self::Json),
-            _ => Err(Failure::Input(format!(
-                "{}: name a file that ends with .xlsx, .csv or .ndjson",
-                copy.display()
-            ))),
+            _ => Err(Failure::Input(localize(m::CheckOutputFormat { file: copy.display() }))),
         }
     }
 
@@ -88,9 +86,7 @@ pub fn write(
     let mut copy = Copy::new(format, file.as_file_mut(), source.titles(), &added).map_err(failed)?;
     for finding in journal.findings()? {
         let row = source.next_row()?.filter(|row| row.line() == finding.line);
-        let row = row.ok_or_else(|| {
-            Failure::Input(tr("the list has changed meanwhile: run the command again").to_owned())
-        })?;
+        let row = row.ok_or_else(|| Failure::Input(localize(m::FILE_CHANGED)))?;
         let place = source.reader().place(finding.line);
         copy.add(place, &row, &finding, &added).map_err(failed)?;
         summary.keep(&finding, row);
@@ -122,8 +118,8 @@ enum Copy<'f> {
 impl<'f> Copy<'f> {
     fn new(format: Format, file: &'f mut File, titles: &[String], added: &ExtraColumns) -> io::Result<Self> {
         let verdicts = added.attributes.iter().map(|attribute| word(name(*attribute)));
-        let token = added.tokens.then_some("token");
-        let found = ["result", "note"].into_iter().chain(token).map(|title| tr(title).to_owned());
+        let token = added.tokens.then_some(m::COPY_TOKEN);
+        let found = [m::COPY_RESULT, m::COPY_NOTE].into_iter().chain(token).map(|title| tr(title).to_owned());
         let added = found.chain(verdicts).map(|title| format!("dancu: {title}"));
         let header: Vec<String> = titles.iter().cloned().chain(added).collect();
         Ok(match format {
@@ -148,7 +144,7 @@ impl<'f> Copy<'f> {
         let verdicts =
             attributes.iter().map(|attribute| finding.cells.get(attribute).map_or("", |cell| cell.word()));
         let cells = || {
-            let added = [word(finding.outcome.word()), told(&finding.note).into_owned()].into_iter();
+            let added = [word(finding.outcome.word()), localize(finding.note_message())].into_iter();
             let token = tokens.then(|| finding.token.clone());
             row.texts().into_iter().chain(added).chain(token).chain(verdicts.clone().map(word))
         };

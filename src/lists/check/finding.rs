@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use dancu_messages::api;
 use dancu_proto::registry::{Attribute, SubjectResult, Verdict};
+use dancu_ui::language::{Message, Text};
 use serde::{Deserialize, Serialize};
+
+use crate::messages::FlatMessage;
 
 /// The overall result for a row. The variants are ordered by urgency, most urgent first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -54,6 +58,23 @@ impl Outcome {
             Self::Same => "same",
         }
     }
+
+    /// The outcome in words.
+    pub fn label(self) -> Text {
+        match self {
+            Self::NotFound => api::WORD_NOT_FOUND,
+            Self::UnknownToken => api::WORD_UNKNOWN_TOKEN,
+            Self::OtherPerson => api::WORD_OTHER_PERSON,
+            Self::Ambiguous => api::WORD_AMBIGUOUS,
+            Self::DeadOrMissing => api::WORD_DEAD_OR_MISSING,
+            Self::CancelledNumber => api::WORD_CANCELLED_NUMBER,
+            Self::Differs => api::WORD_DIFFERS,
+            Self::Unreadable => api::WORD_UNREADABLE,
+            Self::Refused => api::WORD_REFUSED,
+            Self::NotCompared => api::WORD_NOT_COMPARED,
+            Self::Same => api::WORD_SAME,
+        }
+    }
 }
 
 /// The verdict on a cell, ordered from best to worst. If a cell has several values, the worst verdict counts.
@@ -83,6 +104,16 @@ impl Cell {
         }
     }
 
+    /// The verdict in words.
+    pub fn label(self) -> Text {
+        match self {
+            Self::Same => api::WORD_SAME,
+            Self::NotKnown => api::WORD_NOT_KNOWN,
+            Self::NotLicensed => api::WORD_NOT_LICENSED,
+            Self::Other => api::WORD_DIFFERENT,
+        }
+    }
+
     fn of(verdict: Verdict) -> Self {
         match verdict {
             Verdict::Match => Self::Same,
@@ -102,9 +133,12 @@ pub struct Finding {
     pub line: u64,
     /// The most urgent outcome that applies.
     pub outcome: Outcome,
-    /// A readable explanation or, for a canceled number, its replacement.
+    /// An explanation in English or, for a canceled number, its replacement.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub note: String,
+    /// The id and the arguments of the note, if it is a message. Journals of earlier versions do not have them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    localizable: Option<FlatMessage>,
     /// The person's token, if the agency has tokens.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub token: String,
@@ -115,8 +149,18 @@ pub struct Finding {
 
 impl Finding {
     /// A row without verdicts.
-    pub fn without_verdicts(line: u64, outcome: Outcome, note: impl Into<String>) -> Self {
-        Self { line, outcome, note: note.into(), token: String::new(), cells: BTreeMap::new() }
+    pub fn without_verdicts(line: u64, outcome: Outcome, note: Option<Message>) -> Self {
+        let localizable = note.as_ref().and_then(FlatMessage::new);
+        let note = note.as_ref().map(Message::english).unwrap_or_default();
+        Self { line, outcome, note, localizable, token: String::new(), cells: BTreeMap::new() }
+    }
+
+    /// The note as a message, to be shown in the reader's language.
+    pub fn note_message(&self) -> Message {
+        match &self.localizable {
+            Some(flat) => flat.message().unwrap_or_else(|| Message::verbatim(&self.note)),
+            None => Message::recognize(&self.note),
+        }
     }
 
     /// Builds a finding from the verdicts on a person. `confirmed` is the attribute that was used as the key, and `says_status`
@@ -153,6 +197,6 @@ impl Finding {
         } else {
             Outcome::NotCompared
         };
-        Self { line, outcome, note: how.superseded_by, token: how.token, cells }
+        Self { line, outcome, note: how.superseded_by, localizable: None, token: how.token, cells }
     }
 }

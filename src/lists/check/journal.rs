@@ -8,9 +8,11 @@ use std::path::{Path, PathBuf};
 
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
+use dancu_ui::language::localize;
 
 use super::finding::Finding;
 use super::summary::Summary;
+use crate::m;
 
 /// The open journal of one check.
 pub struct Journal {
@@ -34,9 +36,7 @@ impl Journal {
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
-                return Err(Failure::Input(
-                    "another command checks this list: wait until it ends".to_owned(),
-                ));
+                return Err(Failure::Input(localize(m::CHECK_LOCKED)));
             }
             Err(TryLockError::Error(e)) => return Err(file_failure("lock", &path, &e)),
         }

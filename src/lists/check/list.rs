@@ -12,10 +12,12 @@ use dancu_domain::text::plain;
 use dancu_proto::registry::Person;
 use dancu_ui::Failure;
 use dancu_ui::failure::{file_failure, read_text};
+use dancu_ui::language::{Language, Text, localize};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::super::import::{Corrections, Input, Mapping, Reader, Reject, Row, Source, Understood};
+use crate::m;
 
 /// The field name of a token in a mapping and in a JSON list.
 pub const TOKEN: &str = "token";
@@ -24,7 +26,7 @@ pub const TOKEN: &str = "token";
 const TOKEN_PATH: &str = "\"extensions[15].name\"";
 
 /// Header suffixes that identify a token column, without case, diacritics, spaces and punctuation. They also match the header in
-/// this command's own output.
+/// the output of earlier versions.
 const TOKEN_HEADER_SUFFIXES: [&str; 2] = ["token", "mathaythe"];
 
 /// The line of a mapping that starts its columns section.
@@ -58,8 +60,7 @@ impl List {
         corrections: &Corrections,
     ) -> Result<Self, Failure> {
         if !std::fs::metadata(path).map_err(|e| file_failure("read", path, &e))?.is_file() {
-            let named = path.display();
-            return Err(Failure::Input(format!("{named}: the list is read twice: save it as a file")));
+            return Err(Failure::Input(localize(m::CheckNotAFile { file: path.display() })));
         }
         let mut stated = mapping.map(read_mapping).transpose()?;
         let mut columns = Vec::new();
@@ -85,9 +86,8 @@ impl List {
     }
 
     /// The columns that cannot be compared although their headers are recognized, each with the reason.
-    pub fn unread_columns(&self) -> Vec<(String, &'static str)> {
-        let unread = self.columns.iter().filter(|column| !column.why.is_empty());
-        unread.map(|column| (column.column.clone(), column.why)).collect()
+    pub fn unread_columns(&self) -> Vec<(String, Text)> {
+        self.columns.iter().filter_map(|column| Some((column.column.clone(), column.why?))).collect()
     }
 }
 
@@ -122,7 +122,12 @@ fn with_tokens(text: String, columns: &mut [Understood], corrections: &Correctio
         Some(field) => field == TOKEN,
         None => {
             let title: String = plain(&column.column).collect();
-            TOKEN_HEADER_SUFFIXES.iter().any(|end| title.ends_with(end))
+            let own = [Language::En, Language::Vi]
+                .map(|language| plain(m::COPY_TOKEN.render(language)).collect::<String>());
+            TOKEN_HEADER_SUFFIXES
+                .into_iter()
+                .chain(own.iter().map(String::as_str))
+                .any(|end| title.ends_with(end))
         }
     };
     let Some(column) = columns.iter_mut().find(is_of_tokens) else { return text };

@@ -42,11 +42,12 @@ use dancu_client::Client;
 use dancu_proto::registry::{ReadOptions, RequestContext};
 use dancu_sha256::{Sha256, hex};
 use dancu_ui::connect::{Connect, Freshness};
-use dancu_ui::language::{fill, told};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, grouped, yes_or_no};
 use dancu_ui::{Failure, time};
 
 use super::import::{Row, Source, progress_bar};
+use crate::m;
 
 /// Rows per call.
 const BATCH_ROWS: usize = 1_000;
@@ -57,13 +58,11 @@ const CONCURRENT_CALLS: usize = 4;
 /// Options of the command.
 #[derive(clap::Args)]
 pub struct Args {
-    /// The list: a workbook, CSV, or JSON, as for `dancu import`
+    #[arg(help = tr(m::HELP_CHECK_LIST))]
     list: PathBuf,
-    /// Says what the columns of a table are, as for `dancu import` [default: their titles]
-    #[arg(long)]
+    #[arg(long, help = tr(m::HELP_CHECK_MAPPING))]
     mapping: Option<PathBuf>,
-    /// The copy with the verdicts: .xlsx, .csv or .ndjson [default: LIST.checked in the format of the list]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help = tr(m::HELP_CHECK_OUTPUT))]
     output: Option<PathBuf>,
     #[command(flatten)]
     freshness: Freshness,
@@ -83,7 +82,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let mut asked = 0;
     let told = |progress: Progress| {
         bar.set_position(progress.position);
-        bar.set_message(fill("{} people", &[&grouped(progress.rows)]));
+        bar.set_message(localize(m::CheckProgress { people: grouped(progress.rows) }));
         asked = progress.rows;
     };
     let compared = compare(opened, &copy, connect.client()?, freshness.options(), told).await;
@@ -115,7 +114,7 @@ pub async fn compare(
 ) -> Result<Summary, Failure> {
     let format = Format::of_copy(copy)?;
     if is_same_file(copy, list.path()) {
-        return Err(Failure::Input("--output names the list itself: name another file".to_owned()));
+        return Err(Failure::Input(localize(m::CHECK_OUTPUT_IS_LIST)));
     }
     let verifier = Verifier { client, reader: list.source.reader(), options };
     let name = format!("{} {}", list.source.name()?, caller_hash(&verifier));
@@ -182,8 +181,8 @@ fn with_resume_hint(failure: Failure, rows: u64) -> Failure {
     if rows == 0 {
         return failure;
     }
-    let next = fill("{} people are checked: the same command continues", &[&grouped(rows)]);
-    failure.reworded(|text| format!("{}. {next}", told(&text)))
+    let next = localize(m::CheckResumable { people: grouped(rows) });
+    failure.reworded(|text| format!("{text}. {next}"))
 }
 
 fn is_same_file(one: &Path, other: &Path) -> bool {

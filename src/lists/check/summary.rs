@@ -5,12 +5,13 @@ use std::path::Path;
 
 use dancu_proto::registry::Attribute;
 use dancu_ui::json;
-use dancu_ui::language::{fill, tr, word};
+use dancu_ui::language::{Text, localize, tr, word};
 use dancu_ui::output::{grouped, table};
 use serde_json::{Value, json};
 
 use super::super::import::{Reader, Row};
 use super::finding::{Cell, Finding, Outcome};
+use crate::m;
 
 /// Maximum number of findings that are kept for each outcome.
 const MAX_KEPT: usize = 50;
@@ -30,7 +31,7 @@ pub struct Summary {
     /// Whether the registry returned tokens.
     pub has_tokens: bool,
     /// The columns that were not compared although their headers are recognized, each with the reason.
-    pub unread_columns: Vec<(String, &'static str)>,
+    pub unread_columns: Vec<(String, Text)>,
 }
 
 pub fn name(attribute: i32) -> &'static str {
@@ -99,7 +100,8 @@ impl Summary {
                 Cell::ALL.iter().zip(counts).map(|(cell, count)| (cell.word().to_owned(), json!(count)));
             (name(*attribute).to_owned(), Value::Object(counts.collect()))
         });
-        let unread = self.unread_columns.iter().map(|(column, why)| json!({ "column": column, "why": why }));
+        let unread =
+            self.unread_columns.iter().map(|(column, why)| json!({ "column": column, "why": why.english() }));
         json!({
             "unread_columns": unread.collect::<Vec<_>>(),
             "rows": self.rows(), "agrees": self.agrees(), "copy": copy.display().to_string(),
@@ -111,18 +113,28 @@ impl Summary {
     pub fn text(&self, copy: &Path, reader: &Reader) -> String {
         let rows =
             self.outcomes.iter().rev().map(|(outcome, (rows, _))| vec![grouped(*rows), word(outcome.word())]);
-        let mut parts = vec![table(&["PEOPLE", "RESULT"], rows.collect())];
+        let mut parts =
+            vec![table(&[m::CHECK_HEADER_PEOPLE, m::CHECK_HEADER_RESULT].map(tr), rows.collect())];
         if !self.cells.is_empty() {
             let row = |(attribute, counts): (&i32, &[u64; 4])| {
                 std::iter::once(word(name(*attribute))).chain(counts.map(grouped)).collect()
             };
-            let header = ["VALUE", "SAME", "DIFFERENT", "NOT KNOWN", "NOT LICENSED"];
-            parts.push(table(&header, self.cells.iter().map(row).collect()));
+            let header = [
+                m::CHECK_HEADER_VALUE,
+                m::CHECK_HEADER_SAME,
+                m::CHECK_HEADER_DIFFERENT,
+                m::CHECK_HEADER_NOT_KNOWN,
+                m::CHECK_HEADER_NOT_AUTHORIZED,
+            ];
+            parts.push(table(&header.map(tr), self.cells.iter().map(row).collect()));
         }
         if !self.unread_columns.is_empty() {
-            let row = |(column, why): &(String, &str)| vec![column.clone(), tr(why).to_owned()];
-            let columns = table(&["COLUMN", "WHY"], self.unread_columns.iter().map(row).collect());
-            parts.push(format!("{}\n{columns}", tr("Columns that were not compared:")));
+            let row = |(column, why): &(String, Text)| vec![column.clone(), tr(*why).to_owned()];
+            let columns = table(
+                &[m::CHECK_HEADER_COLUMN, m::CHECK_HEADER_REASON].map(tr),
+                self.unread_columns.iter().map(row).collect(),
+            );
+            parts.push(format!("{}\n{columns}", tr(m::CHECK_UNREAD_COLUMNS)));
         }
         let urgent = self.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
         let urgent = urgent.flat_map(|(_, _, kept)| kept.iter().take(MAX_LISTED));
@@ -130,11 +142,11 @@ impl Summary {
         if !urgent.is_empty() {
             parts.push(format!(
                 "{}\n{}",
-                tr("To look at first:"),
-                table(&["LINE", "RESULT", "VALUE"], urgent)
+                tr(m::CHECK_URGENT_ROWS),
+                table(&[m::CHECK_HEADER_LINE, m::CHECK_HEADER_RESULT, m::CHECK_HEADER_VALUE].map(tr), urgent)
             ));
         }
-        parts.push(fill("The list with all verdicts: {}", &[&copy.display()]));
+        parts.push(localize(m::CheckCopyPath { file: copy.display() }));
         parts.join("\n\n")
     }
 }

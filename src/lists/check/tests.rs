@@ -2,12 +2,16 @@
 
 use std::path::Path;
 
+use dancu_ui::language::Language;
+
 use super::finding::{Finding, Outcome};
 use super::journal::Journal;
 use super::list::{self, List};
+use crate::m;
+use crate::messages::located;
 
 fn finding(line: u64) -> Finding {
-    Finding::without_verdicts(line, Outcome::Differs, "a note")
+    Finding::without_verdicts(line, Outcome::Differs, Some(located("Họ và tên", m::RowTooLong { max: 7 })))
 }
 
 #[test]
@@ -34,6 +38,19 @@ fn check_continues_after_the_last_whole_finding() {
     assert_eq!((summary.rows(), journal.findings().unwrap().count()), (0, 0));
     journal.remove().unwrap();
     assert!(!part.exists());
+}
+
+#[test]
+fn note_from_the_journal_is_shown_in_either_language() {
+    let stored: Finding = serde_json::from_str(&serde_json::to_string(&finding(2)).unwrap()).unwrap();
+    assert_eq!(stored.note, "Họ và tên: the row is longer than 7 bytes");
+    assert_eq!(stored.note_message().render(Language::Vi), "Họ và tên: dòng dài hơn 7 byte");
+}
+
+#[test]
+fn finding_of_an_earlier_version_is_read() {
+    let stored: Finding = serde_json::from_str(r#"{"line":2,"outcome":"Refused","note":"a note"}"#).unwrap();
+    assert_eq!(stored.note_message().render(Language::Vi), "a note");
 }
 
 #[test]

@@ -9,6 +9,7 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Attribute, ErrorReason, FindPersonsRequest, FoundPerson, Person, ReadOptions, Subject, SubjectResult,
 };
+use dancu_ui::language::Message;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tonic::Code;
 
@@ -16,6 +17,8 @@ use super::super::import::{Reader, Row};
 use super::claims::{number, subject};
 use super::finding::{Finding, Outcome};
 use super::list;
+use crate::m;
+use crate::messages::with_field;
 
 /// Concurrent searches by name.
 const CONCURRENT_SEARCHES: usize = 16;
@@ -35,7 +38,7 @@ enum RowState {
     /// The row is to be verified by this key. Finding the person confirms the attribute.
     By(Key, Attribute),
     /// The row is to be searched for by name. Holds the outcome and the note to report if the search finds no record.
-    Unknown(Outcome, String),
+    Unknown(Outcome, Option<Message>),
     Done(Finding),
 }
 
@@ -72,17 +75,15 @@ impl Verifier {
                 let token = token.map(|token| (Key::Token(token), Attribute::Unspecified));
                 let by =
                     token.or_else(|| number(&person)).map(|(key, confirmed)| RowState::By(key, confirmed));
-                let unknown = || RowState::Unknown(Outcome::NotFound, String::new());
+                let unknown = || RowState::Unknown(Outcome::NotFound, None);
                 (line, person, by.unwrap_or_else(unknown))
             }
             Err(reject) => {
-                let field =
-                    if reject.field.is_empty() { String::new() } else { format!("{}: ", reject.field) };
-                let note = format!("{field}{}", reject.detail);
+                let note = with_field(&reject.field, reject.message());
                 (
                     line,
                     Person::default(),
-                    RowState::Done(Finding::without_verdicts(line, Outcome::Unreadable, note)),
+                    RowState::Done(Finding::without_verdicts(line, Outcome::Unreadable, Some(note))),
                 )
             }
         }
@@ -110,7 +111,12 @@ impl Verifier {
 
     /// Searches for a person by name and birth date. `outcome` is the result of the lookup by number, and stands if the search
     /// finds nobody.
-    async fn search(&self, person: &Person, outcome: Outcome, note: String) -> Result<RowState, ClientError> {
+    async fn search(
+        &self,
+        person: &Person,
+        outcome: Outcome,
+        note: Option<Message>,
+    ) -> Result<RowState, ClientError> {
         let name = person.birth_name.as_ref().map(full_name).unwrap_or_default();
         if name.is_empty() || person.birth_date.is_none() {
             return Ok(RowState::Unknown(outcome, note));
@@ -129,16 +135,13 @@ impl Verifier {
             }),
             Err(error) if error.code() == Code::PermissionDenied => Ok(match number(person) {
                 Some(_) => RowState::Unknown(outcome, note),
-                None => {
-                    let why = "without a personal id, and the agency has no licence to search by name";
-                    RowState::Unknown(Outcome::NotCompared, why.to_owned())
-                }
+                None => RowState::Unknown(Outcome::NotCompared, Some(m::CHECK_SEARCH_NOT_PERMITTED.into())),
             }),
             // An invalid name affects only this row. An invalid context would affect all rows, so it fails the check.
             Err(error) if error.code() == Code::InvalidArgument && !error.field().starts_with("context") => {
                 Ok(RowState::Unknown(
                     outcome,
-                    if note.is_empty() { error.message().to_owned() } else { note },
+                    note.or_else(|| Some(with_field(error.field(), error.localizable()))),
                 ))
             }
             Err(error) => Err(error),
@@ -166,13 +169,13 @@ fn next_state(
     match why.reason() {
         // Do not fall back to a search by name: finding a namesake would hide that the token is invalid.
         ErrorReason::PersonNotFound | ErrorReason::TooLarge if matches!(key, Key::Token(_)) => {
-            RowState::Done(Finding::without_verdicts(line, Outcome::UnknownToken, why.detail.clone()))
+            RowState::Done(Finding::without_verdicts(line, Outcome::UnknownToken, Some(why.message())))
         }
-        ErrorReason::PersonNotFound => RowState::Unknown(Outcome::NotFound, String::new()),
+        ErrorReason::PersonNotFound => RowState::Unknown(Outcome::NotFound, None),
         ErrorReason::IdStructureInvalid | ErrorReason::FieldInvalid => {
-            RowState::Unknown(Outcome::NotFound, why.detail.clone())
+            RowState::Unknown(Outcome::NotFound, Some(why.message()))
         }
-        ErrorReason::AmbiguousKey => RowState::Unknown(Outcome::Ambiguous, String::new()),
-        _ => RowState::Done(Finding::without_verdicts(line, Outcome::Refused, why.detail.clone())),
+        ErrorReason::AmbiguousKey => RowState::Unknown(Outcome::Ambiguous, None),
+        _ => RowState::Done(Finding::without_verdicts(line, Outcome::Refused, Some(why.message()))),
     }
 }

@@ -9,7 +9,7 @@
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::may_be_one;
 use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::person_result::Result as LookupResult;
@@ -22,6 +22,8 @@ use dancu_ui::json::{self, Fields as _, fields};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::{Map, Value, json};
 use tonic::Code;
+
+use crate::m;
 
 /// Which value wins if the register and the file differ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -225,8 +227,8 @@ pub enum Held {
 impl Held {
     /// The result for a person whose personal id has been canceled.
     pub fn cancelled() -> Self {
-        let detail = "this number was cancelled, and the person has another one now";
-        Self::Refused(rejection(ErrorReason::IdentifierTaken, "person.personal_id", detail))
+        let detail = m::REGISTERED_NUMBER_CANCELED;
+        Self::Refused(reject(ErrorReason::IdentifierTaken, "person.personal_id", detail))
     }
 
     /// Picks the record that may belong to `person` from people with the same name and birth date. If several may, it picks the
@@ -242,9 +244,8 @@ impl Held {
             0 => Self::Nobody,
             1 => Self::Record(Box::new(records.remove(0))),
             _ => {
-                let detail = "several registered people have this name, birth date and gender, and nothing distinguishes them: add \
-                              the personal id, or this person by dancu person create";
-                Self::Refused(rejection(ErrorReason::AmbiguousKey, "person.birth_name", detail))
+                let detail = m::REGISTERED_AMBIGUOUS;
+                Self::Refused(reject(ErrorReason::AmbiguousKey, "person.birth_name", detail))
             }
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::table;
 use serde_json::{Value, json};
 
@@ -13,6 +13,7 @@ use super::Job;
 use super::columns::titles::{Corrections, Understood};
 use super::open::Input;
 use super::tally::beside;
+use crate::m;
 
 /// Uses the mapping file next to the table or, if there is none, generates one from the column headers.
 ///
@@ -30,7 +31,7 @@ pub fn infer_mapping(job: &mut Job) -> Result<(Value, String), Failure> {
         job.mapping = Some(path);
         return Ok((
             json!({ "mapping": shown }),
-            format!("By {shown}, which was there; import it with: {next}"),
+            localize(m::InferredExistingFile { mapping: &shown, command: next }),
         ));
     }
     let guess = file.guess(&[], &Corrections::new())?;
@@ -42,17 +43,16 @@ pub fn infer_mapping(job: &mut Job) -> Result<(Value, String), Failure> {
     job.mapping = Some(path);
     let row = |column: &Understood| {
         let field = match (column.field.as_str(), column.why) {
-            ("", "") => tr("(not imported)").to_owned(),
-            ("", why) => fill("(not imported: {})", &[&tr(why)]),
+            ("", None) => tr(m::INFERRED_NOT_IMPORTED).to_owned(),
+            ("", Some(cause)) => localize(m::InferredNotImportedBecause { cause }),
             (field, _) => field.to_owned(),
         };
         vec![column.column.clone(), field, column.written.clone()]
     };
     let rows = guess.columns.iter().map(row).collect();
-    let text = format!(
-        "{}\n\n{shown} says so: look it over and correct it. Then import the file with: {next}\n",
-        table(&["COLUMN", "IS", "WRITTEN AS"], rows)
-    );
+    let header = [m::INFERRED_HEADER_COLUMN, m::INFERRED_HEADER_FIELD, m::INFERRED_HEADER_FORMAT].map(tr);
+    let review = localize(m::InferredReview { mapping: &shown, command: next });
+    let text = format!("{}\n\n{review}\n", table(&header, rows));
     Ok((json!({ "mapping": shown, "columns": guess.columns }), text))
 }
 

@@ -60,7 +60,7 @@ use std::slice;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-pub use self::columns::titles::{Corrections, Understood, fields_of_titles};
+pub use self::columns::titles::{Corrections, Understood, fields_of_titles, without_advice};
 pub use self::columns::{FieldPath, Mapping};
 pub use self::existing::Held;
 use self::existing::Policy;
@@ -75,16 +75,14 @@ pub use self::tally::{Tally, progress_bar};
 pub use self::unnumbered::Unnumbered;
 use self::update::{Update, UpdateMode};
 pub use self::values::typed::{address, typed};
+use crate::m;
 use dancu_client::{Client, request_id};
 pub use dancu_domain::units::is_called;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::json::joined;
-use dancu_ui::language::{self, tr};
+use dancu_ui::language::{is_vietnamese, localize, tr};
 use dancu_ui::output::{Output, paragraphs};
-
-/// The example of a mapping, with comments.
-const MAPPING: &str = concat!("An example of a mapping:\n\n", include_str!("mapping.toml"));
 
 /// The example mapping in English and in Vietnamese, each with column headers in that language.
 pub const EXAMPLES: [&str; 2] = [include_str!("mapping.toml"), include_str!("mapping.vi.toml")];
@@ -92,9 +90,15 @@ pub const EXAMPLES: [&str; 2] = [include_str!("mapping.toml"), include_str!("map
 /// The exit code that shells use for a program ended by Ctrl-C.
 const INTERRUPTED: u8 = 130;
 
+/// The end of the long help: the example mapping in the reader's language.
+fn example_help() -> String {
+    let [english, vietnamese] = EXAMPLES;
+    format!("{}\n\n{}", tr(m::HELP_IMPORT_EXAMPLE), if is_vietnamese() { vietnamese } else { english })
+}
+
 /// Options of the import.
 #[derive(clap::Args)]
-#[command(after_long_help = MAPPING)]
+#[command(after_long_help = example_help())]
 pub struct Args {
     #[command(flatten)]
     connect: Connect,
@@ -128,7 +132,7 @@ fn name(text: &str) -> Result<String, String> {
     if (1..=NAME_CHARS).contains(&text.len()) && printable {
         Ok(text.to_owned())
     } else {
-        Err("expected 1 to 28 characters of printable ASCII without spaces".to_owned())
+        Err(localize(m::IMPORT_INVALID_NAME))
     }
 }
 
@@ -166,8 +170,7 @@ impl Job {
         if let Some(rejects) = self.rejects.as_ref().and_then(real)
             && read.into_iter().flatten().filter_map(real).any(|read| read == rejects)
         {
-            let text = "--rejects names a file that is read: its content would be lost; name another";
-            return Err(Failure::Input(text.to_owned()));
+            return Err(Failure::Input(localize(m::IMPORT_REJECTS_IS_INPUT)));
         }
         let chunk = usize::try_from(self.chunk).expect("at most 1000");
         let mapping = self.mapping.as_deref().map(Mapping::load).transpose()?;
@@ -190,8 +193,7 @@ impl Job {
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { connect, mut job, check: only_check, existing, apply } = args;
     if apply && existing == Policy::Keep {
-        let text = "--apply writes what --existing fill or --existing replace has shown: say which";
-        return Err(Failure::Input(text.to_owned()));
+        return Err(Failure::Input(localize(m::IMPORT_APPLY_WITHOUT_POLICY)));
     }
     let mut understood = Value::Null;
     let mut shown = String::new();
@@ -214,7 +216,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     // An import has already printed the remarks before it sent anything.
     let remarks = if only_check { tally.remarks() } else { String::new() };
     let text = paragraphs(&[shown, remarks, counts, tally.causes()]);
-    output.result(|| joined(tally.json(&name), understood), || language::told(&text).into_owned())?;
+    output.result(|| joined(tally.json(&name), understood), || text)?;
     let code = if tally.stopped { INTERRUPTED } else { u8::from(tally.rejected() != 0) };
     Ok(ExitCode::from(code))
 }
@@ -226,7 +228,7 @@ fn interrupted() -> CancellationToken {
     tokio::spawn(async move {
         if tokio::signal::ctrl_c().await.is_ok() {
             told.cancel();
-            eprintln!("dancu: {}", tr("stopping after the answers to sent people"));
+            eprintln!("dancu: {}", tr(m::IMPORT_STOPPING));
         }
     });
     stop
@@ -246,7 +248,7 @@ fn check(job: &Job) -> Result<(String, Tally), Failure> {
 fn warn(tally: &Tally) {
     let remarks = tally.remarks();
     if !remarks.is_empty() {
-        eprintln!("dancu: {}", language::told(remarks.trim_end()));
+        eprintln!("dancu: {}", remarks.trim_end());
     }
 }
 

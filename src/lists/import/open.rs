@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use dancu_ui::failure::file_failure;
+use dancu_ui::language::{Message, localize};
 use dancu_ui::{Failure, json};
 use tempfile::NamedTempFile;
 
 use super::columns::titles::{self, Corrections};
-use super::columns::{LOST_LETTERS, Mapping, written_in};
+use super::columns::{Mapping, written_in};
 use super::legacy;
 use super::reading::bytes::{self, Encoding, Kind};
 use super::reading::header::{self, FirstRows, Header};
@@ -19,6 +20,8 @@ use super::reading::marks::Marks;
 use super::reading::sheet;
 use super::reading::survey::Survey;
 use super::reading::table::{self, Table};
+use crate::m;
+use crate::messages::invalid_file;
 
 /// Usual delimiters, the most frequent ones first.
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
@@ -64,32 +67,34 @@ impl Input {
             Kind::Text(encoding) => Some(encoding),
             Kind::Archive => None,
             Kind::Other(what) => {
-                let what =
-                    if bytes::is_encrypted(path, &sample).unwrap_or(false) { bytes::PASSWORD } else { what };
-                return Err(Failure::Input(format!("{name}: {what}")));
+                let what = if bytes::is_encrypted(path, &sample).unwrap_or(false) {
+                    m::WORKBOOK_ENCRYPTED
+                } else {
+                    what
+                };
+                return Err(invalid_file(name, what));
             }
         };
         let called =
             Path::new(&name).extension().and_then(std::ffi::OsStr::to_str).unwrap_or_default().to_lowercase();
         let is_json = ["json", "ndjson", "jsonl"].contains(&called.as_str());
         if as_table && is_json && encoding.is_some_and(|encoding| bytes::is_json(&sample, encoding)) {
-            return Err(Failure::Input(format!(
-                "{name}: this is JSON, whose fields have names: import it without --mapping"
-            )));
+            return Err(Failure::Input(localize(m::FileIsJson { file: name })));
         }
         match encoding {
             Some(encoding) if !as_table && (is_json || bytes::is_json(&sample, encoding)) => {
                 let list = bytes::list_within(&sample, encoding);
                 if let Some(list) = list.filter(|list| json::kind_at(&format!("{list}[0]")).is_none()) {
-                    return Err(Failure::Input(format!(
-                        "{name}: the people stand in a list within an object: jq -c '.[{list:?}][]' makes a file of them"
-                    )));
+                    return Err(Failure::Input(localize(m::FileNestedList {
+                        file: name,
+                        key: format!("{list:?}"),
+                    })));
                 }
                 Ok(Input::Objects(Lines::open(path, encoding)?.in_pieces()))
             }
-            Some(encoding) if bytes::is_one_line(&sample, encoding) => Err(Failure::Input(format!(
-                "{name}: this is one line of several megabytes, and a table has a line for each person: save it again at its source"
-            ))),
+            Some(encoding) if bytes::is_one_line(&sample, encoding) => {
+                Err(Failure::Input(localize(m::FileSingleLine { file: name })))
+            }
             encoding => Ok(Input::Table(TableFile { path: path.to_path_buf(), name, encoding, _copy: copy })),
         }
     }
@@ -101,8 +106,7 @@ fn objects(path: &Path, lines: Lines) -> Result<Input, Failure> {
     let first = lines.next()?;
     let begin = first.as_ref().and_then(|line| line.text.trim_ascii_start().first().copied());
     if begin.is_some_and(|byte| !matches!(byte, b'{' | b'[')) {
-        let path = path.display();
-        return Err(Failure::Input(format!("{path}: this is not JSON; for a table, pass --mapping")));
+        return Err(Failure::Input(localize(m::FileNotJson { file: path.display() })));
     }
     lines.put_back(first.into_iter().collect());
     Ok(Input::Objects(lines))
@@ -192,7 +196,7 @@ impl TableFile {
         let header = self.one(headers, &mapping.sheets)?;
         let header = header.ok_or_else(|| self.without_header(&first_rows, &|row| mapping.known(row)))?;
         if header.titles.iter().any(|name| legacy::has_lost_letters(name)) {
-            return Err(self.refuse(LOST_LETTERS));
+            return Err(self.refuse(m::ENCODING_LOST_LETTERS));
         }
         let survey = self.survey(&header)?;
         mapping.bind(&header, &survey)?;
@@ -255,7 +259,7 @@ impl TableFile {
 
     fn first_rows(&self, stated: Option<u8>) -> Result<Vec<FirstRows>, Failure> {
         let Some(encoding) = self.encoding else {
-            return sheet::first_rows(&self.path).map_err(|what| self.refuse(&what));
+            return sheet::first_rows(&self.path).map_err(|what| self.refuse(what));
         };
         let stated = stated.unwrap_or(DELIMITERS[0]);
         let others = DELIMITERS.into_iter().filter(|other| *other != stated);
@@ -270,7 +274,8 @@ impl TableFile {
         let names: Vec<String> =
             first_rows.iter().filter_map(|beginning| beginning.by.sheet()).cloned().collect();
         if let Some(missing) = sheets.iter().find(|sheet| !names.contains(sheet)) {
-            return Err(self.refuse(&format!("there is no sheet {missing:?}; it has {}", quoted(&names))));
+            let cause = m::WorkbookSheetMissing { sheet: format!("{missing:?}"), sheets: quoted(&names) };
+            return Err(self.refuse(cause));
         }
         first_rows.retain(|beginning| beginning.by.sheet().is_some_and(|name| sheets.contains(name)));
         Ok(first_rows)
@@ -284,7 +289,7 @@ impl TableFile {
     fn marks(&self, header: &Header, columns: &[usize]) -> Result<Marks, Failure> {
         let mut marks = Marks::new();
         for (place, name) in (0..).zip(header.sheets()) {
-            let found = sheet::marks(&self.path, &name, columns).map_err(|what| self.refuse(&what))?;
+            let found = sheet::marks(&self.path, &name, columns).map_err(|what| self.refuse(what))?;
             marks.extend(found.into_iter().map(|(line, mark)| (table::line_of(place, line), mark)));
         }
         Ok(marks)
@@ -295,21 +300,17 @@ impl TableFile {
     fn one(&self, headers: Vec<Header>, wanted: &[String]) -> Result<Option<Header>, Failure> {
         let found: Vec<String> = headers.iter().flat_map(Header::sheets).collect();
         if wanted.is_empty() && found.len() > 1 {
-            let what = format!(
-                "the sheets {} have the same columns: add sheets = [{}] to the mapping for all their people, or name some of them",
-                quoted(&found),
-                quoted(&found)
-            );
-            return Err(self.refuse(&what));
+            let what = m::WorkbookSheetsAmbiguous { sheets: quoted(&found) };
+            return Err(self.refuse(what));
         }
         let header = joined(headers);
         let read = header.as_ref().map(Header::sheets).unwrap_or_default();
         match wanted.iter().find(|sheet| header.is_some() && self.encoding.is_none() && !read.contains(sheet))
         {
-            Some(other) => Err(self.refuse(&format!(
-                "the sheet {other:?} has other columns than {}: import it by a mapping of its own",
-                quoted(&read)
-            ))),
+            Some(other) => {
+                let cause = m::WorkbookSheetDiffers { sheet: format!("{other:?}"), others: quoted(&read) };
+                Err(self.refuse(cause))
+            }
             None => Ok(header),
         }
     }
@@ -319,28 +320,25 @@ impl TableFile {
     fn without_header(&self, first_rows: &[FirstRows], known: &dyn Fn(&[String]) -> usize) -> Failure {
         let rows = || first_rows.iter().flat_map(|beginning| &beginning.rows).map(|(_, row)| row);
         if rows().next().is_none() {
-            return self.refuse("the file is empty; a line of it must name the columns");
+            return self.refuse(m::FILE_EMPTY);
         }
         if let Some(wrong) = first_rows.iter().find_map(|beginning| beginning.wrong.as_ref()) {
             return self.refuse(wrong);
         }
         if rows().flatten().any(|cell| legacy::has_lost_letters(cell)) {
-            return self.refuse(LOST_LETTERS);
+            return self.refuse(m::ENCODING_LOST_LETTERS);
         }
         let converted = |legacy: legacy::Legacy, row: &Vec<String>| {
             row.iter().filter_map(|cell| legacy.convert(cell)).collect::<Vec<_>>()
         };
         let helps = |legacy: &legacy::Legacy| rows().any(|row| known(&converted(*legacy, row)) > 0);
         if let Some(legacy) = legacy::Legacy::ALL.into_iter().find(helps) {
-            return self.refuse(&written_in(legacy));
+            return self.refuse(written_in(legacy));
         }
-        let most = header::ROWS;
-        self.refuse(&format!(
-            "none of the first {most} lines names a mapped column: one of them must be a header"
-        ))
+        self.refuse(m::FileNoHeader { lines: header::ROWS })
     }
 
-    fn refuse(&self, what: &str) -> Failure {
-        Failure::Input(format!("{}: {what}", self.name))
+    fn refuse(&self, cause: impl Into<Message>) -> Failure {
+        invalid_file(&self.name, cause)
     }
 }

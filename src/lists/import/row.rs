@@ -4,19 +4,22 @@
 use std::borrow::Cow;
 
 use dancu_domain::{credential, date};
-use dancu_proto::error::{reason_name, rejection};
+use dancu_proto::error::{reason_name, reject, text_of};
 use dancu_proto::registry::{ErrorReason, PartialDate, Person, Rejection};
 use dancu_ui::json::{self, Texts as _};
+use dancu_ui::language::Message;
 use dancu_ui::time;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::columns::{Absent, LOST_LETTERS, Mapping, written_in};
+use super::columns::{Absent, Mapping, written_in};
 use super::legacy::{Legacy, has_lost_letters};
 use super::reading::cell::Cell;
 use super::reading::lines::Numbered;
 use super::reading::table::place_of;
 use super::values::text::{self, is_placeholder};
+use crate::m;
+use crate::messages::message_of;
 
 /// Maximum size of a row, in bytes, whose cells are kept for error reports. Rows are held until the registry has responded, and
 /// five thousand may be in flight.
@@ -31,8 +34,11 @@ pub struct Reject {
     pub field: String,
     /// The name of the reason in the API.
     pub reason: String,
-    /// The expected value, and the remedy.
+    /// The expected value and the remedy, in English.
     pub detail: String,
+    /// The message from which `detail` was rendered; `None` in a reject that was read from JSON.
+    #[serde(skip)]
+    pub localizable: Option<Message>,
     /// The format of the invalid value without its content: a 9 for each digit, and one letter for a run of letters.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub written: String,
@@ -57,7 +63,13 @@ impl Reject {
     /// A rejected row, by its line and the reason.
     pub fn new(line: u64, why: Rejection) -> Self {
         let reason = reason_name(why.reason()).to_owned();
-        Self { line, field: why.field, reason, detail: why.detail, ..Self::default() }
+        let localizable = Some(message_of(&why));
+        Self { line, field: why.field, reason, detail: why.detail, localizable, ..Self::default() }
+    }
+
+    /// The detail as a message, to be shown in the reader's language.
+    pub fn message(&self) -> Message {
+        self.localizable.clone().unwrap_or_else(|| Message::verbatim(&self.detail))
     }
 }
 
@@ -239,7 +251,7 @@ impl Reader {
 fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     let wrong = |text: &str| match Legacy::of(text) {
         Some(legacy) => Some(written_in(legacy)),
-        None => has_lost_letters(text).then(|| LOST_LETTERS.to_owned()),
+        None => has_lost_letters(text).then(|| m::ENCODING_LOST_LETTERS.into()),
     };
     let mut found = None;
     person.texts(&mut |text| {
@@ -255,7 +267,7 @@ fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     });
     let Some((text, why)) = found else { return Ok(person) };
     let field = path_of(&serde_json::json!(person), &text).unwrap_or_default();
-    Err(rejection(ErrorReason::NameCharset, field, why))
+    Err(reject(ErrorReason::NameCharset, field, why))
 }
 
 /// The path at which a string occurs in a JSON value.
@@ -285,10 +297,8 @@ fn within(outer: &str, rest: &str) -> String {
 /// # Errors
 /// The field at fault.
 fn plausible(person: &Person, today: &PartialDate) -> Result<(), Rejection> {
-    let placeholder = |field: String| {
-        let detail = "stands for a number that the person does not have: leave it out";
-        Err(rejection(ErrorReason::FieldInvalid, field, detail))
-    };
+    let placeholder =
+        |field: String| Err(reject(ErrorReason::FieldInvalid, field, m::ROW_PLACEHOLDER_NUMBER));
     if !person.residence_file_no.is_empty() && is_placeholder(&person.residence_file_no) {
         return placeholder("residence_file_no".to_owned());
     }
@@ -297,10 +307,10 @@ fn plausible(person: &Person, today: &PartialDate) -> Result<(), Rejection> {
             return placeholder(format!("credentials[{place}].number"));
         }
         let is_later = paper.issued_on.is_some_and(|issued| date::surely_before(today, &issued));
-        let issued = credential::issued_after(paper, person.birth_date.as_ref());
-        if let Err(detail) = if is_later { Err("must not lie in the future") } else { issued } {
+        let issued = credential::issued_after(paper, person.birth_date.as_ref()).map_err(text_of);
+        if let Err(detail) = if is_later { Err(m::ROW_ISSUED_IN_FUTURE.into()) } else { issued } {
             let field = format!("credentials[{place}].issued_on");
-            return Err(rejection(ErrorReason::DateInvalid, field, detail));
+            return Err(reject(ErrorReason::DateInvalid, field, detail));
         }
     }
     Ok(())

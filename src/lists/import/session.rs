@@ -9,12 +9,15 @@ use std::collections::VecDeque;
 use dancu_client::{Client, ClientError, ImportSession};
 use dancu_proto::registry::{ErrorReason, ExplainRequest, ImportResponse, Person, Rejection};
 use dancu_ui::Failure;
+use dancu_ui::language::Message;
 use tokio_util::sync::CancellationToken;
 
 use super::existing::{Held, differences, held};
 use super::row::{Origin, Reject};
 use super::source::Source;
 use super::tally::Tally;
+use crate::m;
+use crate::messages::with_message;
 
 /// A running import.
 pub struct Import<'a> {
@@ -119,9 +122,7 @@ pub fn compared(held: Option<Held>, person: &Person, why: Rejection) -> Option<R
         Some(Held::Record(held)) => held,
         Some(Held::Refused(why)) => return Some(why),
         Some(Held::Nobody) | None if why.field == "person.personal_id" => {
-            let detail =
-                "this person is registered already, with other particulars that cannot be shown".to_owned();
-            return Some(Rejection { detail, ..why });
+            return Some(with_message(why, m::REGISTERED_UNREADABLE));
         }
         Some(Held::Nobody) | None => return Some(why),
     };
@@ -129,13 +130,9 @@ pub fn compared(held: Option<Held>, person: &Person, why: Rejection) -> Option<R
     if fields.is_empty() {
         return None;
     }
-    let fields = fields.join(", ");
-    let mut detail = format!(
-        "this person is registered already, with another {fields}: --existing fill or replace updates the record, and shows it \
-         first"
-    );
+    let mut message = Message::from(m::RegisteredDiffers { fields: fields.join(", ") });
     if why.field == "person.birth_name" {
-        detail += "; if it is another person of this name, birth date and gender, add this one by dancu person create";
+        message = m::RegisteredNamesake { cause: message }.into();
     }
-    Some(Rejection { detail, ..why })
+    Some(with_message(why, message))
 }

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use dancu_domain::validate;
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{CreatePerson, ErrorReason, Person, Rejection, Write};
 use dancu_sha256::{Sha256, hex};
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
-use dancu_ui::language::tr;
+use dancu_ui::language::localize;
 use prost::Message;
 
 use super::columns::Mapping;
@@ -22,6 +22,7 @@ use super::reading::objects;
 use super::reading::table::Table;
 use super::row::{Origin, Read, Reader, Reject, Row};
 use super::unnumbered::Unnumbered;
+use crate::m;
 
 /// The maximum size of a chunk: the registry accepts 1 MiB, which includes the rest of the message.
 pub(super) const MAX_CHUNK_BYTES: usize = 960 << 10;
@@ -32,10 +33,6 @@ const MAX_REJECTS: usize = 1000;
 /// The version of the parsing code, which is hashed into an import's name: another version may split a file into different
 /// chunks.
 const PARSER_VERSION: &[u8] = b"3";
-
-/// The remark on a sheet that is not read.
-const UNREAD: &str =
-    "a sheet that seems to hold people too, and is not read: its columns differ, or the mapping names others";
 
 /// An open input.
 pub struct Source {
@@ -84,11 +81,7 @@ impl Source {
                 (Rows::Table(Box::new(opened.rows()?)), Some(mapping), Some(opened))
             }
             (Input::Table(_), None) => {
-                let path = path.display();
-                return Err(Failure::Input(format!(
-                    "{path} is a table: say with --mapping what its columns are; dancu import --check {path} writes a mapping to \
-                     look over"
-                )));
+                return Err(Failure::Input(localize(m::FileNeedsMapping { file: path.display() })));
             }
         };
         let length = std::fs::metadata(path).ok().filter(std::fs::Metadata::is_file).map(|about| about.len());
@@ -114,8 +107,7 @@ impl Source {
             None => match Input::open(&self.path, false)? {
                 Input::Objects(lines) => Rows::Objects(lines),
                 Input::Table(_) => {
-                    let changed = "the list has changed meanwhile: run the command again";
-                    return Err(Failure::Input(tr(changed).to_owned()));
+                    return Err(Failure::Input(localize(m::FILE_CHANGED)));
                 }
             },
         };
@@ -156,7 +148,7 @@ impl Source {
     pub fn remarks(&self, mut tell: impl FnMut(&Reject) -> Result<(), Failure>) -> Result<(), Failure> {
         let Some(opened) = &self.opened else { return Ok(()) };
         for sheet in &opened.unread {
-            let unread = Reject::new(0, rejection(ErrorReason::FieldInvalid, "", UNREAD));
+            let unread = Reject::new(0, reject(ErrorReason::FieldInvalid, "", m::REMARK_UNREAD_SHEET));
             tell(&Reject { sheet: sheet.clone(), ..unread })?;
         }
         if opened.marks().is_empty() && !self.reader.mapping().is_some_and(Mapping::may_remark) {
@@ -165,7 +157,7 @@ impl Source {
         let mut rows = opened.rows()?;
         while let Some(row) = rows.next()? {
             if let Some(mark) = opened.marks().get(&row.0) {
-                let why = rejection(ErrorReason::FieldInvalid, "", mark.remark());
+                let why = reject(ErrorReason::FieldInvalid, "", mark.remark());
                 tell(&self.reader.reject(&Origin::of_line(row.0), why))?;
             }
             let Ok(Read { origin, remarks, .. }) = self.reader.person(Row::of_cells(row)) else { continue };

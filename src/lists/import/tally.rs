@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use dancu_ui::Failure;
 use dancu_ui::json::joined;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{Message, localize, tr};
 use dancu_ui::output::{bar_style, grouped};
 use indicatif::ProgressBar;
 use serde::Serialize;
@@ -18,6 +18,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::row::Reject;
 use super::source::{Chunk, Source};
+use crate::m;
+use crate::messages::located;
 
 /// The counts of one run.
 pub struct Tally {
@@ -66,7 +68,7 @@ struct Report {
     /// input is on a read-only share.
     is_needed: bool,
     /// Why the file could not be written.
-    unwritten: Option<String>,
+    unwritten: Option<Message>,
 }
 
 impl Report {
@@ -95,9 +97,9 @@ impl Report {
 
     fn check_write(&mut self, written: io::Result<()>) -> Result<(), Failure> {
         let Err(error) = written else { return Ok(()) };
-        let why = format!("cannot write {}: {error}. Name another file with --rejects", self.path.display());
+        let why = Message::from(m::ImportReportUnwritable { file: self.path.display(), error });
         if self.is_needed {
-            return Err(Failure::Input(why));
+            return Err(Failure::Input(localize(why)));
         }
         self.unwritten = Some(why);
         Ok(())
@@ -179,26 +181,27 @@ impl Tally {
 
     /// A summary of the remarks, one cause per line; empty if there are none.
     pub fn remarks(&self) -> String {
-        let (rows, causes) = (grouped(self.remarks.rows), self.remarks.causes.text());
-        match (self.remarks.written(), &self.remarks.unwritten) {
-            (Some(path), _) => format!("To be checked, {rows} times (see {path}):\n{causes}"),
-            (None, Some(why)) if self.remarks.rows != 0 => {
-                format!("To be checked, {rows} times, not listed ({why}):\n{causes}")
+        let count = grouped(self.remarks.rows);
+        let heading = match (self.remarks.written(), &self.remarks.unwritten) {
+            (Some(file), _) => localize(m::SummaryRemarksListed { count, file }),
+            (None, Some(cause)) if self.remarks.rows != 0 => {
+                localize(m::SummaryRemarksUnlisted { count, cause })
             }
-            _ => String::new(),
-        }
+            _ => return String::new(),
+        };
+        format!("{heading}\n{}", self.remarks.causes.text())
     }
 
     /// Updates the progress bar: `position` bytes of the input were read, and this many people are done.
     pub fn progress(&self, position: u64, people: u64) {
         self.bar.set_position(position);
         let rate = grouped(self.rate_of(people));
-        self.bar.set_message(fill("{} people, {}/s", &[&grouped(people), &rate]));
+        self.bar.set_message(localize(m::ImportProgress { people: grouped(people), rate }));
     }
 
-    /// Shows, next to the progress bar, what is being done after the last row.
+    /// Shows, next to the progress bar, what is being done after the last row. `what` is in the reader's language.
     pub fn does(&self, what: &'static str) {
-        self.bar.set_message(tr(what));
+        self.bar.set_message(what);
     }
 
     /// Ends the import of these files. If no person was rejected, the list of an earlier run is emptied.
@@ -218,18 +221,14 @@ impl Tally {
     /// Adds to the failure that interrupted the import how many people are safe and how to resume.
     pub fn interrupted(&mut self, failure: Failure) -> Failure {
         self.bar.finish_and_clear();
-        let done = grouped(self.done());
+        let people = grouped(self.done());
         let next = match &failure {
-            Failure::Input(_) | Failure::Negative(_) => "Mend that, then run the command again",
-            Failure::Unavailable(_) | Failure::Fault(_) => "Run the same command again to continue",
+            _ if !self.writes => localize(m::IMPORT_NOTHING_WRITTEN),
+            Failure::Input(_) | Failure::Negative(_) => localize(m::ImportFixAndRerun { people }),
+            Failure::Unavailable(_) | Failure::Fault(_) => localize(m::ImportRerun { people }),
         };
         // Exit code 1 is reserved for rejected people.
-        failure.unanswered().reworded(|why| match self.writes {
-            true => format!(
-                "{why}\n{done} people were processed before that and are safe. {next}: no person is added twice."
-            ),
-            false => format!("{why}\nNothing was written."),
-        })
+        failure.unanswered().reworded(|why| format!("{why}\n{next}"))
     }
 
     /// The number of rejected people.
@@ -254,42 +253,43 @@ impl Tally {
 
     /// The summary as text, on one line.
     pub fn text(&self) -> String {
-        let rejects = match self.rejects.written() {
-            None if self.rejected() == 0 => "none rejected".to_owned(),
-            None => {
-                let why = self.rejects.unwritten.as_deref().unwrap_or_default();
-                format!("{} REJECTED, not listed ({why})", grouped(self.rejected()))
+        let count = grouped(self.rejected());
+        let rejects = match (self.rejects.written(), &self.rejects.unwritten) {
+            (Some(file), _) => localize(m::SummaryRejectsListed { count, file }),
+            (None, Some(cause)) if self.rejected() != 0 => {
+                localize(m::SummaryRejectsUnlisted { count, cause })
             }
-            Some(path) => format!("{} REJECTED (see {path})", grouped(self.rejected())),
+            _ => localize(m::SUMMARY_REJECTS_NONE),
         };
-        let some = |count: u64, what: &str| {
-            if count == 0 { String::new() } else { format!(", {} {what}", grouped(count)) }
+        let unless_zero = |count: u64, message: fn(String) -> Message| {
+            if count == 0 { String::new() } else { format!(", {}", localize(message(grouped(count)))) }
         };
         let counts = &self.counts;
-        let normalised = grouped(counts.normalised);
-        let passed = some(counts.passed_over, "rows skipped because they contain no person")
-            + &some(counts.left_out, "hidden or struck-out rows left out");
+        let normalized = grouped(counts.normalised);
+        let skipped = unless_zero(counts.passed_over, |count| m::SummarySkipped { count }.into())
+            + &unless_zero(counts.left_out, |count| m::SummaryLeftOut { count }.into());
         if !self.sent {
-            let checked = grouped(counts.checked);
-            return format!(
-                "{checked} people are well-formed ({normalised} after NFC), {rejects}{passed}; nothing was sent"
-            );
+            return localize(m::SummaryChecked {
+                people: grouped(counts.checked),
+                normalized,
+                rejects,
+                skipped,
+            });
         }
-        let begin = if self.stopped {
-            format!("Stopped at {}; run the same command again to continue. ", grouped(self.done()))
-        } else {
-            String::new()
-        };
-        format!(
-            "{begin}{} people in {:.1} s ({}/s): {} created, {} there already{}, {normalised} normalised to NFC, {rejects}{passed}; revision {}",
-            grouped(self.done()),
-            self.started.elapsed().as_secs_f64(),
-            grouped(self.rate()),
-            grouped(counts.created),
-            grouped(counts.existing),
-            some(counts.changed, "changed"),
-            counts.revision,
-        )
+        let people = grouped(self.done());
+        let summary = Message::from(m::SummaryImported {
+            people: &people,
+            seconds: format!("{:.1}", self.started.elapsed().as_secs_f64()),
+            rate: grouped(self.rate()),
+            created: grouped(counts.created),
+            existing: grouped(counts.existing),
+            changed: unless_zero(counts.changed, |count| m::SummaryChanged { count }.into()),
+            normalized,
+            rejects,
+            skipped,
+            revision: counts.revision,
+        });
+        if self.stopped { localize(m::SummaryStopped { people, cause: summary }) } else { localize(summary) }
     }
 
     /// The causes of rejects, the most frequent one first, one per line; empty if there are none.
@@ -334,7 +334,7 @@ pub fn progress_bar(length: Option<u64>) -> ProgressBar {
     let Some(length) = length else {
         return ProgressBar::new_spinner().with_style(bar_style("{spinner} {msg}"));
     };
-    let rest = fill("{}, {} left", &[&"{msg}", &"{eta}"]);
+    let rest = localize(m::ImportProgressRemaining { status: "{msg}", time: "{eta}" });
     ProgressBar::new(length).with_style(bar_style(&format!("{{bar:40}} {{percent:>3}}% {rest}")))
 }
 
@@ -373,23 +373,31 @@ impl Causes {
     pub fn text(&self) -> String {
         let causes = self.sorted();
         let mut text = String::new();
-        for (rows, Reject { line, field, detail, sheet, written, .. }) in causes.iter().take(MAX_SHOWN_CAUSES)
-        {
-            let column = if field.is_empty() { String::new() } else { format!("{field:?}: ") };
-            let written = if written.is_empty() { String::new() } else { format!(", written as {written}") };
-            let rows = grouped(*rows);
-            if *line == 0 && !sheet.is_empty() {
-                // It concerns a whole sheet.
-                text += &format!("{rows:>9} x {column}{detail} (for example {sheet:?})\n");
-                continue;
-            }
-            let sheet = if sheet.is_empty() { String::new() } else { format!(" of sheet {sheet:?}") };
-            text += &format!("{rows:>9} x {column}{detail} (first on line {line}{sheet}{written})\n");
+        for (rows, first) in causes.iter().take(MAX_SHOWN_CAUSES) {
+            text += &format!("{:>9} x {}\n", grouped(*rows), localize(cause_with_example(first)));
         }
         if causes.len() > MAX_SHOWN_CAUSES {
-            text += &format!("{:>9}   other causes: see the list\n", causes.len() - MAX_SHOWN_CAUSES);
+            text += &format!("{:>9}   {}\n", causes.len() - MAX_SHOWN_CAUSES, tr(m::CAUSE_OTHERS));
         }
         text
+    }
+}
+
+/// Describes a cause by its first reject: the column, the message, the position and the format of the value.
+fn cause_with_example(first: &Reject) -> Message {
+    let Reject { line, field, sheet, written, .. } = first;
+    let cause =
+        if field.is_empty() { first.message() } else { located(format!("{field:?}"), first.message()) };
+    let line = match (*line, sheet.as_str()) {
+        (line, "") => Message::verbatim(line.to_string()),
+        // The cause concerns a whole sheet.
+        (0, sheet) => return m::CauseInSheet { cause, sheet: format!("{sheet:?}") }.into(),
+        (line, sheet) => m::CauseSheetLine { line, sheet: format!("{sheet:?}") }.into(),
+    };
+    if written.is_empty() {
+        m::CauseOnLine { cause, line }.into()
+    } else {
+        m::CauseOnLineWithFormat { cause, line, format: written }.into()
     }
 }
 

@@ -7,8 +7,10 @@ use std::collections::hash_map::Entry;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use dancu_domain::text;
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Person, Rejection, RelationKind};
+
+use crate::m;
 
 /// Maximum number of people without a personal id in one file. This many take about 30 MB.
 const MAX_PEOPLE: usize = 1_000_000;
@@ -25,14 +27,14 @@ impl Unnumbered {
     ///
     /// # Errors
     /// If an earlier line has an identical person, in which case the error includes that line's number; or if there are too many.
+    #[expect(clippy::result_large_err, reason = "one call per row, and the caller consumes the error at once")]
     pub fn add(&mut self, person: &Person, line: u64) -> Result<(), (Rejection, Option<u64>)> {
         if !person.personal_id.is_empty() {
             return Ok(());
         }
         if self.lines.len() == MAX_PEOPLE {
-            let detail =
-                format!("an import takes {MAX_PEOPLE} people without a personal id: divide the file");
-            return Err((rejection(ErrorReason::TooLarge, "person.personal_id", detail), None));
+            let detail = m::RowTooManyUnnumbered { max: MAX_PEOPLE };
+            return Err((reject(ErrorReason::TooLarge, "person.personal_id", detail), None));
         }
         let name = person.full_name().to_lowercase();
         let born = person.birth_date.map(|date| (date.year, date.month, date.day));
@@ -46,9 +48,8 @@ impl Unnumbered {
                 Ok(())
             }
             Entry::Occupied(first) => {
-                let detail = "an earlier line has a person with the same name, birth date and gender, and neither has a personal \
-                              id: add the ids, or this person by dancu person create";
-                let why = rejection(ErrorReason::IdentifierTaken, "person.personal_id", detail);
+                let detail = m::ROW_DUPLICATE_UNNUMBERED;
+                let why = reject(ErrorReason::IdentifierTaken, "person.personal_id", detail);
                 Err((why, Some(*first.get())))
             }
         }

@@ -22,6 +22,7 @@ use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{Atomicity, CreatePerson, Person, Write, WriteOutcome};
 use dancu_ui::Failure;
 use dancu_ui::failure::{create_private, file_failure};
+use dancu_ui::language::localize;
 use dancu_ui::output::grouped;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -30,6 +31,7 @@ use super::existing::{Difference, Held, Policy, changes, held};
 use super::row::Origin;
 use super::source::Source;
 use super::tally::{Tally, beside};
+use crate::m;
 
 /// How to treat existing people.
 #[derive(Clone, Copy)]
@@ -180,21 +182,18 @@ impl<'a> Update<'a> {
 
     /// The changes as text.
     pub fn text(&self) -> String {
-        let [new, same, other] = self.people.map(grouped);
+        let [new, unchanged, changed] = self.people.map(grouped);
         let fields: Vec<String> =
             self.fields.iter().map(|(field, count)| format!("{field} {}", grouped(*count))).collect();
         let fields = if fields.is_empty() { String::new() } else { format!(" ({})", fields.join(", ")) };
         let list = if self.changes.is_some() {
-            format!("; each change is in {}", self.list.display())
+            format!("; {}", localize(m::UpdateList { file: self.list.display() }))
         } else {
             String::new()
         };
         if self.how.apply {
-            return format!("{new} people new, {other} changed{fields}, {same} left as they are{list}");
+            return localize(m::UpdateApplied { new, changed, fields, unchanged, list });
         }
-        format!(
-            "{new} people are new, {other} would change{fields}, {same} would stay as they are{list}. Nothing was written: \
-             run it again with --apply to write it"
-        )
+        localize(m::UpdateDryRun { new, changed, fields, unchanged, list })
     }
 }

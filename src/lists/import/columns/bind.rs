@@ -2,6 +2,7 @@
 
 use dancu_domain::text;
 use dancu_ui::Failure;
+use dancu_ui::language::Message;
 
 use super::super::legacy::Legacy;
 use super::super::reading::header::Header;
@@ -9,11 +10,8 @@ use super::super::reading::survey::Survey;
 use super::super::values::dates::Order;
 use super::{Mapping, title, written_in};
 use crate::import::values::numbers::Codes;
-
-/// The error message for dates whose day and month a spreadsheet has swapped.
-const EXCHANGED: &str = "a spreadsheet with the settings of another country exchanged day and month in these dates: those that it stores as dates \
-     all have a day up to 12, and those that it left as text a later one. Give the column the format of text at its source and save \
-     again; or add exchanged_days = true to the mapping, and they are exchanged back. If they are right, add exchanged_days = false";
+use crate::m;
+use crate::messages::invalid_file;
 
 /// Whether a column header says that the column also contains the middle name.
 pub fn has_middle_name(name: &str) -> bool {
@@ -55,10 +53,10 @@ impl Mapping {
     pub fn bind(&mut self, header: &Header, survey: &Survey) -> Result<(), Failure> {
         let titles = self.titles(&header.titles);
         let bound = self.find(&titles, header.line, survey).and_then(|()| self.learn(survey));
-        bound.map_err(|problem| Failure::Input(format!("{}: {problem}", self.file)))
+        bound.map_err(|problem| invalid_file(&self.file, problem))
     }
 
-    fn find(&mut self, titles: &[String], line: u64, survey: &Survey) -> Result<(), String> {
+    fn find(&mut self, titles: &[String], line: u64, survey: &Survey) -> Result<(), Message> {
         let filled = |at: &usize| survey.columns.get(*at).is_some_and(|column| column.filled > 0);
         let names: Vec<String> =
             self.columns.iter().map(|column| &column.name).chain(&self.ignored).cloned().collect();
@@ -80,20 +78,15 @@ impl Mapping {
                     if let Some(legacy) = Legacy::ALL.into_iter().find(by) {
                         return Err(written_in(legacy));
                     }
-                    return Err(format!(
-                        "the header of the file, its line {line}, has no column {:?}",
-                        column.name
-                    ));
+                    return Err(m::HeaderMissingColumn { line, column: format!("{:?}", column.name) }.into());
                 }
                 [one] => one,
                 [_, _, ..] if column.name.is_empty() => {
-                    return Err("several columns without a title have content: give them titles".to_owned());
+                    return Err(m::HEADER_SEVERAL_UNTITLED.into());
                 }
                 _ => {
                     let name = &column.name;
-                    return Err(format!(
-                        "the header of the file names column {name:?} twice: the second one is \"{name} [2]\" here"
-                    ));
+                    return Err(m::HeaderDuplicateColumn { column: format!("{name:?}"), name }.into());
                 }
             };
         }
@@ -103,25 +96,17 @@ impl Mapping {
         let left: Vec<(usize, &String)> = left.filter(|(at, name)| !name.is_empty() || filled(at)).collect();
         match left[..] {
             [] => Ok(()),
-            [(at, name)] if name.is_empty() => Err(format!(
-                "column {} of the file has no title and is not empty: map it as \"\", or list \"\" as ignored",
-                at + 1
-            )),
-            [(_, name)] => Err(format!(
-                "the header of the file, its line {line}, has a column {name:?}: map it, or list it as ignored"
-            )),
+            [(at, name)] if name.is_empty() => Err(m::HeaderUnmappedUntitled { position: at + 1 }.into()),
+            [(_, name)] => Err(m::HeaderUnmappedColumn { line, column: format!("{name:?}") }.into()),
             _ => {
                 let names: Vec<String> = left.iter().map(|(_, name)| format!("{name:?}")).collect();
-                Err(format!(
-                    "the header of the file, its line {line}, has columns {}: map them, or list them as ignored",
-                    names.join(", ")
-                ))
+                Err(m::HeaderUnmappedColumns { line, columns: names.join(", ") }.into())
             }
         }
     }
 
     /// Applies the survey's statistics to the columns.
-    fn learn(&mut self, survey: &Survey) -> Result<(), String> {
+    fn learn(&mut self, survey: &Survey) -> Result<(), Message> {
         for column in &mut self.columns {
             let Some(shown) = survey.columns.get(column.position) else { continue };
             column.letters = shown.text;
@@ -136,19 +121,17 @@ impl Mapping {
             if let (Some(stated), Some(found)) = (stated, shown.order())
                 && stated != found
             {
-                let (first, pattern) = match found {
-                    Order::DayFirst => ("day", "dd/mm/yyyy"),
-                    Order::MonthFirst => ("month", "mm/dd/yyyy"),
-                };
-                let name = &column.name;
-                return Err(format!(
-                    "column {name:?}: its dates have the {first} first: say dates = [{pattern:?}]"
-                ));
+                let column = format!("{:?}", column.name);
+                return Err(match found {
+                    Order::DayFirst => m::ColumnDayFirst { column, pattern: r#""dd/mm/yyyy""# }.into(),
+                    Order::MonthFirst => m::ColumnMonthFirst { column, pattern: r#""mm/dd/yyyy""# }.into(),
+                });
             }
             if column.reader.dates().is_some() {
                 column.exchanged = self.exchanged_days == Some(true) && shown.may_be_exchanged();
                 if self.exchanged_days.is_none() && shown.has_exchanged_days() {
-                    return Err(format!("column {:?}: {EXCHANGED}", column.name));
+                    let column = format!("{:?}", column.name);
+                    return Err(m::PlaceColumn { column, cause: m::COLUMN_SWAPPED_DATES }.into());
                 }
             }
         }

@@ -1,16 +1,18 @@
 //! One mapped column: converts its cells to values, and stores them in a person's JSON form.
 
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};
 use dancu_ui::json;
+use dancu_ui::language::Message;
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
-use super::{Detailed, LOST_LETTERS, bind, written_in};
+use super::{Detailed, bind, written_in};
 use crate::import::legacy::{self, Evidence, Legacy};
 use crate::import::reading::cell::Cell;
 use crate::import::values::text::{bare, is_unknown};
 use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN, Options, Reader, dates};
+use crate::m;
 
 /// A column of a table, from the mapping.
 pub struct Column {
@@ -39,7 +41,7 @@ impl Column {
         entry: Detailed,
         dates: Option<&Vec<String>>,
         lost_zeros: bool,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Message> {
         let Detailed { mut field, dates: own, words, separator, filled } = entry;
         // If the column header says that a column of family names also contains the middle name, that overrides the mapping.
         if field == "birth_name.family" && bind::has_middle_name(&name) {
@@ -51,7 +53,7 @@ impl Column {
             field => &[field],
         };
         let kind = json::kind_at(if parts.len() == 2 { "birth_name" } else { &field })
-            .ok_or_else(|| format!("a person has no field {field:?}"))?;
+            .ok_or_else(|| m::MappingUnknownField { field: format!("{field:?}") })?;
         let of_file = || dates.filter(|_| kind == json::Kind::Date).cloned();
         let marks = !words.is_empty() || filled.is_some();
         let options = Options { dates: own.or_else(of_file), words, separator, lost_zeros };
@@ -95,15 +97,15 @@ impl Column {
                 }
             }
             Cell::Day(day) => self.reader.day(*day),
-            Cell::Refused(reason, detail) => Err(rejection(*reason, "", *detail)),
+            Cell::Refused(reason, detail) => Err(reject(*reason, "", *detail)),
         }
     }
 
     /// Converts a string to Unicode if necessary. Text in a legacy encoding that the mapping does not specify is rejected.
     fn letters(&self, text: &str, asked: Option<Legacy>) -> Result<Option<String>, Rejection> {
-        let refuse = |detail: String| Err(rejection(ErrorReason::NameCharset, "", detail));
+        let refuse = |detail: Message| Err(reject(ErrorReason::NameCharset, "", detail));
         if legacy::has_lost_letters(text) || (self.letters.lost() && text.contains('?')) {
-            return refuse(LOST_LETTERS.to_owned());
+            return refuse(m::ENCODING_LOST_LETTERS.into());
         }
         let in_most = self.letters.most().filter(|legacy| legacy.convert(text).is_some());
         let found = Legacy::of(text).or(in_most);
@@ -119,11 +121,8 @@ impl Column {
         if let [place] = &self.places[..] {
             let slot = place.slot(tree);
             if self.marks && !slot.is_null() && *slot != value {
-                let detail = format!(
-                    "this column and another one say different things of {}: mark one of them",
-                    place.text()
-                );
-                return Err(rejection(ErrorReason::FieldInvalid, "", detail));
+                let detail = m::RowConflictingColumns { field: place.text() };
+                return Err(reject(ErrorReason::FieldInvalid, "", detail));
             }
             *slot = value;
         } else {

@@ -29,6 +29,7 @@ use self::column::Column;
 pub use self::column::FieldPath;
 use dancu_proto::registry::{Person, Rejection};
 use dancu_ui::failure::read_text;
+use dancu_ui::language::{Message, localize};
 use dancu_ui::{Failure, json};
 
 use self::column::covers;
@@ -37,6 +38,8 @@ use super::reading::cell::Cell;
 use super::reading::marks::Mark;
 use super::values::text::form;
 use super::values::words::examples;
+use crate::m;
+use crate::messages::{message_of, with_message};
 
 /// A mapping; usable once it is bound to the header of a table.
 pub struct Mapping {
@@ -75,12 +78,13 @@ impl Mapping {
     /// # Errors
     /// If it is not TOML, or is invalid.
     pub fn parse(file: String, text: String) -> Result<Self, Failure> {
-        let refuse = |problem: String| Failure::Input(format!("{file}: {problem}; see dancu import --help"));
+        let refuse =
+            |problem: Message| Failure::Input(localize(m::MappingInvalid { file: &file, cause: problem }));
         // Some editors write a byte order mark before the text.
         let toml = text.trim_start_matches('\u{FEFF}');
         let parsed: File = toml::from_str(toml).map_err(|e| {
             let before = e.span().map_or(0, |span| toml[..span.start].matches('\n').count());
-            refuse(format!("line {}: {}", before + 1, e.message()))
+            refuse(m::PlaceLine { line: before + 1, cause: toml_problem(&e) }.into())
         })?;
         let delimiter = parsed.delimiter.map(delimiter).transpose().map_err(refuse)?;
         let legacy = parsed.encoding.as_deref().map(encoding).transpose().map_err(refuse)?.flatten();
@@ -91,10 +95,19 @@ impl Mapping {
             let is_one_of = entries.iter().any(|entry| entry.filled.is_some());
             for entry in entries {
                 let column = Column::new(title(&name), entry, parsed.dates.as_ref(), parsed.lost_zeros);
-                let mut column = column.map_err(|problem| refuse(format!("column {name:?}: {problem}")))?;
+                let mut column = column.map_err(|problem| {
+                    refuse(m::PlaceColumn { column: format!("{name:?}"), cause: problem }.into())
+                })?;
                 column.marks |= is_one_of;
                 if let Some((other, place)) = columns.iter().find_map(|other| other.contradicts(&column)) {
-                    return Err(refuse(format!("columns {other:?} and {name:?} both say what {place} is")));
+                    return Err(refuse(
+                        m::MappingDuplicateField {
+                            first: format!("{other:?}"),
+                            second: format!("{name:?}"),
+                            field: place,
+                        }
+                        .into(),
+                    ));
                 }
                 columns.push(column);
             }
@@ -199,10 +212,10 @@ impl Mapping {
         match json::read_value(&tree) {
             Ok(person) => Ok((person, absent)),
             Err(mut rejection) => {
+                // Fields with examples are enums, and a cell is always a string, so the only possible error is an unknown word.
                 let examples = examples(&rejection.field);
-                if rejection.detail.starts_with("expected one of") && !examples.is_empty() {
-                    rejection.detail =
-                        format!("expected one of {examples}; `words` in the mapping adds others");
+                if !examples.is_empty() {
+                    rejection = with_message(rejection, m::ValueUnknownWord { examples });
                 }
                 Err(named(rejection, &absent))
             }
@@ -228,16 +241,20 @@ impl Mapping {
     }
 }
 
-/// The error message for letters that were replaced by question marks.
-pub const LOST_LETTERS: &str = "letters were lost when the file was saved, and question marks stand for them: save it again at its source, as CSV UTF-8";
-
 /// The error message for text in a legacy encoding.
-pub fn written_in(legacy: Legacy) -> String {
+pub fn written_in(legacy: Legacy) -> Message {
     let word = legacy.word();
     let name = word.to_uppercase();
-    format!(
-        "the letters are in {name}, and no Unicode: add encoding = {word:?} to the mapping, and they are converted"
-    )
+    m::EncodingLegacy { name, setting: format!("{word:?}") }.into()
+}
+
+/// The message of a TOML error. The parser's own messages exist only in English.
+fn toml_problem(error: &toml::de::Error) -> Message {
+    if error.message() == m::MAPPING_INVALID_ENTRY.id() {
+        m::MAPPING_INVALID_ENTRY.into()
+    } else {
+        Message::verbatim(error.message())
+    }
 }
 
 /// If several columns mark the same field, only the mapping's own words apply: a 1 in the column "Nữ" (female) does not mean
@@ -252,39 +269,46 @@ fn only_own_words(columns: &mut [Column]) {
     }
 }
 
-fn delimiter(stated: char) -> Result<u8, String> {
+fn delimiter(stated: char) -> Result<u8, Message> {
     let fit = Some(stated).filter(|c| c.is_ascii() && !"\"\r\n".contains(*c));
-    let problem = "the delimiter must be one ASCII character, and no quote or line break";
-    fit.and_then(|c| u8::try_from(c).ok()).ok_or_else(|| problem.to_owned())
+    fit.and_then(|c| u8::try_from(c).ok()).ok_or_else(|| m::MAPPING_INVALID_DELIMITER.into())
 }
 
 /// The legacy encoding with this name; `None` for UTF-8 and encodings that are detected automatically.
-fn encoding(name: &str) -> Result<Option<Legacy>, String> {
+fn encoding(name: &str) -> Result<Option<Legacy>, Message> {
     let lower = name.to_lowercase();
     if ["utf-8", "utf8", "utf-16", "windows-1258"].contains(&lower.as_str()) {
         return Ok(None);
     }
     let found = Legacy::ALL.into_iter().find(|legacy| legacy.word() == lower);
     let known = || Legacy::ALL.map(Legacy::word).join(", ");
-    found.map(Some).ok_or_else(|| format!("encoding must be utf-8, windows-1258, {}", known()))
+    found.map(Some).ok_or_else(|| m::MappingUnknownEncoding { others: known() }.into())
 }
 
 /// Validates constants: their fields exist, accept the values, and come from no column.
-fn constants(stated: BTreeMap<String, Value>, columns: &[Column]) -> Result<Vec<(FieldPath, Value)>, String> {
+fn constants(
+    stated: BTreeMap<String, Value>,
+    columns: &[Column],
+) -> Result<Vec<(FieldPath, Value)>, Message> {
     let mut constants = Vec::new();
     for (field, value) in stated.into_iter().flat_map(|(field, value)| flat(field, value)) {
         if json::kind_at(&field).is_none() {
-            return Err(format!("constant {field:?}: a person has no such field"));
+            return Err(m::MappingUnknownConstant { field: format!("{field:?}") }.into());
         }
         let place = FieldPath::new(&field);
         let says = |column: &&Column| column.places.iter().any(|own| own.meets(&place));
         if let Some(column) = columns.iter().find(says) {
-            return Err(format!("constant {field:?}: column {:?} already has this field", column.name));
+            return Err(m::MappingConstantIsColumn {
+                field: format!("{field:?}"),
+                column: format!("{:?}", column.name),
+            }
+            .into());
         }
         let mut tree = Value::Null;
         *place.slot(&mut tree) = value.clone();
         close_gaps(&mut tree);
-        json::read_value::<Person>(&tree).map_err(|e| format!("constant {field:?}: {}", e.detail))?;
+        json::read_value::<Person>(&tree)
+            .map_err(|e| m::PlaceConstant { field: format!("{field:?}"), cause: message_of(&e) })?;
         constants.push((place, value));
     }
     Ok(constants)
@@ -372,12 +396,9 @@ fn yes() -> bool {
     true
 }
 
-/// The entry of a column.
+/// The entry of a column. Serde needs a literal for `expecting`, so it gets a message id, which [`toml_problem`] resolves.
 #[derive(Deserialize)]
-#[serde(
-    untagged,
-    expecting = "expected a field, a list of fields, or { field, dates, words, separator, filled }"
-)]
+#[serde(untagged, expecting = "mapping-invalid-entry")]
 pub enum Entry {
     Field(String),
     /// Several fields, each of which gets the whole cell.

@@ -2,23 +2,17 @@
 //! identity card from the personal id.
 
 use dancu_domain::units::{self, ADDRESS_FIELDS, Named, Written};
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection, UnitEdition};
 use dancu_ui::json::{named, word};
+use dancu_ui::language::Text;
 use serde_json::{Value, json};
 
 use super::super::values::numbers;
+use crate::m;
 
 /// Cards whose number is the personal id: those since 2016 and since 2024 (decree 70/2024 for both).
 const CARDS: [&str; 2] = ["citizen_id_card", "identity_card"];
-
-/// The remark on an address whose commune is unknown.
-const COARSE: &str =
-    "names no known commune: only the province, or the district of before July 2025, is taken as its unit";
-/// The remark on an address whose text contradicts its unit code.
-const ANOTHER: &str = "names another unit than the code beside it, which is taken";
-/// The remark on a role without a household.
-const NO_HOUSEHOLD: &str = "a role without the number of the household: it is not taken";
 
 /// Completes a person's JSON form before it is parsed. Values that are not imported as written are reported in `remarks`.
 ///
@@ -27,7 +21,7 @@ const NO_HOUSEHOLD: &str = "a role without the number of the household: it is no
 pub fn settle(tree: &mut Value, lost_zeros: bool, remarks: &mut Vec<Rejection>) -> Result<(), Rejection> {
     if !text(tree, "household_role").is_empty() && text(tree, "residence_file_no").is_empty() {
         tree.as_object_mut().and_then(|person| person.remove("household_role"));
-        remarks.push(rejection(ErrorReason::FieldInvalid, "household_role", NO_HOUSEHOLD));
+        remarks.push(reject(ErrorReason::FieldInvalid, "household_role", m::REMARK_ROLE_WITHOUT_HOUSEHOLD));
     }
     for &field in ADDRESS_FIELDS {
         if tree.get(field).is_some_and(Value::is_object) {
@@ -45,7 +39,7 @@ pub fn settle(tree: &mut Value, lost_zeros: bool, remarks: &mut Vec<Rejection>) 
         let number = text(credential, "number");
         if !number.is_empty() {
             let number = numbers::paper(&kind, number, lost_zeros).map_err(|detail| {
-                rejection(ErrorReason::FieldInvalid, format!("credentials[{place}].number"), detail)
+                reject(ErrorReason::FieldInvalid, format!("credentials[{place}].number"), detail)
             })?;
             credential["number"] = json!(number);
         } else if let Some(id) = personal_id.as_ref().filter(|_| CARDS.contains(&kind.as_str())) {
@@ -73,8 +67,8 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
     let (code, detail) = (text(address, "unit_code"), text(address, "detail"));
     let edition = named(text(address, "unit_edition")).unwrap_or_default();
     let read = |text: &str, edition| units::named(text, edition, Written::Once);
-    let mut remark = |part: &str, detail: &str| {
-        remarks.push(rejection(ErrorReason::FieldInvalid, format!("{field}.{part}"), detail));
+    let mut remark = |part: &str, detail: Text| {
+        remarks.push(reject(ErrorReason::FieldInvalid, format!("{field}.{part}"), detail));
     };
     let found = match code {
         "" if detail.is_empty() => return Ok(()),
@@ -82,32 +76,29 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
             // The edition that the mapping specifies for all rows may be wrong for this row.
             let stated = read(detail, edition).filter(|found| found.unit.code.len() == 5);
             let found = stated.or_else(|| read(detail, UnitEdition::Unspecified)).ok_or_else(|| {
-                let detail = format!(
-                    "no province found at the end of this address: name its unit among the constants of the mapping, as \
-                     \"{field}.unit_code\" and \"{field}.unit_edition\""
-                );
-                rejection(ErrorReason::FieldInvalid, format!("{field}.detail"), detail)
+                let detail = m::AddressNoProvince { field };
+                reject(ErrorReason::FieldInvalid, format!("{field}.detail"), detail)
             })?;
             if found.is_coarse() && (field.contains("residence") || found.leaves_a_unit()) {
-                remark("detail", COARSE);
+                remark("detail", m::REMARK_UNKNOWN_COMMUNE);
             }
             found
         }
         _ if code.bytes().all(|byte| byte.is_ascii_digit()) => {
             let Some(unit) = units::find(edition, code).filter(|_| !detail.is_empty()) else { return Ok(()) };
             if read(detail, UnitEdition::Unspecified).is_some_and(|other| other.unit.is_apart(unit)) {
-                remark("detail", ANOTHER);
+                remark("detail", m::REMARK_UNIT_CONFLICT);
             }
             address["detail"] = json!(units::without(detail, unit));
             return Ok(());
         }
         name => {
             let found = read(name, edition).ok_or_else(|| {
-                let detail = "neither a code nor the name of a province in this edition";
-                rejection(ErrorReason::FieldInvalid, format!("{field}.unit_code"), detail)
+                let detail = m::ADDRESS_UNKNOWN_UNIT;
+                reject(ErrorReason::FieldInvalid, format!("{field}.unit_code"), detail)
             })?;
             if found.is_coarse() {
-                remark("unit_code", COARSE);
+                remark("unit_code", m::REMARK_UNKNOWN_COMMUNE);
             }
             let rest = if detail.is_empty() { found.rest } else { units::without(detail, found.unit) };
             Named { rest, ..found }

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use dancu_domain::text;
 use dancu_domain::units::{self, Written};
 use dancu_proto::registry::UnitEdition;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{Text, localize, tr};
 
 use super::super::legacy::Legacy;
 use super::super::reading::header::Header;
@@ -17,6 +17,7 @@ use super::super::values::dates::Order;
 use super::super::values::{text as cells, words};
 use super::title;
 use super::usual::{IMPLIED_CONSTANTS, MARKS, TITLES};
+use crate::m;
 
 /// A column and the meaning that was inferred for it.
 #[derive(serde::Serialize)]
@@ -28,8 +29,17 @@ pub struct Understood {
     /// The format of its first cells.
     pub written: String,
     /// Why the column is not imported although its header is recognized.
-    #[serde(skip_serializing_if = "str::is_empty")]
-    pub why: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "in_english")]
+    pub why: Option<Text>,
+}
+
+fn in_english<S: serde::Serializer>(text: &Option<Text>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(text.map_or("", Text::english))
+}
+
+/// The reason of [`Understood::why`] without advice about the mapping, for readers who have no mapping file.
+pub fn without_advice(why: Text) -> Text {
+    if why == m::INFERRED_NO_PROVINCE { m::INFERRED_NO_PROVINCE_BRIEF } else { why }
 }
 
 /// A generated mapping and its columns.
@@ -58,12 +68,6 @@ pub struct TableSample<'a> {
     /// The kinds of marks (hidden, struck out) that occur in the table.
     pub marks: Vec<Mark>,
 }
-
-/// Why the role in a household is not imported.
-const NO_HOUSEHOLD: &str = "no column has the number of the household";
-
-/// Why an address is not imported.
-const NO_PROVINCE: &str = "some rows name no province: a constant of the mapping can say it for all";
 
 /// Whether a column header denotes a name or a personal id.
 pub fn is_naming(name: &str) -> bool {
@@ -113,13 +117,13 @@ pub fn guess(file: &str, shown: &TableSample<'_>, encoding: Option<Legacy>) -> G
     Guess { columns: columns.collect(), text: mapping(file, &titles, &fields, shown, encoding) }
 }
 
-/// For each column, its field and, if its header is recognized but it is excluded, the reason. Each is empty where it does not
-/// apply.
+/// For each column, its field and, if its header is recognized but it is excluded, the reason. The field of an excluded column
+/// is empty.
 fn fields(
     titles: &[String],
     shown: &TableSample<'_>,
     encoding: Option<Legacy>,
-) -> (Vec<&'static str>, Vec<&'static str>) {
+) -> (Vec<&'static str>, Vec<Option<Text>>) {
     let TableSample { rows, survey, corrections, .. } = shown;
     let unicode =
         |name: &String| encoding.and_then(|legacy| legacy.convert(name)).unwrap_or_else(|| name.clone());
@@ -129,7 +133,7 @@ fn fields(
         None => field_of(&unicode(name)).filter(|field| !corrections.values().any(|given| given == field)),
     };
     let mut fields: Vec<&str> = titles.iter().map(|name| field(name).unwrap_or_default()).collect();
-    let mut reasons = vec![""; fields.len()];
+    let mut reasons = vec![None; fields.len()];
     let whole = fields.contains(&"birth_name");
     for (at, field) in fields.iter_mut().enumerate() {
         let cells = || {
@@ -160,12 +164,12 @@ fn fields(
                 true
             }
             "household_role" if !households => {
-                reasons[at] = NO_HOUSEHOLD;
+                reasons[at] = Some(m::INFERRED_NO_HOUSEHOLD);
                 false
             }
             _ if field.starts_with("birth_name.") => !whole,
             _ if field.ends_with(".detail") && !rows.iter().filter_map(cell).all(named) => {
-                reasons[at] = NO_PROVINCE;
+                reasons[at] = Some(m::INFERRED_NO_PROVINCE);
                 false
             }
             _ => true,
@@ -198,11 +202,8 @@ fn mapping(
     encoding: Option<Legacy>,
 ) -> String {
     let survey = shown.survey;
-    let about = fill(
-        "The columns of {}, recognised by their titles. Review and correct this file, then use it for the import.",
-        &[&file],
-    );
-    let more = tr("dancu import --help shows all that a mapping can say.");
+    let about = localize(m::TemplateTitle { file });
+    let more = tr(m::TEMPLATE_SEE_HELP);
     let mut text = format!("# {about}\n# {more}\n\n");
     text += &settings(fields, shown, encoding);
     let mut add =
@@ -215,7 +216,7 @@ fn mapping(
             ignored.push(name);
         }
     }
-    let left = tr("Columns that are not imported.");
+    let left = tr(m::TEMPLATE_IGNORED);
     add(format_args!("# {left}\nignored = [{}]\n\n[columns]", ignored.join(", ")));
     for (at, field) in fields.iter().enumerate().filter(|(_, field)| !field.is_empty()) {
         let name = quoted(&named(titles, at));
@@ -233,7 +234,7 @@ fn mapping(
             field => add(format_args!("{name} = {}", quoted(field))),
         }
     }
-    add(format_args!("\n# {}\n[constants]", tr("The same in every row that has something for it.")));
+    add(format_args!("\n# {}\n[constants]", tr(m::TEMPLATE_CONSTANTS)));
     for (part, constant, value) in IMPLIED_CONSTANTS {
         if fields.iter().any(|field| field.starts_with(part)) {
             add(format_args!("{} = {}", quoted(constant), quoted(value)));
@@ -250,16 +251,15 @@ fn settings(fields: &[&str], shown: &TableSample<'_>, encoding: Option<Legacy>) 
     let sheets = shown.header.sheets();
     if sheets.len() > 1 {
         let sheets: Vec<String> = sheets.iter().map(|sheet| quoted(sheet)).collect();
-        let all = "These sheets have the same columns. Take out those whose people are not to be imported.";
-        lines.push(format!("# {}", tr(all)));
+        lines.push(format!("# {}", tr(m::TEMPLATE_SHEETS)));
         lines.push(format!("sheets = [{}]", sheets.join(", ")));
     }
-    let hidden = "Some rows are hidden in the sheet. To leave them out, take away the first sign here:";
-    let struck =
-        "Some rows are struck through in the sheet. To leave them out, take away the first sign here:";
-    let options = [(Mark::Hidden, hidden, "hidden_rows"), (Mark::StruckOut, struck, "struck_out_rows")];
+    let options = [
+        (Mark::Hidden, m::TEMPLATE_HIDDEN_ROWS, "hidden_rows"),
+        (Mark::StruckOut, m::TEMPLATE_STRUCK_OUT_ROWS, "struck_out_rows"),
+    ];
     for (_, remark, option) in options.iter().filter(|(mark, ..)| shown.marks.contains(mark)) {
-        lines.push(format!("# {}\n# {option} = false", tr(remark)));
+        lines.push(format!("# {}\n# {option} = false", tr(*remark)));
     }
     if let Some(legacy) = encoding.or_else(|| survey.columns.iter().find_map(|column| column.text.most())) {
         lines.push(format!("encoding = {}", quoted(legacy.word())));
@@ -267,7 +267,7 @@ fn settings(fields: &[&str], shown: &TableSample<'_>, encoding: Option<Legacy>) 
     let short =
         |field, length, zeros| of(field).is_some_and(|column: &Column| column.lost_zeros(length, zeros));
     if short("personal_id", 12, 2) || short("old_id_numbers", 9, 1) || short("phone_numbers", 10, 1) {
-        let zeros = tr("A spreadsheet removed the leading zeros of numbers: they are restored.");
+        let zeros = tr(m::TEMPLATE_LOST_ZEROS);
         lines.push(format!("# {zeros}\nlost_zeros = true"));
     }
     let born = of("birth_date");

@@ -7,7 +7,10 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use dancu_ui::language::Text;
 use zip::ZipArchive;
+
+use crate::m;
 
 /// Maximum size of a workbook file, in bytes.
 pub const MAX_PACKED_BYTES: u64 = 128 << 20;
@@ -26,40 +29,35 @@ const MAX_DEPTH: usize = 100;
 /// Maximum number of merged ranges in a sheet, which are kept in memory: enough for one household per person, with ten columns.
 const MAX_MERGED_RANGES: usize = 1_000_000;
 
-const TOO_LARGE: &str = "this workbook is larger than an import reads: save it as CSV UTF-8, or divide it";
-const DAMAGED: &str = "this workbook is damaged: open it in a spreadsheet, and save it again";
-
 /// Checks an archive. The error explains why it cannot be read.
-pub fn check(path: &Path) -> Result<(), &'static str> {
-    let file = File::open(path).map_err(|_| DAMAGED)?;
+pub fn check(path: &Path) -> Result<(), Text> {
+    let file = File::open(path).map_err(|_| m::WORKBOOK_DAMAGED)?;
     if file.metadata().map_or(0, |about| about.len()) > MAX_PACKED_BYTES {
-        return Err(TOO_LARGE);
+        return Err(m::WORKBOOK_TOO_LARGE);
     }
-    let parts = parts_stated(&file).ok_or(DAMAGED)?;
+    let parts = parts_stated(&file).ok_or(m::WORKBOOK_DAMAGED)?;
     if parts > MAX_PARTS {
-        return Err(TOO_LARGE);
+        return Err(m::WORKBOOK_TOO_LARGE);
     }
-    let mut archive = ZipArchive::new(file).map_err(|_| DAMAGED)?;
+    let mut archive = ZipArchive::new(file).map_err(|_| m::WORKBOOK_DAMAGED)?;
     let has = |name: &str| archive.index_for_name(name).is_some();
     match () {
         () if has("xl/workbook.xml") => {}
         () if has("xl/workbook.bin") => {
-            return Err("this is a binary workbook: save it as .xlsx or as CSV UTF-8");
+            return Err(m::WORKBOOK_BINARY);
         }
         () if has("content.xml") => {
-            return Err("this is a workbook of LibreOffice: save it as .xlsx or as CSV UTF-8");
+            return Err(m::WORKBOOK_LIBREOFFICE);
         }
         () if has("word/document.xml") => {
-            return Err(
-                "this is a text document: copy its table into a spreadsheet, and save that as CSV UTF-8",
-            );
+            return Err(m::FILE_TEXT_DOCUMENT);
         }
-        () => return Err("this is a zip archive and no workbook: unpack it first"),
+        () => return Err(m::FILE_ZIP),
     }
     let mut left = MAX_UNPACKED_BYTES;
     for place in 0..archive.len() {
-        let part = archive.by_index(place).map_err(|_| DAMAGED)?;
-        let name = part.name().map_err(|_| DAMAGED)?.to_lowercase();
+        let part = archive.by_index(place).map_err(|_| m::WORKBOOK_DAMAGED)?;
+        let name = part.name().map_err(|_| m::WORKBOOK_DAMAGED)?.to_lowercase();
         if !name.ends_with(".xml") && !name.ends_with(".rels") {
             continue;
         }
@@ -70,7 +68,7 @@ pub fn check(path: &Path) -> Result<(), &'static str> {
         };
         // Fail early on the declared size. The actual size is measured in any case.
         if part.size() > most {
-            return Err(TOO_LARGE);
+            return Err(m::WORKBOOK_TOO_LARGE);
         }
         left -= measure(part, most)?;
     }
@@ -92,11 +90,11 @@ fn parts_stated(mut file: &File) -> Option<usize> {
 }
 
 /// Unpacks a part and returns its size, provided that its text nodes and tags are small enough to keep in memory.
-fn measure(mut part: impl Read, most: u64) -> Result<u64, &'static str> {
+fn measure(mut part: impl Read, most: u64) -> Result<u64, Text> {
     let (mut size, mut run, mut depth, mut merged, mut last) = (0, 0, 0_usize, 0, 0);
     let mut buffer = vec![0; 1 << 16];
     loop {
-        let read = part.read(&mut buffer).map_err(|_| DAMAGED)?;
+        let read = part.read(&mut buffer).map_err(|_| m::WORKBOOK_DAMAGED)?;
         if read == 0 {
             return Ok(size);
         }
@@ -106,7 +104,7 @@ fn measure(mut part: impl Read, most: u64) -> Result<u64, &'static str> {
             match (last, byte) {
                 (b'<', b'/') => depth = depth.saturating_sub(1),
                 // Comments and similar markup, which no spreadsheet writes, could hide the nesting.
-                (b'<', b'!') => return Err(DAMAGED),
+                (b'<', b'!') => return Err(m::WORKBOOK_DAMAGED),
                 (b'<', b'?') => {}
                 (b'<', _) => {
                     depth += 1;
@@ -121,11 +119,11 @@ fn measure(mut part: impl Read, most: u64) -> Result<u64, &'static str> {
             }
             last = byte;
             if run > MAX_TOKEN_BYTES || depth > MAX_DEPTH || merged > MAX_MERGED_RANGES {
-                return Err(TOO_LARGE);
+                return Err(m::WORKBOOK_TOO_LARGE);
             }
         }
         if size > most {
-            return Err(TOO_LARGE);
+            return Err(m::WORKBOOK_TOO_LARGE);
         }
     }
 }
@@ -158,20 +156,24 @@ mod tests {
         let sheet = "xl/worksheets/sheet1.xml";
         for (parts, expected) in [
             (vec![book, (sheet, "<c><v>1</v></c>", 1000)], Ok(())),
-            (vec![book, (sheet, "<c>", 1000)], Err(TOO_LARGE)),
-            (vec![book, (sheet, "x", 2_000_000)], Err(TOO_LARGE)),
-            (vec![book, ("xl/styles.xml", "<xf/>", 2_000_000)], Err(TOO_LARGE)),
-            (vec![book, (sheet, "<mergeCell/>", 1_001_000)], Err(TOO_LARGE)),
-            (vec![book, (sheet, "<!---->", 1)], Err(DAMAGED)),
+            (vec![book, (sheet, "<c>", 1000)], Err(m::WORKBOOK_TOO_LARGE)),
+            (vec![book, (sheet, "x", 2_000_000)], Err(m::WORKBOOK_TOO_LARGE)),
+            (vec![book, ("xl/styles.xml", "<xf/>", 2_000_000)], Err(m::WORKBOOK_TOO_LARGE)),
+            (vec![book, (sheet, "<mergeCell/>", 1_001_000)], Err(m::WORKBOOK_TOO_LARGE)),
+            (vec![book, (sheet, "<!---->", 1)], Err(m::WORKBOOK_DAMAGED)),
         ] {
             assert_eq!(check(archive(&parts).path()), expected);
         }
-        assert!(check(archive(&[("a.txt", "a", 1)]).path()).is_err_and(|why| why.contains("zip archive")));
         assert!(
-            check(archive(&[("content.xml", "a", 1)]).path()).is_err_and(|why| why.contains("LibreOffice"))
+            check(archive(&[("a.txt", "a", 1)]).path())
+                .is_err_and(|why| why.english().contains("zip archive"))
+        );
+        assert!(
+            check(archive(&[("content.xml", "a", 1)]).path())
+                .is_err_and(|why| why.english().contains("LibreOffice"))
         );
         let cut = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(cut.path(), b"PK\x03\x04").unwrap();
-        assert_eq!(check(cut.path()), Err(DAMAGED));
+        assert_eq!(check(cut.path()), Err(m::WORKBOOK_DAMAGED));
     }
 }

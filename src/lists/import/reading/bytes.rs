@@ -13,9 +13,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use dancu_ui::language::Text;
 use encoding_rs::{Decoder, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252, WINDOWS_1258};
 
 use super::super::legacy::{self, Evidence};
+use crate::m;
 
 /// The kind of a file is detected from this many bytes.
 const SAMPLE: u64 = 4 << 20;
@@ -28,7 +30,7 @@ pub enum Kind {
     /// A zip archive, usually a workbook.
     Archive,
     /// An unsupported kind, with a message that gives the remedy.
-    Other(&'static str),
+    Other(Text),
 }
 
 /// The encoding of a text, and its line ending.
@@ -40,26 +42,20 @@ pub struct Encoding {
 }
 
 /// Common kinds of files that cannot be imported, by their first bytes.
-const UNSUPPORTED: [(&[u8], &str); 8] = [
-    (
-        b"\xD0\xCF\x11\xE0",
-        "this is a workbook or document of Office 97 to 2003: open it, and save it as .xlsx or as CSV UTF-8",
-    ),
-    (b"%PDF", "this is a PDF, which has no rows: ask for the table itself, as a workbook or CSV"),
-    (b"\x1F\x8B", "this is compressed: unpack it with gunzip first"),
-    (b"7z\xBC\xAF", "this is compressed: unpack it first"),
-    (b"Rar!", "this is compressed: unpack it first"),
-    (b"{\\rtf", "this is a text document: copy its table into a spreadsheet, and save that as CSV UTF-8"),
-    (b"SQLite format 3", "this is a database: export its table as CSV UTF-8"),
-    (b"\xFF\xFE\0\0", "this is UTF-32: save it as UTF-8"),
+const UNSUPPORTED: [(&[u8], Text); 8] = [
+    (b"\xD0\xCF\x11\xE0", m::FILE_OFFICE_97),
+    (b"%PDF", m::FILE_PDF),
+    (b"\x1F\x8B", m::FILE_GZIP),
+    (b"7z\xBC\xAF", m::FILE_COMPRESSED),
+    (b"Rar!", m::FILE_COMPRESSED),
+    (b"{\\rtf", m::FILE_TEXT_DOCUMENT),
+    (b"SQLite format 3", m::FILE_DATABASE),
+    (b"\xFF\xFE\0\0", m::FILE_UTF32),
 ];
 
 /// The stream name, stored in UTF-16, that marks a password-protected workbook. Since Office 2007, such a workbook is an Office
 /// 97 compound file that contains the encrypted archive.
 const ENCRYPTED: &str = "EncryptedPackage";
-
-/// The error message for a password-protected workbook.
-pub const PASSWORD: &str = "this workbook opens with a password: save it without one";
 
 /// Whether an Office 97 compound file holds an encrypted workbook. Its directory may be anywhere in the file.
 ///
@@ -80,8 +76,6 @@ pub fn is_encrypted(path: &Path, sample: &[u8]) -> io::Result<bool> {
     let name: Vec<u8> = ENCRYPTED.encode_utf16().flat_map(u16::to_le_bytes).collect();
     Ok(memchr::memmem::find(&listed, &name).is_some())
 }
-
-const WEB_PAGE: &str = "this is a web page or XML, whatever its name says: open it in a spreadsheet, and save it as .xlsx or as CSV UTF-8";
 
 /// Reads the beginning of a file.
 ///
@@ -104,13 +98,13 @@ pub fn kind(sample: &[u8]) -> Kind {
         return Kind::Archive;
     }
     if let Some((_, what)) = UNSUPPORTED.iter().find(|(begin, _)| sample.starts_with(begin)) {
-        return Kind::Other(what);
+        return Kind::Other(*what);
     }
     let charset = charset(sample);
     let (text, _) = charset.decode_with_bom_removal(&sample[..sample.len().min(4096)]);
     let begin = text.trim_start().get(..9).unwrap_or_default().to_lowercase();
     if ["<html", "<!doctype", "<table", "<?xml"].iter().any(|tag| begin.starts_with(tag)) {
-        return Kind::Other(WEB_PAGE);
+        return Kind::Other(m::FILE_WEB_PAGE);
     }
     let has = |byte| sample.contains(&byte);
     let end = if has(b'\r') && !has(b'\n') { b'\r' } else { b'\n' };

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use dancu_proto::registry::{ErrorReason, PartialDate as Date};
+use dancu_ui::language::Text;
 
 use super::super::values::text::narrow;
 use super::lines::Numbered;
@@ -16,7 +17,7 @@ pub enum Cell {
     /// A date, if the workbook marks the cell as one.
     Day(Date),
     /// An invalid value, with the reason.
-    Refused(ErrorReason, &'static str),
+    Refused(ErrorReason, Text),
 }
 
 impl Cell {

@@ -6,15 +6,13 @@
 
 use csv::ByteRecord;
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection};
 use dancu_ui::Failure;
+use dancu_ui::language::Message;
 
 use super::lines::{Line, Lines, MAX_LINE, Numbered};
-
-const NOT_CLOSED: &str = "a cell has an opening quote but no closing one before the next delimiter";
-
-const DAMAGED: &str = "NUL bytes and no text: the file was damaged when it was saved or copied, and rows may be missing; save it again at its source";
+use crate::m;
 
 /// Reads the records of a CSV file.
 #[derive(Clone)]
@@ -41,7 +39,7 @@ impl Csv {
                 continue;
             }
             if first.text.iter().all(|byte| *byte == 0 || byte.is_ascii_whitespace()) {
-                return Ok(Some((first.number, Err(broken(DAMAGED)))));
+                return Ok(Some((first.number, Err(broken(m::ROW_NUL_BYTES)))));
             }
             let Line { number, mut text } = first;
             let mut rest = Vec::new();
@@ -54,8 +52,8 @@ impl Csv {
             }
             let record = match quotes {
                 _ if text.len() > MAX_LINE && rest.is_empty() => Err(too_long()),
-                _ if text.len() > MAX_LINE => Err(broken(NOT_CLOSED)),
-                Quotes::Open | Quotes::Torn => Err(broken(NOT_CLOSED)),
+                _ if text.len() > MAX_LINE => Err(broken(m::ROW_UNCLOSED_QUOTE)),
+                Quotes::Open | Quotes::Torn => Err(broken(m::ROW_UNCLOSED_QUOTE)),
                 _ => self.parse(&text),
             };
             let closed = !matches!(quotes, Quotes::Open | Quotes::Torn) && text.len() <= MAX_LINE;
@@ -71,7 +69,7 @@ impl Csv {
         let (record, rest) = self.record(text);
         // The CSV reader ends a record at a lone carriage return, and the rest of the line would be lost.
         if !self.record(rest).0.is_empty() {
-            return Err(broken("a carriage return alone ends no row: lines end with LF or CRLF"));
+            return Err(broken(m::ROW_CARRIAGE_RETURN));
         }
         Ok(record)
     }
@@ -103,12 +101,12 @@ impl Csv {
 
 /// The rejection of a row that exceeds the length limit.
 pub fn too_long() -> Rejection {
-    rejection(ErrorReason::TooLarge, "", format!("the row is longer than {MAX_LINE} bytes"))
+    reject(ErrorReason::TooLarge, "", m::RowTooLong { max: MAX_LINE })
 }
 
 /// The rejection of a malformed row.
-pub fn broken(what: &str) -> Rejection {
-    rejection(ErrorReason::FieldInvalid, "", what)
+pub fn broken(what: impl Into<Message>) -> Rejection {
+    reject(ErrorReason::FieldInvalid, "", what)
 }
 
 /// The state of the quotes in a record.

@@ -4,6 +4,8 @@
 //! of the upper row spanning several columns. The first rows of the file are split by each possible delimiter, and the row with
 //! the most recognized column headers is taken as the header.
 
+use dancu_ui::language::Message;
+
 /// Maximum number of rows that are searched.
 pub const ROWS: usize = 100;
 /// Maximum number of cells that are searched.
@@ -35,7 +37,7 @@ pub struct FirstRows {
     pub by: Layout,
     pub rows: Vec<(u64, Vec<String>)>,
     /// The error of the first malformed row.
-    pub wrong: Option<String>,
+    pub wrong: Option<Message>,
 }
 
 /// The header of a table.

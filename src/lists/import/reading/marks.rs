@@ -8,7 +8,10 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
+use dancu_ui::language::Text;
 use zip::ZipArchive;
+
+use crate::m;
 
 /// How a row is marked in its sheet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,14 +24,10 @@ pub enum Mark {
 
 impl Mark {
     /// The remark for a marked row that is imported anyway.
-    pub fn remark(self) -> &'static str {
+    pub fn remark(self) -> Text {
         match self {
-            Self::Hidden => {
-                "hidden in the sheet, as by a filter, and imported all the same: hidden_rows = false in the mapping leaves them out"
-            }
-            Self::StruckOut => {
-                "struck through in the sheet, and imported all the same: struck_out_rows = false in the mapping leaves them out"
-            }
+            Self::Hidden => m::REMARK_HIDDEN_ROW,
+            Self::StruckOut => m::REMARK_STRUCK_OUT_ROW,
         }
     }
 }

@@ -11,13 +11,15 @@ use std::thread;
 use calamine::{DataRef, Dimensions, Font, Reader as _, SheetType, SheetVisible, Style, Xlsx, XlsxError};
 use dancu_proto::registry::{ErrorReason, PartialDate as Date};
 use dancu_ui::Failure;
+use dancu_ui::language::{Message, Text, localize};
 
 use super::super::values::dates;
-use super::bytes::PASSWORD;
 use super::cell::{Cell, Row};
 use super::csv::broken;
 use super::header::{self, FirstRows, Layout};
 use super::marks::{self, Marks};
+use crate::m;
+use crate::messages::invalid_file;
 
 type Book = Xlsx<BufReader<File>>;
 
@@ -27,33 +29,26 @@ const QUEUE: usize = 32;
 /// Day numbers that are probably years typed into a date cell: a spreadsheet turns 1950 into 3 May 1905.
 const YEARS: std::ops::RangeInclusive<f64> = 1850.0..=2150.0;
 
-const YEAR: &str = "a year in a cell for dates, which makes it a day of 1905: give the column the format of text, and type it again";
-const NO_RESULT: &str =
-    "a formula whose result was not saved: open the workbook in a spreadsheet, and save it again";
-
 /// The rows of one sheet.
 pub struct Sheet {
-    rows: Receiver<Result<Row, String>>,
+    rows: Receiver<Result<Row, Text>>,
     read: u64,
 }
 
-fn open(path: &Path) -> Result<Book, String> {
-    super::archive::check(path).map_err(str::to_owned)?;
-    let file = File::open(path).map_err(|e| e.to_string())?;
+fn open(path: &Path) -> Result<Book, Message> {
+    super::archive::check(path)?;
+    let file = File::open(path).map_err(|e| Message::verbatim(e.to_string()))?;
     Book::new(BufReader::new(file)).map_err(|error| match error {
-        XlsxError::Password => PASSWORD.to_owned(),
-        _ => NO_SHEET.to_owned(),
+        XlsxError::Password => m::WORKBOOK_ENCRYPTED.into(),
+        _ => m::WORKBOOK_UNREADABLE.into(),
     })
 }
-
-const NO_SHEET: &str =
-    "this is an Excel workbook of which no sheet can be read: save it as CSV UTF-8, and import that";
 
 /// The first rows of each visible sheet.
 ///
 /// # Errors
 /// Why the workbook cannot be read, with the remedy.
-pub fn first_rows(path: &Path) -> Result<Vec<FirstRows>, String> {
+pub fn first_rows(path: &Path) -> Result<Vec<FirstRows>, Message> {
     let mut book = open(path)?;
     let shown = |sheet: &&calamine::Sheet| {
         sheet.typ == SheetType::WorkSheet && sheet.visible == SheetVisible::Visible
@@ -70,24 +65,24 @@ pub fn first_rows(path: &Path) -> Result<Vec<FirstRows>, String> {
             rows.push((line, row));
             rows.len() < header::ROWS && cells < header::CELLS
         });
-        read.map_err(|_| NO_SHEET.to_owned())?;
+        read.map_err(|_| m::WORKBOOK_UNREADABLE)?;
         first_rows.push(FirstRows { by: Layout::Sheet(name), rows, wrong: None });
     }
-    if first_rows.is_empty() { Err(NO_SHEET.to_owned()) } else { Ok(first_rows) }
+    if first_rows.is_empty() { Err(m::WORKBOOK_UNREADABLE.into()) } else { Ok(first_rows) }
 }
 
 /// The hidden and struck-out rows of a sheet. A row counts as struck out if its cell in one of `columns` is.
 ///
 /// # Errors
 /// Why the workbook cannot be read, with the remedy.
-pub fn marks(path: &Path, name: &str, columns: &[usize]) -> Result<Marks, String> {
+pub fn marks(path: &Path, name: &str, columns: &[usize]) -> Result<Marks, Message> {
     let mut book = open(path)?;
     let place = book.sheets_metadata().iter().position(|sheet| sheet.name == name).unwrap_or(usize::MAX);
-    let cells = book.worksheet_cells_reader(name).map_err(|_| NO_SHEET.to_owned())?;
+    let cells = book.worksheet_cells_reader(name).map_err(|_| m::WORKBOOK_UNREADABLE)?;
     let styles = cells.styles().iter().enumerate();
     let is_struck = |style: &Style| style.font.as_ref().is_some_and(Font::has_strikethrough);
     let struck = styles.filter(|(_, style)| is_struck(style)).map(|(number, _)| number).collect();
-    marks::read(path, place, &struck, columns).map_err(|_| NO_SHEET.to_owned())
+    marks::read(path, place, &struck, columns).map_err(|_| m::WORKBOOK_UNREADABLE.into())
 }
 
 impl Sheet {
@@ -96,12 +91,15 @@ impl Sheet {
     /// # Errors
     /// When the workbook cannot be read.
     pub fn open(path: &Path, name: &str, columns: usize) -> Result<Self, Failure> {
-        let refuse = |what: String| Failure::Input(format!("{}: {what}", path.display()));
+        let refuse = |cause: Message| invalid_file(path.display(), cause);
         let mut book = open(path).map_err(refuse)?;
         let (sender, rows) = sync_channel(QUEUE);
         let name = name.to_owned();
         let send = move || send(&mut book, &name, columns, &sender);
-        thread::Builder::new().name("workbook".to_owned()).spawn(send).map_err(|e| refuse(e.to_string()))?;
+        thread::Builder::new()
+            .name("workbook".to_owned())
+            .spawn(send)
+            .map_err(|e| refuse(Message::verbatim(e.to_string())))?;
         Ok(Self { rows, read: 0 })
     }
 
@@ -120,18 +118,17 @@ impl Sheet {
                 self.read = row.0;
                 Ok(Some(row))
             }
-            Ok(Err(why)) => Err(Failure::Input(why)),
+            Ok(Err(why)) => Err(Failure::Input(localize(why))),
             Err(_) => Ok(None),
         }
     }
 }
 
-fn send(book: &mut Book, name: &str, columns: usize, rows: &SyncSender<Result<Row, String>>) {
+fn send(book: &mut Book, name: &str, columns: usize, rows: &SyncSender<Result<Row, Text>>) {
     let read = each_row(book, name, columns, |row| rows.send(Ok(row)).is_ok());
     if read.is_err() {
-        let why = "the sheet is damaged from here on: open it in a spreadsheet, and save it again";
         // The receiver may have been dropped.
-        let _ = rows.send(Err(why.to_owned()));
+        let _ = rows.send(Err(m::WORKBOOK_SHEET_DAMAGED));
     }
 }
 
@@ -157,11 +154,7 @@ fn each_row(
         let next = cell.as_ref().map(|cell| cell.pos);
         if next.is_none_or(|(line, _)| line != at) {
             merged.fill(at, &mut row);
-            let whole = if wide {
-                Err(broken("there is a cell after the last column with a title"))
-            } else {
-                Ok(std::mem::take(&mut row))
-            };
+            let whole = if wide { Err(broken(m::ROW_EXTRA_CELL)) } else { Ok(std::mem::take(&mut row)) };
             row.clear();
             if !visit((u64::from(at) + 1, whole)) {
                 return Ok(());
@@ -212,7 +205,9 @@ impl Merged {
 
 fn value(value: &DataRef<'_>, formula: bool) -> Cell {
     match value {
-        DataRef::Empty if formula => Cell::Refused(ErrorReason::FieldInvalid, NO_RESULT),
+        DataRef::Empty if formula => {
+            Cell::Refused(ErrorReason::FieldInvalid, m::VALUE_FORMULA_WITHOUT_RESULT)
+        }
         DataRef::Empty => Cell::Text(String::new()),
         DataRef::String(text) => Cell::Text(text.clone()),
         DataRef::SharedString(text) => Cell::Text((*text).to_owned()),
@@ -222,12 +217,12 @@ fn value(value: &DataRef<'_>, formula: bool) -> Cell {
         DataRef::Bool(flag) => Cell::Text(flag.to_string()),
         DataRef::DateTime(instant) if instant.is_datetime() && instant.as_f64() >= 1.0 => {
             if YEARS.contains(&instant.as_f64()) {
-                return Cell::Refused(ErrorReason::DateInvalid, YEAR);
+                return Cell::Refused(ErrorReason::DateInvalid, m::DATE_YEAR_STORED_AS_DAY);
             }
             let (year, month, day, hour, minute, second, milli) = instant.to_ymd_hms_milli();
             let seconds = (i32::from(hour) * 60 + i32::from(minute)) * 60 + i32::from(second);
             if dates::is_foreign_midnight(seconds + i32::from(milli >= 500)) {
-                return Cell::Refused(ErrorReason::DateInvalid, dates::FOREIGN_MIDNIGHT);
+                return Cell::Refused(ErrorReason::DateInvalid, m::DATE_FOREIGN_MIDNIGHT);
             }
             Cell::Day(Date { year: year.into(), month: month.into(), day: day.into() })
         }

@@ -13,6 +13,8 @@ use super::csv::{Csv, broken};
 use super::header::{self, FirstRows, Header, Layout};
 use super::lines::Lines;
 use super::sheet::Sheet;
+use crate::m;
+use crate::messages::message_of;
 
 /// The low bits of a table-wide line number, which hold the line within its sheet. The higher bits hold the sheet's index.
 const LINE_BITS: u32 = 32;
@@ -74,10 +76,7 @@ impl Rows {
                 let Some((line, record)) = csv.next(lines)? else { return Ok(None) };
                 let cell = |bytes: &[u8]| match std::str::from_utf8(bytes) {
                     Ok(text) => Cell::Text(text.to_owned()),
-                    Err(_) => Cell::Refused(
-                        ErrorReason::NameCharset,
-                        "not UTF-8: save the file again, as CSV UTF-8",
-                    ),
+                    Err(_) => Cell::Refused(ErrorReason::NameCharset, m::ENCODING_NOT_UTF8),
                 };
                 Ok(Some((line, record.map(|record| record.iter().map(cell).collect()))))
             }
@@ -106,7 +105,7 @@ pub fn first_rows(path: &Path, encoding: Encoding, delimiters: &[u8]) -> Result<
             let row: Vec<String> = match record {
                 Ok(record) => record.iter().map(cell).collect(),
                 Err(why) => {
-                    wrong.get_or_insert_with(|| format!("line {line}: {}", why.detail));
+                    wrong.get_or_insert_with(|| m::PlaceLine { line, cause: message_of(&why) }.into());
                     Vec::new()
                 }
             };
@@ -227,10 +226,8 @@ impl Table {
                 Rows::Text(..) => found == columns,
             };
             if !whole {
-                let what = format!(
-                    "{found} cells instead of {columns}: a delimiter is missing, or is part of an unquoted cell"
-                );
-                return Ok(Some((line, Err(broken(&what)))));
+                let what = m::RowCellCount { found, expected: columns };
+                return Ok(Some((line, Err(broken(what)))));
             }
             cells.resize(columns, Cell::Text(String::new()));
             return Ok(Some((line, Ok(cells))));

@@ -9,6 +9,7 @@ use super::super::open::Input;
 use super::super::source::Source;
 use super::cases::{TITLES, USUAL, check, read};
 use dancu_testkit::workbooks::{book, sheet};
+use dancu_ui::language::Text;
 
 const TITLE: [&str; 4] = ["Số định danh", "Họ và tên", "Ngày sinh", "Giới tính"];
 
@@ -19,7 +20,7 @@ fn guessed(name: &str, bytes: &[u8]) -> (String, Vec<&'static str>) {
     std::fs::write(&file, bytes).unwrap();
     let Ok(Input::Table(table)) = Input::open(&file, false) else { panic!("{name} is a table") };
     let guess = table.guess(&[], &Corrections::new()).unwrap_or_else(|e| panic!("{name}: {e}"));
-    (guess.text, guess.columns.iter().map(|column| column.why).filter(|why| !why.is_empty()).collect())
+    (guess.text, guess.columns.iter().filter_map(|column| column.why).map(Text::english).collect())
 }
 
 /// Checks the people of a file, read with the generated mapping.

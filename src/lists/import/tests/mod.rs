@@ -10,8 +10,9 @@ mod workbooks;
 
 use std::path::Path;
 
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Gender, Person, RelationKind, UnitEdition};
+use dancu_ui::language::Message;
 use dancu_ui::language::spelling::english;
 
 use super::EXAMPLES;
@@ -138,7 +139,8 @@ fn errors_name_line_and_column() {
     }
     // Rejections from the registry use the input's names too.
     let told = |field: &str| {
-        source.reject(&chunk.origins[0], rejection(ErrorReason::IdentifierTaken, field, "taken")).field
+        let why = reject(ErrorReason::IdentifierTaken, field, Message::verbatim("taken"));
+        source.reject(&chunk.origins[0], why).field
     };
     assert_eq!(told("person.personal_id"), "Số định danh");
     assert_eq!(told("person.old_id_numbers[1]"), "Số CMND");

@@ -1,7 +1,11 @@
 //! Parses dates, using the mapping's patterns and any format that is unambiguous.
 
 use dancu_domain::date;
+use dancu_proto::error::text_of;
 use dancu_proto::registry::PartialDate as Date;
+use dancu_ui::language::Message;
+
+use crate::m;
 
 /// The default patterns.
 const ISO: [&str; 3] = ["yyyy-mm-dd", "yyyy-mm", "yyyy"];
@@ -13,7 +17,7 @@ const MONTHS: &str = "january,february,march,april,may,june,july,august,septembe
 const SEPARATORS: [char; 3] = ['/', '-', '.'];
 
 /// Validates the patterns of a mapping; the default patterns if it has none.
-pub fn patterns(stated: Option<Vec<String>>) -> Result<Vec<String>, String> {
+pub fn patterns(stated: Option<Vec<String>>) -> Result<Vec<String>, Message> {
     let patterns = stated.unwrap_or_else(|| ISO.map(str::to_owned).to_vec());
     for pattern in &patterns {
         let count = |part| pattern.matches(part).count();
@@ -21,15 +25,15 @@ pub fn patterns(stated: Option<Vec<String>>) -> Result<Vec<String>, String> {
         let letters = pattern.chars().filter(|c| c.is_alphanumeric()).count();
         let known = 4 * parts.0 + 2 * (parts.1 + parts.2) == letters;
         if !matches!(parts, (1, 0, 0) | (1, 1, 0 | 1)) || !known {
-            return Err(format!("{pattern:?} is not a date pattern: dd, mm and yyyy, as in \"dd/mm/yyyy\""));
+            return Err(m::MappingInvalidDatePattern { pattern: format!("{pattern:?}") }.into());
         }
     }
-    if patterns.is_empty() { Err("dates must name a pattern".to_owned()) } else { Ok(patterns) }
+    if patterns.is_empty() { Err(m::MAPPING_NO_DATE_PATTERN.into()) } else { Ok(patterns) }
 }
 
 /// Parses a date. Day or month 00 means unknown. If the year comes first, month and day always follow in this order,
 /// whatever the patterns. The error states the expected format.
-pub fn read(patterns: &[String], text: &str) -> Result<Date, String> {
+pub fn read(patterns: &[String], text: &str) -> Result<Date, Message> {
     let by_pattern = |text: &str| {
         let stated = patterns.iter().find_map(|pattern| fit(pattern, text));
         stated.or_else(|| fit(ISO[0], text))
@@ -48,7 +52,7 @@ pub fn read(patterns: &[String], text: &str) -> Result<Date, String> {
             None => return Err(parse_error(patterns, text)),
         },
     };
-    date::check(&date).map_err(str::to_owned)?;
+    date::check(&date).map_err(text_of)?;
     Ok(date)
 }
 
@@ -101,21 +105,19 @@ impl Order {
     }
 }
 
-fn parse_error(patterns: &[String], text: &str) -> String {
+fn parse_error(patterns: &[String], text: &str) -> Message {
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     let number = digits == text.len();
     let short_year =
         text.rsplit(SEPARATORS).next().is_some_and(|year| year.len() == 2) && text.contains(SEPARATORS);
     let patterns = patterns.join(" or ");
     if number && digits == 5 {
-        return format!(
-            "expected a date as {patterns}: a number of days is a spreadsheet's; give the column a date's format and save again"
-        );
+        return m::DateSerialNumber { patterns }.into();
     }
     if short_year && digits >= 4 {
-        return format!("expected a date as {patterns}: a year of two digits may be of either century");
+        return m::DateShortYear { patterns }.into();
     }
-    format!("expected a date as {patterns}")
+    m::DateWrongFormat { patterns }.into()
 }
 
 /// Removes spaces around the separators of a date.
@@ -176,10 +178,6 @@ const DAY: i32 = 24 * HOUR;
 /// Viet Nam's offset from UTC in hours: 7, and up to 9 before 1975.
 const UTC_OFFSET_HOURS: std::ops::RangeInclusive<i32> = 7..=9;
 
-/// The error message for a date that a program wrote in another time zone.
-pub const FOREIGN_MIDNIGHT: &str =
-    "this time of day is midnight of the next day in another time zone: save the column as dates";
-
 /// Whether a time of day, in seconds, could be midnight in Viet Nam expressed in UTC or in a European or American time zone, in
 /// which case the next day is meant.
 pub fn is_foreign_midnight(seconds: i32) -> bool {
@@ -188,17 +186,16 @@ pub fn is_foreign_midnight(seconds: i32) -> bool {
 
 /// The date that a timestamp stands for. Programs write midnight in Viet Nam in their server's time zone: 17:00Z, 18:00+01:00 and
 /// 13:00-04:00 are all the same instant, and carry the previous day's date.
-fn date_of_timestamp(day: Date, time: &str) -> Result<Date, String> {
-    let unclear = || "a time of day that cannot be read: save the column as dates".to_owned();
-    let (seconds, zone) = time_of(time).ok_or_else(unclear)?;
+fn date_of_timestamp(day: Date, time: &str) -> Result<Date, Message> {
+    let (seconds, zone) = time_of(time).ok_or(m::DATE_INVALID_TIME)?;
     let ahead = match zone {
         // Midnight in any time zone: the value was meant as a plain date.
         _ if seconds == 0 || day.day == 0 => return Ok(day),
-        Zone::Unstated if is_foreign_midnight(seconds) => return Err(FOREIGN_MIDNIGHT.to_owned()),
+        Zone::Unstated if is_foreign_midnight(seconds) => return Err(m::DATE_FOREIGN_MIDNIGHT.into()),
         Zone::Unstated => return Ok(day),
         Zone::Ahead(ahead) if ahead == UTC_OFFSET_HOURS.start() * HOUR => return Ok(day),
         Zone::Ahead(ahead) => ahead,
-        Zone::Unknown => return Err("a time in a time zone with a name: save the column as dates".to_owned()),
+        Zone::Unknown => return Err(m::DATE_NAMED_TIME_ZONE.into()),
     };
     // Seconds since midnight UTC; negative values fall on the previous day.
     let utc = seconds - ahead;
@@ -206,7 +203,7 @@ fn date_of_timestamp(day: Date, time: &str) -> Result<Date, String> {
     match utc.div_euclid(DAY) {
         0 if is_midnight => Ok(next(day)),
         -1 if is_midnight => Ok(day),
-        _ => Err("an instant of another time zone, and no day: save the column as dates".to_owned()),
+        _ => Err(m::DATE_FOREIGN_INSTANT.into()),
     }
 }
 
@@ -298,7 +295,7 @@ fn fit(mut pattern: &str, mut text: &str) -> Option<Date> {
 mod tests {
     use super::*;
 
-    fn read(by: &[&str], text: &str) -> Result<String, String> {
+    fn read(by: &[&str], text: &str) -> Result<String, Message> {
         let by: Vec<String> = by.iter().map(|pattern| (*pattern).to_owned()).collect();
         super::read(&by, text).map(|date| date.to_string())
     }

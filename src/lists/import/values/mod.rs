@@ -21,13 +21,15 @@ pub mod words;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};
 use dancu_ui::json::Kind;
+use dancu_ui::language::{Message, Text};
 use serde_json::{Value, json};
 use unicode_normalization::UnicodeNormalization;
 
 use self::numbers::Codes;
+use crate::m;
 
 /// Mapping fields that combine two parts of a name.
 pub const FAMILY_AND_MIDDLE: &str = "birth_name.family_and_middle";
@@ -115,12 +117,12 @@ pub struct Options {
 
 impl Reader {
     /// A reader for the field at `path` of type `kind`. The error names an option that does not apply to it.
-    pub fn new(path: &str, kind: Kind, options: Options) -> Result<Self, String> {
+    pub fn new(path: &str, kind: Kind, options: Options) -> Result<Self, Message> {
         if options.dates.is_some() && kind != Kind::Date {
-            return Err("dates are for fields that hold a date".to_owned());
+            return Err(m::MAPPING_DATES_NOT_ALLOWED.into());
         }
         if options.separator.is_some() && kind != Kind::List {
-            return Err("a separator is for fields that hold a list".to_owned());
+            return Err(m::MAPPING_SEPARATOR_NOT_ALLOWED.into());
         }
         let item = Item::at(path, kind);
         let column_type = match kind {
@@ -132,7 +134,7 @@ impl Reader {
             Kind::Date => ColumnType::Date(dates::patterns(options.dates)?),
             Kind::List => ColumnType::List(item, options.separator.filter(|separator| !separator.is_empty())),
             Kind::Part if path == "birth_name" => ColumnType::WholeName,
-            Kind::Part => return Err(format!("{path} has fields of its own: name one of them")),
+            Kind::Part => return Err(m::MappingCompositeField { field: path }.into()),
         };
         let words = options.words.into_iter().map(|(text, word)| (plain(&text), word)).collect();
         Ok(Self { column_type, words, usual: words::usual(path), lost_zeros: options.lost_zeros })
@@ -175,7 +177,7 @@ impl Reader {
         if cell.is_empty() {
             return Ok(None);
         }
-        let invalid = |detail: &str| rejection(ErrorReason::FieldInvalid, "", detail);
+        let invalid = |detail: Text| reject(ErrorReason::FieldInvalid, "", detail);
         if let ColumnType::List(item, separator) = &self.column_type {
             return self.list(*item, separator.as_deref(), cell);
         }
@@ -190,16 +192,16 @@ impl Reader {
             ColumnType::One(item) => return Ok(self.item(*item, cell)?.map(Value::String)),
             ColumnType::Number => match cell.parse::<i64>() {
                 Ok(number) => json!(number),
-                Err(_) => return Err(invalid("expected a whole number")),
+                Err(_) => return Err(invalid(m::VALUE_NOT_INTEGER)),
             },
             ColumnType::Flag => match cell.to_lowercase().as_str() {
                 "true" => json!(true),
                 "false" => json!(false),
-                _ => return Err(invalid("expected true or false")),
+                _ => return Err(invalid(m::VALUE_NOT_BOOLEAN)),
             },
             ColumnType::Date(patterns) => {
                 let date = dates::read(patterns, cell);
-                json!(date.map_err(|detail| rejection(ErrorReason::DateInvalid, "", detail))?.to_string())
+                json!(date.map_err(|detail| reject(ErrorReason::DateInvalid, "", detail))?.to_string())
             }
             ColumnType::WholeName => whole_name(&text::name(cell)),
             ColumnType::FamilyAndMiddle => {
@@ -221,10 +223,7 @@ impl Reader {
     pub fn day(&self, day: PartialDate) -> Result<Option<Value>, Rejection> {
         match &self.column_type {
             ColumnType::Date(_) => Ok(Some(json!(day.to_string()))),
-            _ => {
-                let detail = "a spreadsheet took this for a date: give the column the format of text at its source, and save again";
-                Err(rejection(ErrorReason::FieldInvalid, "", detail))
-            }
+            _ => Err(reject(ErrorReason::FieldInvalid, "", m::VALUE_STORED_AS_DATE)),
         }
     }
 
@@ -271,12 +270,12 @@ impl Reader {
             Item::Phone => numbers::phone(text, self.lost_zeros),
             Item::Unit(codes) => codes.read(text, self.lost_zeros),
             Item::Ethnicity => {
-                let invalid = |detail| rejection(ErrorReason::FieldInvalid, "", detail);
+                let invalid = |detail| reject(ErrorReason::FieldInvalid, "", detail);
                 return words::ethnicity(text).map_err(invalid);
             }
             Item::TwoDigits => Ok(numbers::two_digits(text)),
             Item::Household if !text.contains(|c: char| c.is_ascii_digit()) => {
-                Err("the number of a household has digits: leave the cell empty if there is none".to_owned())
+                Err(m::NUMBER_HOUSEHOLD_WITHOUT_DIGITS.into())
             }
             Item::Household | Item::Compact => numbers::compact(text).map(Cow::Owned),
         };
@@ -284,7 +283,7 @@ impl Reader {
             Item::PersonalId | Item::OldId => ErrorReason::IdStructureInvalid,
             _ => ErrorReason::FieldInvalid,
         };
-        let read = read.map_err(|detail| rejection(reason, "", detail))?;
+        let read = read.map_err(|detail| reject(reason, "", detail))?;
         Ok(Some(read.into_owned()))
     }
 }

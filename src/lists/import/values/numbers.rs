@@ -16,17 +16,17 @@ use std::borrow::Cow;
 use dancu_domain::identifier::{OLD_ID_DIGITS, PERSONAL_ID_DIGITS};
 use dancu_domain::{text, units};
 use dancu_proto::registry::UnitEdition;
+use dancu_ui::language::{Message, Text};
+
+use crate::m;
 
 /// Separators of digit groups.
 const SEPARATORS: [char; 5] = [' ', '.', ',', '-', '\u{00A0}'];
 
-const LOST_DIGITS: &str = "a spreadsheet showed the number in short, and its last digits are lost: give the column the format of text at its source, \
-     and save again";
-
 /// A kind of number with a fixed length.
 pub struct Digits {
     /// What error messages call the number.
-    what: &'static str,
+    what: Text,
     /// The number of its digits.
     count: usize,
     /// Maximum number of leading zeros.
@@ -34,23 +34,24 @@ pub struct Digits {
 }
 
 /// 12 digits. The first three are a province before 2025, 001 to 096, or a country.
-pub const PERSONAL_ID: Digits = Digits { what: "a personal id", count: PERSONAL_ID_DIGITS, zeros: 2 };
+pub const PERSONAL_ID: Digits =
+    Digits { what: m::NUMBER_KIND_PERSONAL_ID, count: PERSONAL_ID_DIGITS, zeros: 2 };
 /// 9 digits.
-pub const OLD_ID: Digits = Digits { what: "a CMND number", count: OLD_ID_DIGITS, zeros: 1 };
+pub const OLD_ID: Digits = Digits { what: m::NUMBER_KIND_OLD_ID, count: OLD_ID_DIGITS, zeros: 1 };
 
 /// Credentials whose numbers have a fixed length.
 const CREDENTIAL_NUMBERS: [(&str, Digits); 6] = [
-    ("identity_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
-    ("citizen_id_card", Digits { what: "the card's number", count: 12, zeros: 2 }),
-    ("cmnd12", Digits { what: "the card's number", count: 12, zeros: 2 }),
-    ("driving_licence", Digits { what: "a driving licence's number", count: 12, zeros: 1 }),
-    ("social_insurance", Digits { what: "a social insurance number", count: 10, zeros: 2 }),
-    ("tax_code", Digits { what: "a tax code", count: 10, zeros: 1 }),
+    ("identity_card", Digits { what: m::NUMBER_KIND_CARD, count: 12, zeros: 2 }),
+    ("citizen_id_card", Digits { what: m::NUMBER_KIND_CARD, count: 12, zeros: 2 }),
+    ("cmnd12", Digits { what: m::NUMBER_KIND_CARD, count: 12, zeros: 2 }),
+    ("driving_licence", Digits { what: m::NUMBER_KIND_DRIVING_LICENSE, count: 12, zeros: 1 }),
+    ("social_insurance", Digits { what: m::NUMBER_KIND_SOCIAL_INSURANCE, count: 10, zeros: 2 }),
+    ("tax_code", Digits { what: m::NUMBER_KIND_TAX_CODE, count: 10, zeros: 1 }),
 ];
 
 impl Digits {
     /// The number in a cell. Other text stays unchanged, and the rules of the record report the error.
-    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, String> {
+    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, Message> {
         let digits = plain(text)?;
         if digits.len() > self.count {
             return expanded(text);
@@ -61,32 +62,32 @@ impl Digits {
             return Ok(digits);
         }
         if !lost_zeros {
-            return Err(format!(
-                "{} has {} digits and this one {}: {}",
-                self.what,
-                self.count,
-                digits.len(),
-                lost()
-            ));
+            return Err(m::NumberTooShort {
+                kind: self.what,
+                expected: self.count,
+                found: digits.len(),
+                cause: m::NUMBER_LOST_ZEROS,
+            }
+            .into());
         }
         let whole = "0".repeat(missing) + &digits;
         if self.count == PERSONAL_ID_DIGITS
             && self.zeros == 2
             && units::find(UnitEdition::V63, &whole[1..3]).is_none()
         {
-            return Err(format!(
-                "{} has {} digits and this one {}: no province begins so",
-                self.what,
-                self.count,
-                digits.len()
-            ));
+            return Err(m::NumberUnknownProvince {
+                kind: self.what,
+                expected: self.count,
+                found: digits.len(),
+            }
+            .into());
         }
         Ok(Cow::Owned(whole))
     }
 }
 
 /// The number of a credential of this type. A number that is not all digits stays unchanged.
-pub fn paper(kind: &str, text: &str, lost_zeros: bool) -> Result<String, String> {
+pub fn paper(kind: &str, text: &str, lost_zeros: bool) -> Result<String, Message> {
     let text = compact(text)?;
     match CREDENTIAL_NUMBERS.iter().find(|(known, _)| *known == kind) {
         Some((_, digits)) => digits.read(&text, lost_zeros).map(Cow::into_owned),
@@ -95,12 +96,12 @@ pub fn paper(kind: &str, text: &str, lost_zeros: bool) -> Result<String, String>
 }
 
 /// Normalizes an alphanumeric number: upper case, without spaces.
-pub fn compact(text: &str) -> Result<String, String> {
+pub fn compact(text: &str) -> Result<String, Message> {
     Ok(expanded(text)?.split_whitespace().collect::<String>().to_uppercase())
 }
 
 /// A telephone number. Without its leading zero, a mobile number has 9 digits and a landline number 10.
-pub fn phone(text: &str, lost_zeros: bool) -> Result<Cow<'_, str>, String> {
+pub fn phone(text: &str, lost_zeros: bool) -> Result<Cow<'_, str>, Message> {
     let text = expanded(text)?;
     let (plus, digits) = text.strip_prefix('+').map_or((false, &*text), |digits| (true, digits));
     let digits: String =
@@ -119,7 +120,7 @@ pub fn phone(text: &str, lost_zeros: bool) -> Result<Cow<'_, str>, String> {
     match (short, lost_zeros) {
         (false, _) => Ok(Cow::Owned(digits)),
         (true, true) => Ok(Cow::Owned(format!("0{digits}"))),
-        (true, false) => Err(format!("a telephone number begins with 0 or +: {}", lost())),
+        (true, false) => Err(m::NumberPhonePrefix { cause: m::NUMBER_LOST_ZEROS }.into()),
     }
 }
 
@@ -131,14 +132,8 @@ pub fn two_digits(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Why digits are missing, and the two remedies.
-pub fn lost() -> &'static str {
-    "leading zeros are missing, because a spreadsheet treated the column as numbers; add lost_zeros = true to the mapping, \
-     or give the column the format of text and save again"
-}
-
 /// Removes separators and trailing signs from digits; other text stays unchanged.
-fn plain(text: &str) -> Result<Cow<'_, str>, String> {
+fn plain(text: &str) -> Result<Cow<'_, str>, Message> {
     let text = expanded(text)?;
     let groups = text
         .split(SEPARATORS)
@@ -147,7 +142,7 @@ fn plain(text: &str) -> Result<Cow<'_, str>, String> {
 }
 
 /// Expands a number with a fraction or exponent; other text stays unchanged.
-fn expanded(text: &str) -> Result<Cow<'_, str>, String> {
+fn expanded(text: &str) -> Result<Cow<'_, str>, Message> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     if let Some((number, exponent)) = text.split_once(['E', 'e']) {
         let exponent = exponent.strip_prefix('+').unwrap_or(exponent);
@@ -158,7 +153,7 @@ fn expanded(text: &str) -> Result<Cow<'_, str>, String> {
             return if complete {
                 Ok(Cow::Owned([whole, fraction].concat()))
             } else {
-                Err(LOST_DIGITS.to_owned())
+                Err(m::NUMBER_LOST_DIGITS.into())
             };
         }
     }
@@ -192,7 +187,7 @@ impl Codes {
     }
 
     /// The code in a cell. It is never mistaken for that of another unit.
-    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, String> {
+    pub fn read<'a>(&self, text: &'a str, lost_zeros: bool) -> Result<Cow<'a, str>, Message> {
         let text = text.strip_suffix(".0").unwrap_or(text);
         let whole =
             !text.bytes().all(|byte| byte.is_ascii_digit()) || text.starts_with('0') || text.len() >= 5;
@@ -205,10 +200,8 @@ impl Codes {
         }
         match self.level {
             Some(level) if lost_zeros && text.len() <= level => Ok(Cow::Owned(format!("{text:0>level$}"))),
-            Some(_) if !lost_zeros => Err(lost().to_owned()),
-            _ => Err("leading zeros are missing, and more than one unit may be meant: give the column the format of text at its \
-                      source, and save again"
-                .to_owned()),
+            Some(_) if !lost_zeros => Err(m::NUMBER_LOST_ZEROS.into()),
+            _ => Err(m::NUMBER_AMBIGUOUS_UNIT.into()),
         }
     }
 }
@@ -238,7 +231,7 @@ mod tests {
             }
         }
         assert_eq!(OLD_ID.read("12345678", true).as_deref(), Ok("012345678"));
-        assert!(OLD_ID.read("12345678", false).is_err_and(|why| why.contains("lost_zeros = true")));
+        assert!(OLD_ID.read("12345678", false).is_err_and(|why| why.english().contains("lost_zeros = true")));
     }
 
     #[test]

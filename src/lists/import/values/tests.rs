@@ -3,7 +3,7 @@
 use super::*;
 
 fn reader(path: &str, kind: Kind, options: Options) -> Reader {
-    Reader::new(path, kind, options).unwrap_or_else(|e| panic!("{path}: {e}"))
+    Reader::new(path, kind, options).unwrap_or_else(|e| panic!("{path}: {e:?}"))
 }
 
 fn plainly(path: &str, kind: Kind) -> Reader {

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 
 use dancu_domain::text::{self, APOSTROPHES};
+use dancu_ui::language::Text;
+
+use crate::m;
 
 /// Strings that mean that a value is unknown.
 const UNKNOWN: [&str; 14] = [
@@ -73,14 +76,12 @@ pub fn narrow(text: &str) -> Cow<'_, str> {
 }
 
 /// Checks that a cell contains a value, rather than a formula or an error.
-pub fn check_value(cell: &str) -> Result<(), &'static str> {
+pub fn check_value(cell: &str) -> Result<(), Text> {
     if ERRORS.iter().any(|error| cell.starts_with(error)) {
-        return Err(
-            "contains a spreadsheet error instead of a value: correct its formula, or widen the column, and save again",
-        );
+        return Err(m::VALUE_SPREADSHEET_ERROR);
     }
     if cell.starts_with('=') {
-        return Err("contains a formula instead of its result: copy the column and paste its values");
+        return Err(m::VALUE_FORMULA);
     }
     Ok(())
 }

@@ -4,18 +4,17 @@
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::{Address, UnitEdition};
 use dancu_ui::json::{Kind, kind_at};
-use dancu_ui::language::fill;
+use dancu_ui::language::Message;
 use dancu_ui::words::{code_and_edition, described};
 use serde_json::Value;
 
 use super::text::narrow;
 use super::{Options, Reader};
+use crate::m;
+use crate::messages::message_of;
 
 /// The date patterns that are common in Viet Nam. The ISO form 1990-05-17 is always accepted.
 const DATES: [&str; 4] = ["dd/mm/yyyy", "dd-mm-yyyy", "mm/yyyy", "yyyy"];
-
-const UNKNOWN: &str = "no commune has this name: write it with its province, as in phường Hoàn Kiếm, Hà Nội, or its code, as in 00070@v34; \
-     `dancu unit NAME` finds both";
 
 /// Maximum number of candidates in the message about an ambiguous name.
 const SHOWN: usize = 5;
@@ -24,11 +23,11 @@ const SHOWN: usize = 5;
 ///
 /// # Errors
 /// A message that describes the expected format.
-pub fn typed(path: &str, text: &str) -> Result<Value, String> {
-    let kind = kind_at(path).ok_or("a person has no such field")?;
+pub fn typed(path: &str, text: &str) -> Result<Value, Message> {
+    let kind = kind_at(path).ok_or(m::VALUE_UNKNOWN_FIELD)?;
     let dates = (kind == Kind::Date).then(|| DATES.map(str::to_owned).into());
     let read = Reader::new(path, kind, Options { dates, ..Options::default() })?.value(&narrow(text));
-    read.map_err(|refused| refused.detail)?.ok_or_else(|| "expected a value".to_owned())
+    read.map_err(|refused| message_of(&refused))?.ok_or_else(|| m::VALUE_MISSING.into())
 }
 
 /// Parses an address: `Số 12, phường Hoàn Kiếm, Hà Nội`, or `00070@v34` with or without a detail before it. Current units take
@@ -36,17 +35,17 @@ pub fn typed(path: &str, text: &str) -> Result<Value, String> {
 ///
 /// # Errors
 /// When no commune or more than one has this name.
-pub fn address(text: &str) -> Result<Address, String> {
+pub fn address(text: &str) -> Result<Address, Message> {
     let (detail, last) = text.rsplit_once(',').unwrap_or(("", text));
     if last.contains('@') {
         return Ok(at(by_code(last.trim())?, detail.trim().to_owned()));
     }
     match units::addressed(text, UnitEdition::Unspecified) {
         Ok(found) => Ok(at(found.unit, found.rest)),
-        Err(several) if several.is_empty() => Err(UNKNOWN.to_owned()),
+        Err(several) if several.is_empty() => Err(m::ADDRESS_UNKNOWN_COMMUNE.into()),
         Err(several) => {
             let shown = several.iter().take(SHOWN).map(|unit| described(unit)).collect::<Vec<_>>();
-            Err(fill("several units have this name: {}", &[&shown.join("; ")]))
+            Err(m::AddressAmbiguous { units: shown.join("; ") }.into())
         }
     }
 }
@@ -57,10 +56,9 @@ fn at(unit: &Unit, detail: String) -> Address {
 }
 
 /// The unit with a code and its edition, as in 00070@v34.
-fn by_code(text: &str) -> Result<&'static Unit, String> {
-    let (code, edition) = code_and_edition(text).ok_or("expected CODE@v34 or CODE@v63")?;
-    let unknown = "this edition has no unit with this code: `dancu unit NAME` finds it";
-    units::find(edition, code).ok_or_else(|| unknown.to_owned())
+fn by_code(text: &str) -> Result<&'static Unit, Message> {
+    let (code, edition) = code_and_edition(text).ok_or(m::ADDRESS_INVALID_CODE)?;
+    units::find(edition, code).ok_or_else(|| m::ADDRESS_UNKNOWN_CODE.into())
 }
 
 #[cfg(test)]
@@ -94,7 +92,7 @@ mod tests {
     fn addresses_are_found_by_the_names_of_their_units() {
         let found = |text: &str| {
             let found = address(text)?;
-            Ok::<_, String>((found.unit_edition().as_str_name(), found.unit_code, found.detail))
+            Ok::<_, Message>((found.unit_edition().as_str_name(), found.unit_code, found.detail))
         };
         let (v34, v63) = ("UNIT_EDITION_V34", "UNIT_EDITION_V63");
         for (text, code, edition, detail) in [
@@ -113,7 +111,7 @@ mod tests {
         {
             assert!(found(wrong).is_err(), "{wrong}");
         }
-        let several = found("xã Tân Tiến").unwrap_err();
+        let several = found("xã Tân Tiến").unwrap_err().english();
         assert!(several.starts_with("several units") && several.contains("@v34"), "{several}");
     }
 }

@@ -1,6 +1,9 @@
 //! Built-in words that are common in lists, and the enum values that they stand for. A mapping can add more.
 
 use dancu_domain::matching::ethnicity_named;
+use dancu_ui::language::Text;
+
+use crate::m;
 
 /// Values, and the words that mean each, without case.
 type Words = &'static [(&'static str, &'static str)];
@@ -61,7 +64,7 @@ pub fn examples(path: &str) -> &'static str {
 
 /// The code of an ethnicity from a code, a name or both: "01", "1", "Kinh", "01-Kinh". If both are given, the name
 /// counts, because other lists have other codes. `Ok(None)` if the ethnicity is unknown or has no code.
-pub fn ethnicity(text: &str) -> Result<Option<String>, String> {
+pub fn ethnicity(text: &str) -> Result<Option<String>, Text> {
     let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let (code, name) = text.split_at(digits);
     let name = name.trim_matches(|c: char| c.is_whitespace() || "-–—.:()".contains(c));
@@ -73,10 +76,7 @@ pub fn ethnicity(text: &str) -> Result<Option<String>, String> {
     }
     match ethnicity_named(name) {
         Some(code) => Ok(Some(code)),
-        None => {
-            Err("no ethnicity on the official list has this name: map it to a code with words in the mapping"
-                .to_owned())
-        }
+        None => Err(m::VALUE_UNKNOWN_ETHNICITY),
     }
 }
 

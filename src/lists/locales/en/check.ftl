@@ -1,0 +1,37 @@
+## Help
+
+help-check-list = The list: a workbook, CSV, or JSON, as for `dancu import`
+help-check-mapping = Says what the columns of a table are, as for `dancu import` [default: their titles]
+help-check-output = The copy with the verdicts: .xlsx, .csv or .ndjson [default: LIST.checked in the format of the list]
+
+## Progress and failures
+
+check-progress = { $people } people
+check-resumable = { $people } people are checked: the same command continues
+check-not-a-file = { $file }: the list is read twice: save it as a file
+check-output-is-list = --output names the list itself: name another file
+check-output-format = { $file }: name a file that ends with .xlsx, .csv or .ndjson
+check-locked = another command checks this list: wait until it ends
+check-search-not-permitted = without a personal id, and the agency has no licence to search by name
+
+## The summary
+
+check-header-people = PEOPLE
+check-header-result = RESULT
+check-header-value = VALUE
+check-header-same = SAME
+check-header-different = DIFFERENT
+check-header-not-known = NOT KNOWN
+check-header-not-authorized = NOT LICENSED
+check-header-column = COLUMN
+check-header-reason = WHY
+check-header-line = LINE
+check-unread-columns = Columns that were not compared:
+check-urgent-rows = To look at first:
+check-copy-path = The list with all verdicts: { $file }
+
+## The headers of the columns that the copy adds
+
+copy-result = result
+copy-note = note
+copy-token = token

@@ -1,0 +1,50 @@
+## Options
+
+help-import-example = An example of a mapping:
+import-invalid-name = expected 1 to 28 characters of printable ASCII without spaces
+import-rejects-is-input = --rejects names a file that is read: its content would be lost; name another
+import-apply-without-policy = --apply writes what --existing fill or --existing replace has shown: say which
+import-report-unwritable = cannot write { $file }: { $error }. Name another file with --rejects
+
+## Progress
+
+import-progress = { $people } people, { $rate }/s
+import-progress-remaining = { $status }, { $time } left
+import-stopping = stopping after the answers to sent people
+
+## After a failure
+
+import-fix-and-rerun = { $people } people were processed before that and are safe. Mend that, then run the command again: no person is added twice.
+import-rerun = { $people } people were processed before that and are safe. Run the same command again to continue: no person is added twice.
+import-nothing-written = Nothing was written.
+
+## The summary
+
+# $rejects is one of the messages summary-rejects-*. $skipped is empty, or has summary-skipped or summary-left-out, each after a comma.
+summary-checked = { $people } people are well-formed ({ $normalized } after NFC), { $rejects }{ $skipped }; nothing was sent
+# $rejects and $skipped are as above. $changed is empty, or summary-changed after a comma.
+summary-imported = { $people } people in { $seconds } s ({ $rate }/s): { $created } created, { $existing } there already{ $changed }, { $normalized } normalised to NFC, { $rejects }{ $skipped }; revision { $revision }
+summary-stopped = Stopped at { $people }; run the same command again to continue. { $cause }
+summary-rejects-none = none rejected
+summary-rejects-listed = { $count } REJECTED (see { $file })
+summary-rejects-unlisted = { $count } REJECTED, not listed ({ $cause })
+summary-changed = { $count } changed
+summary-skipped = { $count } rows skipped because they contain no person
+summary-left-out = { $count } hidden or struck-out rows left out
+summary-remarks-listed = To be checked, { $count } times (see { $file }):
+summary-remarks-unlisted = To be checked, { $count } times, not listed ({ $cause }):
+
+## The causes of rejects and remarks. Each line starts with a count.
+
+cause-in-sheet = { $cause } (for example { $sheet })
+# $line is a number or cause-sheet-line.
+cause-on-line = { $cause } (first on line { $line })
+cause-on-line-with-format = { $cause } (first on line { $line }, written as { $format })
+cause-sheet-line = { $line } of sheet { $sheet }
+cause-others = other causes: see the list
+
+## Updates of existing records. $fields is empty, or has the counts by field in parentheses. $list is empty, or update-list after a semicolon.
+
+update-applied = { $new } people new, { $changed } changed{ $fields }, { $unchanged } left as they are{ $list }
+update-dry-run = { $new } people are new, { $changed } would change{ $fields }, { $unchanged } would stay as they are{ $list }. Nothing was written: run it again with --apply to write it
+update-list = each change is in { $file }
