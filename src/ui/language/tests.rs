@@ -4,10 +4,21 @@ use super::spelling::english_words_in;
 use super::*;
 use crate::m;
 
+/// Messages for programmers that quote constants of the protocol, such as `AS_OF` or the units of a gRPC timeout.
+const QUOTING_CONSTANTS: [&str; 6] = [
+    "count-published-only-by-month",
+    "read-revision-not-applicable",
+    "read-revision-required",
+    "read-staleness-not-applicable",
+    "read-time-not-applicable",
+    "rpc-grpc-timeout-invalid",
+];
+
 #[test]
 fn translations_are_vietnamese() {
     for catalog in [&CATALOG, &api::CATALOG] {
-        let wrong = english_words_in(catalog);
+        let mut wrong = english_words_in(catalog);
+        wrong.retain(|(id, _)| !QUOTING_CONSTANTS.contains(id));
         assert!(wrong.is_empty(), "English words in translations: {wrong:#?}");
     }
 }
