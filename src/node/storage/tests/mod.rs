@@ -185,7 +185,7 @@ fn seed() -> u64 {
 #[test]
 fn node_killed_at_any_failpoint_keeps_its_promises() {
     let seed = seed();
-    println!("repeat: DANCU_SEED={seed} cargo test --lib a_node_killed_at_any_failpoint -- --nocapture");
+    println!("repeat: DANCU_SEED={seed} cargo test --lib node_killed_at_any_failpoint -- --nocapture");
     let scenario = Scenario::new(seed);
     let whole = scenario.run(Kill(None), 0);
     let passes: Vec<u64> = serde_json::from_slice(&fs::read(whole.passes()).unwrap()).unwrap();
