@@ -121,6 +121,9 @@ impl<I: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Secured<I> {
         context: &mut Context<'_>,
         bytes: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if self.accepted.end.is_cancelled() {
+            return Poll::Ready(Err(no_longer_valid()));
+        }
         Pin::new(&mut self.stream).poll_write_vectored(context, bytes)
     }
 

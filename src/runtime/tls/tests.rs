@@ -170,6 +170,30 @@ async fn revoked_certificate_is_refused_once_the_list_is_read() {
     assert_eq!(meet(&one, &two, Some("central-1")).await.unwrap(), Principal::node("central-2"));
 }
 
+/// A server that is sending a long response may not read from the connection until it has finished.
+#[tokio::test]
+async fn every_kind_of_write_fails_after_a_revocation() {
+    let (folder, authority) = certified(&["central-1", "central-2"]);
+    let (one, two) = (load(&folder, "central-1"), load(&folder, "central-2"));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let metrics = Arc::new(Metrics::new());
+    let mut secured = Box::pin(one.accept(Circle::Peers, TcpIncoming::from(listener), metrics, |_| ()));
+    let connector = TlsConnector::from(two.current().client.clone());
+    let name = ServerName::try_from(files::dns_name(Some("central-1"))).unwrap();
+    let (client, server) = tokio::join!(connector.connect(name, stream), secured.next());
+    let (_client, mut server) = (client.unwrap(), server.unwrap().unwrap());
+    let slices = [io::IoSlice::new(b"hello")];
+    assert_eq!(server.write_vectored(&slices).await.unwrap(), 5);
+
+    authority.revoke(&Principal::node("central-2")).unwrap();
+    assert!(one.reload().unwrap());
+    one.end_revoked_connections();
+    for written in [server.write(b"hello").await, server.write_vectored(&slices).await] {
+        assert_eq!(written.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);
+    }
+}
+
 /// Otherwise a stolen copy of the earlier certificate would remain usable until it expires.
 #[tokio::test]
 async fn revocation_covers_earlier_certificates_too() {
