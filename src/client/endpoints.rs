@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use dancu_messages::api;
 use dancu_proto::LEADER_ADDRESS;
 use dancu_runtime::machine;
 use dancu_runtime::tls::Tls;
@@ -61,10 +62,7 @@ impl Endpoints {
     /// Creates one target per address, in the given order.
     pub fn new(addresses: Vec<String>, certificates: Certificates) -> Result<Self, ClientError> {
         if addresses.is_empty() {
-            return Err(ClientError::invalid(
-                "endpoints",
-                "give at least one address of a node, as host:port",
-            ));
+            return Err(ClientError::invalid("endpoints", api::CLIENT_NO_ENDPOINTS));
         }
         let endpoints = Self {
             targets: RwLock::default(),
@@ -172,9 +170,7 @@ pub fn bare(address: &str) -> &str {
 /// # Errors
 /// `FIELD_INVALID` when the address is not `host:port`.
 pub fn channel(address: &str, tls: Option<&Arc<Tls>>) -> Result<Channel, ClientError> {
-    let malformed = |_| {
-        ClientError::invalid("endpoints", &format!("\"{address}\" is not an address of the form host:port"))
-    };
+    let malformed = |_| ClientError::invalid("endpoints", api::ClientEndpointInvalid { address });
     let has_port = address
         .rsplit_once(':')
         .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));

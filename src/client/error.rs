@@ -4,10 +4,18 @@ use std::collections::HashMap;
 use std::error::Error as _;
 use std::time::Duration;
 
-use dancu_proto::error::{doubt_named, reason_named};
+use dancu_messages::{Message, api};
+use dancu_proto::error::{doubt_named, reason_name, reason_named};
 use dancu_proto::registry::{Doubt, ErrorReason};
 use tonic::{Code, Status};
-use tonic_types::StatusExt;
+use tonic_types::{ErrorDetails, StatusExt};
+
+/// The `ErrorInfo` domain of the registry's errors.
+const DOMAIN: &str = "dancu";
+/// The key of the message id in the `ErrorInfo` metadata.
+const MESSAGE_ID: &str = "message_id";
+/// The prefix of the keys that hold the message's arguments.
+const ARGUMENT: &str = "arg-";
 
 /// The effect of a failed call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +32,9 @@ pub enum Outcome {
 pub struct ClientError {
     reason: ErrorReason,
     code: Code,
-    message: String,
+    // Both are boxed to keep a `Result` with this error small.
+    message: Box<str>,
+    localizable: Box<Message>,
     field: String,
     metadata: HashMap<String, String>,
     retry_after: Option<Duration>,
@@ -42,9 +52,15 @@ impl ClientError {
         self.code
     }
 
-    /// The error message.
+    /// The error message in English. If the error is about a field, the message starts with "FIELD: ".
     pub fn message(&self) -> &str {
         &self.message
+    }
+
+    /// The error message without the "FIELD: " prefix, as an id with arguments that can be rendered in another language. It is
+    /// verbatim English if this client does not know the message, for example one of a later version.
+    pub fn localizable(&self) -> Message {
+        (*self.localizable).clone()
     }
 
     /// The invalid field as a dotted path; empty if the error is not about a single field.
@@ -100,11 +116,12 @@ impl ClientError {
     }
 
     /// An error that originates in the client, not in a node.
-    fn local(reason: ErrorReason, code: Code, message: String) -> Self {
+    fn local(reason: ErrorReason, code: Code, message: Message) -> Self {
         Self {
             reason,
             code,
-            message,
+            message: message.english().into(),
+            localizable: Box::new(message),
             field: String::new(),
             metadata: HashMap::new(),
             retry_after: None,
@@ -113,73 +130,93 @@ impl ClientError {
     }
 
     /// An invalid argument, which the client rejects without sending a request.
-    pub(super) fn invalid(field: &str, message: &str) -> Self {
-        let error =
-            Self::local(ErrorReason::FieldInvalid, Code::InvalidArgument, format!("{field}: {message}"));
-        Self { field: field.to_owned(), ..error }
+    pub(super) fn invalid(field: &str, message: impl Into<Message>) -> Self {
+        let error = Self::local(ErrorReason::FieldInvalid, Code::InvalidArgument, message.into());
+        Self { field: field.to_owned(), message: format!("{field}: {}", error.message).into(), ..error }
     }
 
     /// Converts the gRPC status of a failed attempt.
     pub(super) fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
-        let info = details.error_info().filter(|info| info.domain == "dancu");
+        let info = details.error_info().filter(|info| info.domain == DOMAIN);
         let field = details
             .bad_request()
             .and_then(|bad| bad.field_violations.first())
-            .map(|violation| violation.field.clone());
+            .map(|violation| violation.field.clone())
+            .unwrap_or_default();
+        let message = with_causes(status);
+        let metadata = info.map(|info| info.metadata.clone()).unwrap_or_default();
         Self {
             reason: info.and_then(|info| reason_named(&info.reason)).unwrap_or(ErrorReason::Unspecified),
             code: status.code(),
-            message: with_causes(status),
-            field: field.unwrap_or_default(),
-            metadata: info.map(|info| info.metadata.clone()).unwrap_or_default(),
+            localizable: Box::new(received(&metadata, &field, &message)),
+            message: message.into(),
+            field,
+            metadata,
             retry_after: details.retry_info().and_then(|info| info.retry_delay),
             outcome: Outcome::NotApplied,
         }
     }
 
     /// No endpoint can be reached, and another attempt would not help.
-    pub(super) fn unreachable(message: String, unknown: bool) -> Self {
+    pub(super) fn unreachable(message: Message, unknown: bool) -> Self {
         let error = Self::local(ErrorReason::Unspecified, Code::Unavailable, message);
         if unknown { error.after_unknown_attempt() } else { error }
     }
 
     /// Turns the last attempt's error into the call's error when the deadline leaves no time for another attempt.
-    pub(super) fn exhausted(mut self, tried: &[String], deadline: Duration, unknown: bool) -> Self {
-        let tried = tried.join(", ");
-        let next = if unknown {
-            self.outcome = Outcome::Unknown;
-            "The write may or may not have been applied: repeat it with the same request id, that gives its answer."
+    pub(super) fn exhausted(self, tried: &[String], deadline: Duration, unknown: bool) -> Self {
+        let (addresses, deadline_ms) = (&tried.join(", "), deadline.as_millis());
+        if unknown {
+            self.with_unknown_outcome(|cause| {
+                api::ClientDeadlineOutcomeUnknown { addresses, deadline_ms, cause }.into()
+            })
         } else {
-            "Nothing was applied by this call: check that the nodes run and reach each other, then repeat it."
-        };
-        self.message = format!(
-            "no answer within {} ms (asked {tried}); the last attempt said: {}. {next}",
-            deadline.as_millis(),
-            self.message.trim_end_matches('.'),
-        );
-        self
+            self.wrapped(|cause| api::ClientDeadlineNotApplied { addresses, deadline_ms, cause }.into())
+        }
     }
 
     /// Marks the outcome as unknown: the last attempt was refused before a node checked whether an earlier one had been applied.
-    pub(super) fn after_unknown_attempt(mut self) -> Self {
-        self.outcome = Outcome::Unknown;
-        self.message = format!(
-            "{}. An earlier attempt of this write may have been applied: repeat it with the same request id, that gives its answer",
-            self.message.trim_end_matches('.')
-        );
-        self
+    pub(super) fn after_unknown_attempt(self) -> Self {
+        self.with_unknown_outcome(|cause| api::ClientEarlierAttemptUnknown { cause }.into())
     }
 
     /// Marks the outcome as unknown: the response to a call that must not be retried was lost.
-    pub(super) fn not_retryable(mut self) -> Self {
-        self.outcome = Outcome::Unknown;
-        self.message = format!(
-            "{}. It is not known whether this took effect: look at the cluster's status before repeating it.",
-            self.message.trim_end_matches('.')
-        );
-        self
+    pub(super) fn not_retryable(self) -> Self {
+        self.with_unknown_outcome(|cause| api::ClientOperationOutcomeUnknown { cause }.into())
     }
+
+    fn with_unknown_outcome(self, outer: impl Fn(Message) -> Message) -> Self {
+        Self { outcome: Outcome::Unknown, ..self.wrapped(outer) }
+    }
+
+    /// Makes the message the cause in an outer message, which puts a period after it.
+    fn wrapped(self, outer: impl Fn(Message) -> Message) -> Self {
+        let without_period = |text: &str| Message::verbatim(text.trim_end_matches('.'));
+        let cause = match self.localizable.id() {
+            Some(_) => *self.localizable,
+            None => without_period(&self.localizable.english()),
+        };
+        let message = outer(without_period(&self.message)).english().into();
+        Self { message, localizable: Box::new(outer(cause)), ..self }
+    }
+}
+
+/// The message that the `ErrorInfo` metadata of a status identifies. Nodes of earlier versions send only the English text.
+fn received(metadata: &HashMap<String, String>, field: &str, english: &str) -> Message {
+    let english = english.strip_prefix(&format!("{field}: ")).unwrap_or(english);
+    let Some(id) = metadata.get(MESSAGE_ID) else { return Message::recognize(english) };
+    let argument = |name: &str| metadata.get(&format!("{ARGUMENT}{name}")).map(String::as_str);
+    Message::from_flat(&[&api::CATALOG], id, &argument).unwrap_or_else(|| Message::verbatim(english))
+}
+
+/// Creates a status from which [`ClientError::from_status`] recovers the reason and the message.
+pub(super) fn local_status(code: Code, reason: ErrorReason, message: &Message) -> Status {
+    let arguments = message.arguments().into_iter().map(|(name, value)| (format!("{ARGUMENT}{name}"), value));
+    let id = message.id().map(|id| (MESSAGE_ID.to_owned(), id.to_owned()));
+    let metadata: HashMap<String, String> = arguments.chain(id).collect();
+    let details = ErrorDetails::with_error_info(reason_name(reason), DOMAIN, metadata);
+    Status::with_error_details(code, message.english(), details)
 }
 
 /// The message of a status, followed by its causes if it was created locally: "transport error" alone does not help anyone.

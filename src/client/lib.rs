@@ -139,6 +139,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use dancu_messages::{Language, Message};
 pub use endpoints::{bare, channel};
 pub use error::{ClientError, Outcome};
 pub use feed::FeedSession;

@@ -11,6 +11,7 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
+use dancu_messages::{Message, api};
 use dancu_runtime::machine::{self, Spoken, UnknownHost};
 use dancu_runtime::tls::Refusal;
 use tonic::Status;
@@ -27,7 +28,7 @@ pub(super) struct ConnectFailure {
     /// Whether the failure persists until an operator changes something.
     pub lasts: bool,
     /// A description of the failure, with the remedy.
-    pub why: String,
+    pub why: Message,
 }
 
 impl ConnectFailure {
@@ -38,7 +39,7 @@ impl ConnectFailure {
             return Some(Self::lasting(refusal));
         }
         if let Some(unknown) = cause::<UnknownHost>(status) {
-            return Some(Self { lasts: !reached, why: unknown.to_string() });
+            return Some(Self { lasts: !reached, why: unknown.message() });
         }
         cause::<tonic::ConnectError>(status)?;
         let kind = cause::<io::Error>(status)?.kind();
@@ -48,13 +49,11 @@ impl ConnectFailure {
                 | io::ErrorKind::HostUnreachable
                 | io::ErrorKind::NetworkUnreachable
         );
-        let why =
-            "nothing listens there: start the node, or name one that runs (DANCU_ENDPOINTS, --endpoints)";
-        absent.then(|| Self { lasts: false, why: why.to_owned() })
+        absent.then(|| Self { lasts: false, why: api::CLIENT_CONNECTION_REFUSED.into() })
     }
 
     fn lasting(refusal: &Refusal) -> Self {
-        Self { lasts: true, why: refusal.to_string() }
+        Self { lasts: true, why: refusal.message() }
     }
 }
 
@@ -97,13 +96,18 @@ impl ConnectFailures {
     }
 
     /// The error message of a call that gives up: each distinct failure once, preceded by the endpoints that had it.
-    pub fn message(&self) -> String {
-        let mut by_text: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for (address, obstacle) in &self.0 {
-            by_text.entry(&obstacle.why).or_default().push(address);
+    pub fn message(&self) -> Message {
+        let mut by_text: BTreeMap<String, (&Message, Vec<&str>)> = BTreeMap::new();
+        for (address, ConnectFailure { why, .. }) in &self.0 {
+            by_text.entry(why.english()).or_insert_with(|| (why, Vec::new())).1.push(address);
         }
-        let message = by_text.iter().map(|(why, addresses)| format!("{}: {why}", addresses.join(", ")));
-        message.collect::<Vec<_>>().join(". ")
+        by_text
+            .into_values()
+            .map(|(cause, addresses)| {
+                Message::from(api::ClientEndpointsFailed { addresses: addresses.join(", "), cause })
+            })
+            .reduce(|earlier, cause| api::ClientSeveralFailures { earlier, cause }.into())
+            .unwrap_or_else(|| api::CLIENT_NO_ENDPOINTS.into())
     }
 }
 
@@ -124,7 +128,7 @@ mod tests {
     use super::*;
 
     fn obstacle(lasts: bool) -> Option<ConnectFailure> {
-        Some(ConnectFailure { lasts, why: format!("lasts: {lasts}") })
+        Some(ConnectFailure { lasts, why: Message::verbatim(format!("lasts: {lasts}")) })
     }
 
     #[test]
@@ -139,7 +143,7 @@ mod tests {
         assert!(!failures.should_give_up(2, Duration::ZERO, false), "a node may be restarting");
         assert!(failures.should_give_up(2, late, false));
         assert!(!failures.should_give_up(2, late, true), "a client that knows the cluster waits for it");
-        assert_eq!(failures.message(), "b: lasts: false. a: lasts: true");
+        assert_eq!(failures.message().english(), "b: lasts: false. a: lasts: true");
         failures.record("b", None);
         assert!(!failures.should_give_up(2, late, false), "it was reached");
     }

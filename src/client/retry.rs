@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::time::Duration;
 
+use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
 use rand::RngExt;
 use tokio::time::Instant;
@@ -11,6 +12,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::endpoints::Target;
+use super::error::local_status;
 use super::obstacle::{ConnectFailure, ConnectFailures, cause};
 use super::{Client, ClientError};
 
@@ -270,6 +272,6 @@ impl Client {
 
 /// The status for an attempt that timed out.
 pub(super) fn timed_out(target: &Target, waited: Duration) -> Status {
-    let waited = waited.as_millis();
-    Status::deadline_exceeded(format!("{} did not answer within {waited} ms", target.address))
+    let message = api::ClientAttemptTimedOut { address: &target.address, waited_ms: waited.as_millis() };
+    local_status(Code::DeadlineExceeded, ErrorReason::Unspecified, &message.into())
 }

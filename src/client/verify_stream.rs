@@ -4,13 +4,13 @@
 //! (`VerifyStreamResponse.error`), and the session continues. After a node failure, the session fails over to the next node, as
 //! single calls do.
 
-use dancu_proto::error::reason_name;
+use dancu_proto::error::received;
 use dancu_proto::registry::verification_client::VerificationClient;
 use dancu_proto::registry::verify_stream_response::Result as Answer;
 use dancu_proto::registry::{ReadOptions, Subject, VerifyRequest, VerifyStreamRequest, VerifyStreamResponse};
 use tonic::{Code, Status};
-use tonic_types::{ErrorDetails, StatusExt};
 
+use super::error::local_status;
 use super::retry::{Failure, Kind};
 use super::session::{Session, SessionSpec};
 use super::{Client, ClientError};
@@ -57,8 +57,8 @@ impl VerifySession {
 /// Converts the error in a response to a status, if a single call that failed with that status would be retried.
 fn node_failure(answer: &VerifyStreamResponse) -> Option<Status> {
     let Some(Answer::Error(error)) = &answer.result else { return None };
-    let details = ErrorDetails::with_error_info(reason_name(error.reason()), "dancu", []);
-    let status = Status::with_error_details(Code::from_i32(error.code), error.message.clone(), details);
+    let message = received(error.localizable.as_ref(), &error.message);
+    let status = local_status(Code::from_i32(error.code), error.reason(), &message);
     let failure = Failure::of(Kind::Read, &status, &ClientError::from_status(&status));
     failure.may_retry(Kind::Read).then_some(status)
 }

@@ -1,6 +1,6 @@
 //! What every dancu process needs from its environment: TLS, configuration, metrics, logging, clocks and background threads.
 //!
-//! This crate must not depend on the API messages, the registry's rules, Raft or RocksDB. The client depends on it, so it must
+//! This crate must not depend on the protobuf types, the registry's rules, Raft or RocksDB. The client depends on it, so it must
 //! not install an allocator or need a C++ compiler.
 
 pub mod activity;

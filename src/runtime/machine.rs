@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use dancu_messages::{Message, api};
 use hyper_util::rt::TokioIo;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
@@ -141,8 +142,15 @@ pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
 
 /// The name of the host cannot be resolved.
 #[derive(Debug, thiserror::Error)]
-#[error("no host is called {0}: correct the name, or make it known to this machine (DNS, /etc/hosts)")]
+#[error("{}", self.message().english())]
 pub struct UnknownHost(String);
+
+impl UnknownHost {
+    /// The error as a localizable message.
+    pub fn message(&self) -> Message {
+        api::ClientHostUnknown { host: &self.0 }.into()
+    }
+}
 
 /// An [`UnknownHost`] or an I/O error.
 pub type DialError = Box<dyn Error + Send + Sync>;

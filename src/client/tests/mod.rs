@@ -4,6 +4,7 @@
 //! is exhausted. It records the request ids, so that a test can check how often and with which id the client called.
 
 mod fake;
+mod messages;
 
 use std::time::Duration;
 

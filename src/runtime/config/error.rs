@@ -2,11 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use dancu_messages::{Message, api};
+
 /// A configuration that cannot be used. The node does not start and changes nothing.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("cannot read the configuration file {}: {source}; give an existing file with --config", .file.display())]
+    #[error("{}", self.message().english())]
     Read {
         /// The requested file.
         file: PathBuf,
@@ -50,6 +52,16 @@ impl Problem {
 }
 
 impl ConfigError {
+    /// The error as a localizable message. Errors without a translation are verbatim.
+    pub fn message(&self) -> Message {
+        match self {
+            Self::Read { file, source } => {
+                api::ConfigFileUnreadable { path: file.display(), error: source }.into()
+            }
+            _ => Message::verbatim(self.to_string()),
+        }
+    }
+
     pub(super) fn parse(file: &Path, text: &str, error: &toml::de::Error) -> Self {
         let start = error.span().map_or(0, |span| span.start.min(text.len()));
         let line = 1 + text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count();

@@ -2,13 +2,15 @@
 
 use std::path::PathBuf;
 
+use dancu_messages::{Message, api};
+
 use super::Principal;
 
 /// Why the files in a certificate directory are unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is unreadable.
-    #[error("cannot read {path}: {source}. `dancu certs issue` creates such a folder")]
+    #[error("{}", self.message().english())]
     Read {
         /// The file.
         path: PathBuf,
@@ -45,4 +47,16 @@ pub enum TlsError {
         /// The certificate's subject.
         holder: Principal,
     },
+}
+
+impl TlsError {
+    /// The error as a localizable message. Errors without a translation are verbatim.
+    pub fn message(&self) -> Message {
+        match self {
+            Self::Read { path, source } => {
+                api::TlsFileUnreadable { path: path.display(), error: source }.into()
+            }
+            _ => Message::verbatim(self.to_string()),
+        }
+    }
 }

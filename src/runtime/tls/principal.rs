@@ -78,15 +78,28 @@ pub enum Principal {
 
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Node(name) => write!(f, "node {name}"),
-            Self::Agency(id) => write!(f, "agency {id}"),
-            Self::Operator { name, right } => write!(f, "operator {name} ({})", right.word()),
-        }
+        write!(f, "{} {}", self.kind(), self.label())
     }
 }
 
 impl Principal {
+    /// "node", "agency" or "operator".
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Node(_) => "node",
+            Self::Agency(_) => "agency",
+            Self::Operator { .. } => "operator",
+        }
+    }
+
+    /// The name, followed by the right for an operator: "an (admin)".
+    pub fn label(&self) -> String {
+        match self {
+            Self::Node(name) | Self::Agency(name) => name.to_string(),
+            Self::Operator { name, right } => format!("{name} ({})", right.word()),
+        }
+    }
+
     pub fn node(name: &str) -> Self {
         Self::Node(name.into())
     }

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use dancu_messages::{Message, api};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
 
@@ -11,10 +12,7 @@ use super::{Circle, Principal, files, principal};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The listener requires a certificate, and this client has none.
-    #[error(
-        "it requires a certificate, and none was given: set DANCU_TLS or --tls to the folder of one \
-         (ClientOptions::certificates in Rust)"
-    )]
+    #[error("{}", self.message().english())]
     NoCertificate,
     /// The client uses a node's server certificate.
     #[error("the certificate of {0} is a server certificate: use that of an agency or an operator")]
@@ -60,6 +58,14 @@ pub enum Refusal {
 }
 
 impl Refusal {
+    /// The failure as a localizable message. Failures without a translation are verbatim.
+    pub fn message(&self) -> Message {
+        match self {
+            Self::NoCertificate => api::TLS_CERTIFICATE_REQUIRED.into(),
+            _ => Message::verbatim(self.to_string()),
+        }
+    }
+
     /// Diagnoses a failed handshake between `me` and a listener of `circle`. `refused` is the listener's certificate, if this end
     /// rejected it. Returns `None` for transient failures.
     pub(super) fn of(
