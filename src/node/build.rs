@@ -1,4 +1,4 @@
-//! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols and data tables).
+//! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols, messages and data tables).
 //! A node reports that it decided a write differently from its leader only if both were built with the same digest.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -7,8 +7,16 @@ use std::{fs, io};
 
 /// The files and directories that the digest covers. The top-level build script is included because it generates the field table
 /// that is used to apply a patch.
-const RULES: [&str; 6] =
-    ["../../build.rs", "../../proto", "../proto", "../sha256", "../domain", "storage/state"];
+const RULES: [&str; 8] = [
+    "../../build.rs",
+    "../../proto",
+    "../proto",
+    "../sha256",
+    "../catalog",
+    "../messages",
+    "../domain",
+    "storage/state",
+];
 
 fn main() -> io::Result<()> {
     let mut files = Vec::new();

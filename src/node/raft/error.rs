@@ -1,7 +1,9 @@
 //! Errors of writes and reads.
 
+use std::fmt;
 use std::time::Duration;
 
+use dancu_messages::{Message, api};
 use dancu_proto::store::reply;
 use tokio::task::JoinError;
 
@@ -9,59 +11,42 @@ use crate::audit::AuditError;
 use crate::storage::error::StorageError;
 
 /// Errors returned by this module. Each message says what happened, what it means for the request, and what to do.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Error {
     /// The node is starting, waiting for a cluster, or stopping.
-    #[error("this node is not ready: {0}")]
     NotReady(String),
     /// No leader or no quorum was reached before the deadline.
-    #[error("no majority of the cluster answered: {0}")]
     NoQuorum(String),
     /// The deadline passed.
-    #[error("the deadline passed: {0}")]
     Deadline(String),
     /// This node's copy is too old for a bounded-stale read.
-    #[error("{}", too_old(*bound_ms))]
     StalenessExceeded {
         /// The age of the copy in milliseconds; `u32::MAX` if this node has not completed a ReadIndex round yet.
         bound_ms: u32,
     },
     /// The requested revision or point in time is in the future.
-    #[error("the registry is at revision {current}: the requested revision or instant is in the future")]
     RevisionFuture {
         /// The registry's revision.
         current: u64,
     },
     /// The revision belonged to an earlier cluster and was lost in a recovery or a restore.
-    #[error(
-        "revision {revision} was lost with an earlier cluster, from which this one took over everything up to revision {last}. Nothing \
-         was read; read again without the revision"
-    )]
     RevisionLost {
         revision: u64,
         /// The last revision that was kept.
         last: u64,
     },
     /// The write queue is full.
-    #[error("the write queue is full: nothing was applied; retry in {} ms", retry_after.as_millis())]
     Overloaded {
         /// The retry delay.
         retry_after: Duration,
     },
     /// This node has a fault and no longer serves.
-    #[error("this node is out of service: {0}")]
     Fault(String),
     /// This node is no longer a member.
-    #[error(
-        "this node was removed from the cluster: ask another one. Stop it and delete its data folder; with an empty one it \
-         can be added again, under a new id"
-    )]
     Removed,
     /// The cluster's state does not allow the operation.
-    #[error("{0}")]
     ClusterState(String),
     /// An invalid argument.
-    #[error("{field}: {detail}")]
     Invalid {
         field: String,
         /// The problem.
@@ -69,19 +54,43 @@ pub enum Error {
     },
 }
 
-fn too_old(bound_ms: u32) -> String {
-    match bound_ms {
-        u32::MAX => {
-            "no leader has confirmed this node's copy since the node started, so its age is unknown: try another node".to_owned()
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Self::Invalid { field, .. } = self {
+            write!(f, "{field}: ")?;
         }
-        _ => format!(
-            "this node's copy is {bound_ms} ms old and the leader cannot be reached: ask for a larger max_staleness_ms, or \
-             another node"
-        ),
+        f.write_str(&self.message().english())
     }
 }
 
+impl std::error::Error for Error {}
+
 impl Error {
+    /// The error as a localizable message, without the field of an invalid argument. Explanations for operators stay English.
+    pub fn message(&self) -> Message {
+        match self {
+            Self::NotReady(detail) => api::NodeNotReady { detail }.into(),
+            Self::NoQuorum(detail) => api::ClusterNoQuorum { detail }.into(),
+            Self::Deadline(detail) => api::ClusterDeadlineExceeded { detail }.into(),
+            Self::StalenessExceeded { bound_ms: u32::MAX } => api::NODE_STALENESS_UNKNOWN.into(),
+            Self::StalenessExceeded { bound_ms } => api::NodeStale { age_ms: bound_ms }.into(),
+            Self::RevisionFuture { current } => {
+                api::ReadRevisionInFuture { current_revision: current }.into()
+            }
+            Self::RevisionLost { revision, last } => {
+                api::ReadRevisionLost { revision, last_revision: last }.into()
+            }
+            Self::Overloaded { retry_after } => {
+                api::NodeWriteQueueFull { retry_after_ms: retry_after.as_millis() }.into()
+            }
+            // Only for logs: the API reports a fault without its cause.
+            Self::Fault(cause) => Message::verbatim(format!("this node is out of service: {cause}")),
+            Self::Removed => api::NODE_REMOVED.into(),
+            Self::ClusterState(detail) => api::ClusterOperationRefused { detail }.into(),
+            Self::Invalid { detail, .. } => api::ClusterArgumentInvalid { detail }.into(),
+        }
+    }
+
     /// An error for an invalid argument.
     pub fn invalid(field: &str, detail: impl Into<String>) -> Self {
         Error::Invalid { field: field.to_owned(), detail: detail.into() }

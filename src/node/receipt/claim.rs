@@ -35,7 +35,7 @@ pub fn verdict(words: [&str; 4]) -> AttributeVerdict {
         verdict: named::<Verdict>(verdict).unwrap_or_default().into(),
         strength: named::<MatchStrength>(strength).unwrap_or_default().into(),
         precision: named::<DatePrecision>(precision).unwrap_or_default().into(),
-        note: String::new(),
+        ..AttributeVerdict::default()
     }
 }
 

@@ -17,7 +17,8 @@ use std::time::Duration;
 
 use dancu_domain::date;
 use dancu_domain::policy::{Licence, budget};
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Agency, AttributeVerdict, Claim, ErrorReason, GuessBudget, PartialDate, Rejection, RequestContext,
     Verdict,
@@ -272,16 +273,12 @@ impl LicensedView {
 
 /// The rejection for a guess budget that is exhausted until `until_ms`, which is 0 if the time is unknown.
 pub(super) fn over_budget(until_ms: u64) -> Rejection {
-    let until = match until_ms {
-        0 => "for 30 days after the first one".to_owned(),
+    let detail: Message = match until_ms {
+        0 => api::CALLER_GUESS_BUDGET_EXHAUSTED.into(),
         ms => {
             let PartialDate { year, month, day } = date::day_in_viet_nam(ms);
-            format!("until {year}-{month:02}-{day:02}")
+            api::CallerGuessBudgetExhaustedUntil { date: format!("{year}-{month:02}-{day:02}") }.into()
         }
     };
-    let detail = format!(
-        "this agency has used up its allowance of wrong claims about this person: {until} all its verifications of this person are \
-         refused. An operator can reset the allowance (dancu policy lift)"
-    );
-    Rejection { until_ms, ..rejection(ErrorReason::GuessBudget, "", detail) }
+    Rejection { until_ms, ..reject(ErrorReason::GuessBudget, "", detail) }
 }

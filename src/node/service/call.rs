@@ -9,10 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_domain::policy::Policies;
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Checkpoint, ConsentRecord, Consistency, ErrorReason, LogCoverage, RequestContext, ResponseMeta,
 };
+use dancu_proto::status::Answer;
 use dancu_runtime::tls::Principal;
 use dancu_runtime::{background, machine};
 use futures::FutureExt;
@@ -264,7 +266,7 @@ impl Call {
     /// `CLUSTER_STATE` when this node has no audit log, `NOT_READY` while it waits for a cluster.
     pub(super) fn audit(&self) -> Result<&Arc<Audit>, Status> {
         self.shared.node.audit().ok_or_else(|| match self.shared.node.readiness() {
-            Ok(()) => Error::ClusterState("this node has no audit log".to_owned()).into(),
+            Ok(()) => Answer::new(ErrorReason::ClusterState, api::NODE_AUDIT_DISABLED).status(),
             Err(why) => Error::NotReady(why).into(),
         })
     }
@@ -340,8 +342,8 @@ impl Call {
         if answer.encoded_len() <= limit {
             return Ok(answer);
         }
-        let detail = format!("the response would be larger than {limit} bytes: request less at once");
-        Err(rejection(ErrorReason::TooLarge, field, detail).into())
+        let detail = api::RpcResponseTooLarge { max_bytes: limit };
+        Err(reject(ErrorReason::TooLarge, field, detail).into())
     }
 
     /// The maximum size of a request or response message, in bytes.

@@ -11,6 +11,7 @@
 //! cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
 //! (`plaintext = true`), callers are not authenticated and every method in the table is open.
 
+use dancu_messages::{Message, api};
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use dancu_runtime::tls::{Principal, Right};
 use tonic::Status;
@@ -177,16 +178,17 @@ impl Caller {
         if may {
             return Ok(());
         }
-        let owner = match role {
-            RequiredRole::All => "holders of a client certificate",
-            RequiredRole::Agencies | RequiredRole::Writers => "agencies",
-            RequiredRole::Operators => "operators",
-            RequiredRole::Administrators => "operators with the right to administrate",
-            RequiredRole::Auditors => "auditors",
+        let (holder_kind, holder) = (holder.kind(), holder.label());
+        let message: Message = match role {
+            RequiredRole::All => api::CallerNeedsCertificate { holder_kind, holder }.into(),
+            RequiredRole::Agencies | RequiredRole::Writers => {
+                api::CallerNeedsAgency { holder_kind, holder }.into()
+            }
+            RequiredRole::Operators => api::CallerNeedsOperator { holder_kind, holder }.into(),
+            RequiredRole::Administrators => api::CallerNeedsAdministrator { holder_kind, holder }.into(),
+            RequiredRole::Auditors => api::CallerNeedsAuditor { holder_kind, holder }.into(),
         };
-        let text =
-            format!("this method is for {owner}; the certificate of this connection belongs to {holder}");
-        Err(status::denied(ErrorReason::MethodNotPermitted, text))
+        Err(status::denied(ErrorReason::MethodNotPermitted, message))
     }
 
     /// The caller's name for audit records; empty when not authenticated.
@@ -210,10 +212,7 @@ impl Caller {
             Self::Known(Principal::Operator { .. }) if named.is_empty() => Ok(named),
             Self::Known(holder) => Err(status::denied(
                 ErrorReason::AgencyMismatch,
-                format!(
-                    "context.agency_id differs from the certificate of this connection, which belongs to {holder}: \
-                     leave it empty in a read, or use the certificate's agency"
-                ),
+                api::CallerAgencyMismatch { holder_kind: holder.kind(), holder: holder.label() },
             )),
             Self::Unknown => Ok(named),
         }

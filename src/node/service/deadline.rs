@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use dancu_messages::api;
 use dancu_proto::grpc_timeout;
 use dancu_runtime::config::LimitsConfig;
 use tokio::time::Instant;
@@ -27,9 +28,11 @@ pub fn of(metadata: &MetadataMap, limits: &LimitsConfig) -> Result<Instant, Stat
     let Some(value) = metadata.get("grpc-timeout") else {
         return Ok(Instant::now() + Duration::from_millis(limits.default_deadline_ms));
     };
-    let named = value.to_str().ok().and_then(grpc_timeout).ok_or_else(|| {
-        status::invalid("metadata.grpc-timeout", "must be 1 to 8 digits and one of H, M, S, m, u, n")
-    })?;
+    let named = value
+        .to_str()
+        .ok()
+        .and_then(grpc_timeout)
+        .ok_or_else(|| status::invalid("metadata.grpc-timeout", api::RPC_GRPC_TIMEOUT_INVALID))?;
     Ok(Instant::now() + work_time(named, Duration::from_millis(limits.max_deadline_ms)))
 }
 

@@ -11,6 +11,7 @@
 //!
 //! Requests without the header are served, because older clients do not send it and other callers are not required to.
 
+use dancu_messages::api;
 use dancu_proto::CLUSTER_ID;
 use dancu_proto::registry::ErrorReason;
 use hyper::HeaderMap;
@@ -30,10 +31,7 @@ impl Shared {
         let known = known.and_then(|id| id.to_str().ok());
         let is_other = |id: &str| self.node.replica().is_ok() && !self.node.goes_on_from(id, 0);
         if known.is_some_and(is_other) {
-            let message = "the caller was last served by another cluster, which this one does not continue. This node may belong to a \
-                           cluster that was replaced. Nothing was read or applied; ask another node. After a new cluster was formed, \
-                           restart the client";
-            return Err(status::denied(ErrorReason::OtherCluster, message.to_owned()));
+            return Err(status::denied(ErrorReason::OtherCluster, api::CLUSTER_NOT_CONTINUED));
         }
         if matches!(role, RequiredRole::Agencies | RequiredRole::Writers) {
             let served = self.node.serves_agencies();

@@ -20,7 +20,8 @@ use std::sync::{Arc, OnceLock};
 
 use dancu_domain::policy::Licence;
 use dancu_domain::{feed, validate};
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Consistency, ErrorReason, Feed, LegalBasis, ReadOptions, Rejection, RequestContext,
 };
@@ -213,7 +214,7 @@ impl Lookup {
         validate::context_for_read(&asked)?;
         self.call.identify(&asked)?;
         if name.is_empty() {
-            return Err(status::invalid("feed", "required: the name of a feed"));
+            return Err(status::invalid("feed", api::FEED_LOOKUP_NAME_REQUIRED));
         }
         let reading = self.call.reading(ReadMode::Linearizable).await?;
         let found = reading.state.view().policies().feed(name).cloned();
@@ -221,7 +222,7 @@ impl Lookup {
             Caller::Known(Principal::Agency(id)) => **id == *feed.agency_id,
             _ => true,
         };
-        let unknown = || rejection(ErrorReason::FeedUnknown, "feed", "the agency has no feed of this name");
+        let unknown = || reject(ErrorReason::FeedUnknown, "feed", api::FEED_LOOKUP_NOT_FOUND);
         let feed = found.filter(is_theirs).ok_or_else(unknown)?;
         let context = feed::context(&feed, Some(&asked));
         self.access_record.record().context = Some(context.clone());

@@ -8,6 +8,7 @@ mod shown;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_messages::{Text, api};
 use tonic::Status;
 
 pub(super) use self::shown::shown;
@@ -16,7 +17,7 @@ use dancu_domain::feed::Sight;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::Licence;
 use dancu_domain::validate;
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     ConsentRecord, Consistency, ErrorReason, KeyResolution, LegalBasis, PartialDate, Person, PersonKey,
@@ -72,21 +73,21 @@ pub(super) struct ResolvedPerson {
 pub(super) fn mode(options: Option<&ReadOptions>) -> Result<ReadMode, Rejection> {
     let Some(options) = options else { return Ok(ReadMode::Linearizable) };
     validate::read_options(options)?;
-    let invalid = |field, detail: &str| Err(rejection(ErrorReason::FieldInvalid, field, detail));
+    let invalid = |field, detail: Text| Err(reject(ErrorReason::FieldInvalid, field, detail));
     use Consistency::{AsOf as AtTime, AtLeast, BoundedStale, Linearizable, Unspecified};
     let consistency = options.consistency();
     if options.revision != 0 && !matches!(consistency, AtLeast | AtTime) {
-        return invalid("options.revision", "goes with AT_LEAST and AS_OF only");
+        return invalid("options.revision", api::READ_REVISION_NOT_APPLICABLE);
     }
     if options.max_staleness_ms != 0 && consistency != BoundedStale {
-        return invalid("options.max_staleness_ms", "goes with BOUNDED_STALE only");
+        return invalid("options.max_staleness_ms", api::READ_STALENESS_NOT_APPLICABLE);
     }
     if options.as_of_ms != 0 && consistency != AtTime {
-        return invalid("options.as_of_ms", "goes with AS_OF only");
+        return invalid("options.as_of_ms", api::READ_TIME_NOT_APPLICABLE);
     }
     Ok(match consistency {
         Unspecified | Linearizable => ReadMode::Linearizable,
-        AtLeast if options.revision == 0 => return invalid("options.revision", "AT_LEAST needs one from 1"),
+        AtLeast if options.revision == 0 => return invalid("options.revision", api::READ_REVISION_REQUIRED),
         AtLeast => ReadMode::AtLeast(options.revision),
         BoundedStale => ReadMode::BoundedStale(Duration::from_millis(options.max_staleness_ms)),
         AtTime if options.revision != 0 => ReadMode::AsOf(AsOf::Revision(options.revision)),
@@ -139,9 +140,11 @@ impl LicensedView {
         let view = state.view();
         let licence = licence(&view, &fault)?;
         if at.is_some() && !licence.knows_uids() {
-            let detail =
-                "the agency knows people by tokens, and the past would tell when their records were made";
-            let refused = rejection(ErrorReason::AttributeNotPermitted, "options.consistency", detail);
+            let refused = reject(
+                ErrorReason::AttributeNotPermitted,
+                "options.consistency",
+                api::READ_PAST_HIDDEN_BY_TOKENS,
+            );
             return Err(refused.into());
         }
         let now = at.map(|_| view.clone());
@@ -463,8 +466,7 @@ impl Sight for LicensedView {
 }
 
 fn ambiguous(field: &str) -> Rejection {
-    let detail = "several people hold this CMND number: name one by personal id or uid";
-    rejection(ErrorReason::AmbiguousKey, field, detail)
+    reject(ErrorReason::AmbiguousKey, field, api::READ_OLD_ID_AMBIGUOUS)
 }
 
 /// Computes the permissions of the context's agency from the policies in a view.
@@ -480,7 +482,7 @@ fn licence(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Li
 }
 
 fn not_found(field: &str) -> Rejection {
-    rejection(ErrorReason::PersonNotFound, field, "no such person at the revision that was read")
+    reject(ErrorReason::PersonNotFound, field, api::READ_PERSON_NOT_FOUND)
 }
 
 /// Validates the key of a request about one person.

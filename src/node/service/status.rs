@@ -12,13 +12,17 @@
 //! rejected again. Other keys give details of the reason, such as `current_record_revision`. An invalid field is reported both in
 //! `BadRequest` and under the key `field`.
 //!
+//! `message_id` and the keys `arg-NAME` give the message as an id with arguments, so that a client can render it in another
+//! language. The messages are in `src/messages/locales`. An argument must not contain personal data.
+//!
 //! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6).
 //! Errors from gRPC itself have no reason: an unknown method, a compressed request, or a service that the health check does
 //! not know.
 
 use std::time::Duration;
 
-use dancu_proto::error::{reason_named, rejection};
+use dancu_messages::{Message, api};
+use dancu_proto::error::{localizable, reason_named, reject};
 use dancu_proto::registry::{ErrorReason, Rejection, StreamError};
 use dancu_proto::status::{Answer, answer};
 use tonic::{Code, Status};
@@ -36,8 +40,8 @@ pub fn rejected_at(rejected: &Rejection, revision: u64) -> Status {
 }
 
 /// A field that is missing, unknown or contradicts another.
-pub fn invalid(field: &str, detail: &str) -> Status {
-    rejection(ErrorReason::FieldInvalid, field, detail).into()
+pub fn invalid(field: &str, detail: impl Into<Message>) -> Status {
+    reject(ErrorReason::FieldInvalid, field, detail).into()
 }
 
 /// Unwraps a required field of a request.
@@ -45,12 +49,12 @@ pub fn invalid(field: &str, detail: &str) -> Status {
 /// # Errors
 /// `FIELD_INVALID` with the field's path when it is absent.
 pub fn required<T>(part: Option<T>, field: &str) -> Result<T, Status> {
-    part.ok_or_else(|| invalid(field, "is required"))
+    part.ok_or_else(|| invalid(field, api::RPC_FIELD_REQUIRED))
 }
 
 impl From<Error> for Status {
     fn from(error: Error) -> Self {
-        let message = error.to_string();
+        let message = error.message();
         let answer = match error {
             Error::NotReady(_) => Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON),
             Error::NoQuorum(_) => Answer::new(ErrorReason::NoQuorum, message).retry_after(RETRY_SOON),
@@ -71,7 +75,7 @@ impl From<Error> for Status {
             // A retry at this node would return the same error; the caller must use another node.
             Error::Removed => Answer::new(ErrorReason::NotReady, message),
             Error::ClusterState(_) => Answer::new(ErrorReason::ClusterState, message),
-            Error::Invalid { field, detail } => return invalid(&field, &detail),
+            Error::Invalid { field, .. } => return invalid(&field, message),
         };
         answer.status()
     }
@@ -96,10 +100,7 @@ pub fn from_read_error(error: &ReadError, fault: &Fault) -> Status {
 
 /// The history at the requested position has been deleted; it starts at `first`.
 pub fn compacted(first: FirstRevision) -> Status {
-    let message = format!(
-        "the history starts at revision {}, written at {} ms: earlier revisions can no longer be read",
-        first.revision, first.at_ms
-    );
+    let message = api::ReadRevisionCompacted { first_revision: first.revision, written_at_ms: first.at_ms };
     Answer::new(ErrorReason::RevisionCompacted, message)
         .with("first_revision", first.revision)
         .with("first_revision_at_ms", first.at_ms)
@@ -107,7 +108,7 @@ pub fn compacted(first: FirstRevision) -> Status {
 }
 
 /// The caller lacks a permission.
-pub fn denied(reason: ErrorReason, message: String) -> Status {
+pub fn denied(reason: ErrorReason, message: impl Into<Message>) -> Status {
     Answer::new(reason, message).status()
 }
 
@@ -118,53 +119,42 @@ pub fn unknown_method() -> Status {
 
 /// The node cannot write its audit log. The cause goes to the log, not to the caller.
 pub fn audit_unavailable() -> Status {
-    let message =
-        "this node cannot write its audit log, so it answers no reads; nothing is lost: try another node";
-    Answer::new(ErrorReason::AuditUnavailable, message).status()
+    Answer::new(ErrorReason::AuditUnavailable, api::NODE_AUDIT_UNAVAILABLE).status()
 }
 
 /// The node cannot sign receipts now.
 pub fn receipt_unavailable() -> Status {
-    let message = "this node cannot sign receipts: its audit log is off, or the cluster has not accepted its key yet; ask \
-                   without a receipt, retry in a moment, or try another node";
-    Answer::new(ErrorReason::ReceiptUnavailable, message).retry_after(RETRY_SOON).status()
+    Answer::new(ErrorReason::ReceiptUnavailable, api::NODE_RECEIPT_UNAVAILABLE)
+        .retry_after(RETRY_SOON)
+        .status()
 }
 
 /// Too many requests are in flight.
 pub fn overloaded(retry_after: Duration) -> Status {
-    let message = "this node has reached its limit of requests: nothing was applied; wait as RetryInfo says, then retry";
-    Answer::new(ErrorReason::Overloaded, message).retry_after(retry_after).status()
+    Answer::new(ErrorReason::Overloaded, api::NODE_OVERLOADED).retry_after(retry_after).status()
 }
 
 /// The agency already has the maximum number of feed streams at this node.
 pub fn too_many_streams(streams: usize) -> Status {
-    let message = format!(
-        "this agency already has {streams} streams of feeds at this node: end one, or follow at another node"
-    );
+    let message = api::CallerTooManyFeedStreams { streams };
     Answer::new(ErrorReason::Overloaded, message).retry_after(Duration::from_secs(1)).status()
 }
 
 /// The agency has used up its calls for today.
 pub fn over_quota(calls_per_day: u64, retry_after: Duration) -> Status {
-    let message = format!(
-        "this agency has used up its quota of {calls_per_day} people a day: nothing was read or applied; an operator \
-         can raise calls_per_day with `dancu policy apply`"
-    );
-    Answer::new(ErrorReason::Quota, message).retry_after(retry_after).status()
+    Answer::new(ErrorReason::Quota, api::CallerQuotaExhausted { calls_per_day })
+        .retry_after(retry_after)
+        .status()
 }
 
 /// The deadline passed on this node.
 pub fn deadline_exceeded() -> Status {
-    let message = "the deadline passed before this node had the answer. A write may or may not have been applied: \
-                   repeat it with the same request_id and a longer deadline";
-    Answer::new(ErrorReason::Deadline, message).status()
+    Answer::new(ErrorReason::Deadline, api::NODE_DEADLINE_EXCEEDED).status()
 }
 
 /// The server is shutting down.
 pub fn stopping() -> Status {
-    let message =
-        "this node is shutting down: everything acknowledged so far is safe; continue at another node";
-    Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON).status()
+    Answer::new(ErrorReason::NotReady, api::NODE_SHUTTING_DOWN).retry_after(RETRY_SOON).status()
 }
 
 /// Logs an impossible state, which is a bug in this program, and returns `NODE_FAULT`.
@@ -175,9 +165,7 @@ pub fn internal_bug(what: &str) -> Status {
 
 /// The node has stopped serving because of a fault.
 pub fn out_of_service() -> Status {
-    let message =
-        "this node has a fault and is out of service; nothing acknowledged is lost: try another node";
-    Answer::new(ErrorReason::NodeFault, message).status()
+    Answer::new(ErrorReason::NodeFault, api::NODE_OUT_OF_SERVICE).status()
 }
 
 /// The error that broke a stream of requests, with tonic's own errors translated.
@@ -195,6 +183,13 @@ fn until_ms(status: &Status) -> Option<u64> {
     status.get_details_error_info()?.metadata.get("until_ms")?.parse().ok()
 }
 
+/// The id and the arguments of the message in a status of this API.
+fn message_of(status: &Status) -> Option<Message> {
+    let metadata = status.get_details_error_info()?.metadata;
+    let argument = |name: &str| metadata.get(&format!("arg-{name}")).map(String::as_str);
+    Message::from_flat(&[&api::CATALOG], metadata.get("message_id")?, &argument)
+}
+
 /// Converts a status to the error message for one request within a stream.
 pub fn within_stream(status: &Status) -> StreamError {
     StreamError {
@@ -202,6 +197,7 @@ pub fn within_stream(status: &Status) -> StreamError {
         reason: reason_of(status).unwrap_or(ErrorReason::NodeFault).into(),
         message: status.message().to_owned(),
         until_ms: until_ms(status).unwrap_or_default(),
+        localizable: message_of(status).as_ref().and_then(localizable),
     }
 }
 
@@ -212,13 +208,10 @@ pub fn of_transport(code: Code, has_details: bool, max_message_bytes: usize) -> 
     match code {
         _ if has_details => None,
         Code::OutOfRange => {
-            let detail = format!("the request is larger than {max_message_bytes} bytes: split it");
-            Some(rejection(ErrorReason::TooLarge, "", detail).into())
+            let detail = api::RpcRequestTooLarge { max_bytes: max_message_bytes };
+            Some(reject(ErrorReason::TooLarge, "", detail).into())
         }
-        Code::Internal => {
-            let detail = "the request is not the protobuf message that this method takes";
-            Some(rejection(ErrorReason::FieldInvalid, "", detail).into())
-        }
+        Code::Internal => Some(reject(ErrorReason::FieldInvalid, "", api::RPC_REQUEST_UNDECODABLE).into()),
         _ => None,
     }
 }

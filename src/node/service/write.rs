@@ -1,6 +1,7 @@
 //! Serves agencies' writes: turns a request into one command, and the command's reply into the response.
 
 use dancu_domain::validate;
+use dancu_messages::api;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
@@ -39,7 +40,7 @@ pub async fn one<Q>(
 pub async fn batch(call: &Call, request: CommitBatchRequest) -> Result<CommitBatchResponse, Status> {
     let context = validated_context(call, request.context)?;
     let Ok(atomicity) = Atomicity::try_from(request.atomicity) else {
-        return Err(status::invalid("atomicity", "is not a known value"));
+        return Err(status::invalid("atomicity", api::RPC_VALUE_UNKNOWN));
     };
     validate::writes(&request.writes)?;
     if atomicity != Atomicity::Each {

@@ -1,5 +1,7 @@
 //! After a recovery or a restore, this gate rejects all requests from agencies until an operator has confirmed the result.
 
+use dancu_messages::{Text, api};
+
 use crate::raft::node::Node;
 
 impl Node {
@@ -7,7 +9,7 @@ impl Node {
     ///
     /// # Errors
     /// The reason why not, and what to do.
-    pub fn serves_agencies(&self) -> Result<(), String> {
+    pub fn serves_agencies(&self) -> Result<(), Text> {
         // A node that waits for a cluster rejects every request anyway.
         let Ok(replica) = self.replica() else { return Ok(()) };
         // Once open, the gate stays open while the node runs.
@@ -15,13 +17,11 @@ impl Node {
             return Ok(());
         }
         if replica.state.view().policies().awaits_confirmation() {
-            return Err("the register continues from an earlier state. Agencies must wait until an operator has confirmed this with \
-                        `dancu recover confirm`. Nothing was read or applied"
-                .to_owned());
+            return Err(api::CLUSTER_RECOVERY_UNCONFIRMED);
         }
         // A replica that joined with its old data does not know yet whether the recovery has been confirmed.
         if !replica.has_begun() {
-            return Err("this node has not caught up with its cluster yet. Nothing was read or applied; ask another one".to_owned());
+            return Err(api::NODE_NOT_CAUGHT_UP);
         }
         // Another call may have opened it.
         let _ = replica.is_open.set(());

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_proto::error::localizable;
+use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{AccessRecord, RequestContext};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
@@ -33,7 +35,7 @@ impl Call {
         op: Op,
     ) -> Result<(reply::Reply, u64), Status> {
         let command = Command { context, op: Some(op), ..Command::default() };
-        let Reply { reply, revision } = self.hide_uids(self.applied(command).await?);
+        let Reply { reply, revision } = with_message_ids(self.hide_uids(self.applied(command).await?));
         match reply {
             Some(reply::Reply::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
             Some(reply) => Ok((reply, revision)),
@@ -178,4 +180,17 @@ impl Call {
             }
         }
     }
+}
+
+/// Adds the message id to each rejected write that has only its English text. That is the case if an earlier version decided the
+/// write, or if every node decided it (see `domain::level`).
+fn with_message_ids(mut reply: Reply) -> Reply {
+    for outcome in reply.outcomes_mut() {
+        if let Some(Outcome::Rejected(rejection)) = &mut outcome.outcome
+            && rejection.localizable.is_none()
+        {
+            rejection.localizable = localizable(&rejection.message()).map(Box::new);
+        }
+    }
+    reply
 }

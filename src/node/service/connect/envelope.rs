@@ -5,6 +5,7 @@
 //! ```
 
 use bytes::{BufMut, Bytes, BytesMut};
+use dancu_messages::api;
 use tonic::Status;
 
 use crate::service::status;
@@ -92,9 +93,7 @@ impl Envelopes {
         if self.partial.is_empty() {
             return Ok(());
         }
-        let detail =
-            "the body ends within an envelope: a byte of flags, the length in four bytes, and the message";
-        Err(status::invalid("", detail))
+        Err(status::invalid("", api::RPC_ENVELOPE_INCOMPLETE))
     }
 }
 

@@ -13,6 +13,9 @@ use tonic::Status;
 use super::envelope::{Translate, too_long};
 use crate::service::status;
 
+/// The path of an unknown field comes from the request, and a status repeats it several times.
+const MAX_FIELD_BYTES: usize = 256;
+
 /// The conversions for one method's request and response.
 pub struct Messages {
     /// From JSON to protobuf.
@@ -31,7 +34,10 @@ fn request<Q: Message + DeserializeOwned>(text: &[u8], to: &mut BytesMut) -> Res
     if !is_json_within_limits(text) {
         return Err(too_long());
     }
-    let message: Q = json::read(text)?;
+    let message: Q = json::read(text).map_err(|mut rejection| {
+        rejection.field.truncate(rejection.field.floor_char_boundary(MAX_FIELD_BYTES));
+        rejection
+    })?;
     to.reserve(message.encoded_len());
     message.encode_raw(to);
     Ok(())

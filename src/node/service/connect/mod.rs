@@ -31,6 +31,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Bytes, BytesMut};
+use dancu_messages::api;
 use dancu_proto::DESCRIPTORS;
 use futures::{StreamExt, future, stream};
 use http_body::Frame;
@@ -100,7 +101,10 @@ pub(super) async fn answer(
 /// Replaces the Connect headers with their gRPC equivalents.
 fn translate_headers(headers: &mut HeaderMap, streams: bool) -> Result<(), Status> {
     if headers.remove(VERSION).is_some_and(|version| version != "1") {
-        return Err(status::invalid("metadata.connect-protocol-version", "must be 1"));
+        return Err(status::invalid(
+            "metadata.connect-protocol-version",
+            api::RPC_CONNECT_VERSION_UNSUPPORTED,
+        ));
     }
     // Translation changes the length of the body.
     headers.remove(CONTENT_LENGTH);
@@ -127,7 +131,7 @@ fn grpc_timeout(millis: &HeaderValue) -> Result<HeaderValue, Status> {
     });
     timeout
         .and_then(|timeout| HeaderValue::try_from(timeout).ok())
-        .ok_or_else(|| status::invalid("metadata.connect-timeout-ms", "must be 1 to 10 digits"))
+        .ok_or_else(|| status::invalid("metadata.connect-timeout-ms", api::RPC_CONNECT_TIMEOUT_INVALID))
 }
 
 impl Format {

@@ -13,7 +13,8 @@ mod history;
 
 use std::sync::Arc;
 
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Checkpoint, ErrorReason, ExportAccessesRequest, ExportAccessesResponse, GetCheckpointRequest,
     GetCheckpointResponse, ProveConsistencyRequest, ProveConsistencyResponse, ProveInclusionRequest,
@@ -47,8 +48,8 @@ service! {
     }
 }
 
-fn unknown(field: &str, detail: &str) -> Status {
-    rejection(ErrorReason::AccessUnknown, field, detail).into()
+fn unknown(field: &str, detail: Text) -> Status {
+    reject(ErrorReason::AccessUnknown, field, detail).into()
 }
 
 /// Returns the id of the node whose log is requested. 0 means this node.
@@ -65,22 +66,17 @@ async fn checkpoint(call: &Lookup, request: GetCheckpointRequest) -> Result<GetC
 
 async fn newest(call: &Lookup, node_id: u64) -> Result<Checkpoint, Status> {
     let newest = call.audit_checkpoint(node_id).await?;
-    newest.ok_or_else(|| {
-        unknown("node_id", "that node's log has no checkpoint yet, or the node does not exist")
-    })
+    newest.ok_or_else(|| unknown("node_id", api::AUDIT_CHECKPOINT_NOT_FOUND))
 }
 
 /// Returns a node's log and its newest checkpoint. Fails unless this node has all records that the checkpoint covers.
 async fn provable(call: &Lookup, node_id: u64) -> Result<(Arc<Segments>, Checkpoint), Status> {
     let audit = call.audit()?.clone();
     let segments = read_log_blocking(move || audit.segments_of(node_id)).await?;
-    let segments = segments.ok_or_else(|| unknown("node_id", "this node has no copy of that node's log"))?;
+    let segments = segments.ok_or_else(|| unknown("node_id", api::AUDIT_COPY_NOT_FOUND))?;
     let checkpoint = newest(call, node_id).await?;
     if checkpoint.size > segments.size() {
-        return Err(unknown(
-            "node_id",
-            "this node has not fetched all of that log yet: retry, or ask that node",
-        ));
+        return Err(unknown("node_id", api::AUDIT_COPY_INCOMPLETE));
     }
     Ok((segments, checkpoint))
 }
@@ -90,7 +86,7 @@ async fn inclusion(call: &Lookup, request: ProveInclusionRequest) -> Result<Prov
     let (segments, checkpoint) = provable(call, node_id).await?;
     let (position, size) = (request.position, checkpoint.size);
     if position >= size || position < segments.first() {
-        return Err(unknown("position", "there is no such record, or it has been deleted"));
+        return Err(unknown("position", api::AUDIT_RECORD_NOT_FOUND));
     }
     let looked = read_log_blocking(move || {
         let path = merkle::inclusion(position, size, |level, index| segments.tree.subtree(level, index))?;
@@ -119,10 +115,10 @@ async fn consistency(
     let (segments, checkpoint) = provable(call, node_id).await?;
     let (earlier, size) = (request.earlier_size, checkpoint.size);
     if earlier == 0 {
-        return Err(status::invalid("earlier_size", "from 1"));
+        return Err(status::invalid("earlier_size", api::AUDIT_SIZE_REQUIRED));
     }
     if earlier > size {
-        return Err(unknown("earlier_size", "no checkpoint covers that size"));
+        return Err(unknown("earlier_size", api::AUDIT_SIZE_NOT_COVERED));
     }
     let path = read_log_blocking(move || {
         Ok(merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?)

@@ -4,6 +4,7 @@
 use std::future::Future;
 use std::sync::Arc;
 
+use dancu_messages::api;
 use dancu_proto::cluster::{
     AddNodeResponse, ConfirmRecoveryRequest, ConfirmRecoveryResponse, DigestRequest, DigestResponse,
     EndedCluster, InitRequest, InitResponse, MoveNodeResponse, PromoteResponse, RaiseLevelResponse,
@@ -160,9 +161,9 @@ fn check_address(address: &str, field: &str) -> Result<(), Status> {
     let complete = address
         .rsplit_once(':')
         .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-    if complete { Ok(()) } else { Err(status::invalid(field, "must be of the form host:port")) }
+    if complete { Ok(()) } else { Err(status::invalid(field, api::CLUSTER_ADDRESS_INVALID)) }
 }
 
 fn check_node_id(id: u64) -> Result<(), Status> {
-    if id == 0 { Err(status::invalid("node_id", "must be at least 1")) } else { Ok(()) }
+    if id == 0 { Err(status::invalid("node_id", api::CLUSTER_NODE_ID_INVALID)) } else { Ok(()) }
 }

@@ -2,7 +2,8 @@
 //! call.
 
 use dancu_domain::policy;
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     CheckConsentRequest, ConsentRecord, ConsentResponse, ErrorReason, GrantConsentRequest,
     ListConsentsRequest, ListConsentsResponse, Operation, RequestContext, WithdrawConsentRequest,
@@ -56,8 +57,7 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
     policy::check::consent_id(&request.consent_id, "consent_id")?;
     let view = call.read(None, |_| Ok(())).await?;
     let unknown = || {
-        let detail = "there is no such consent that this agency may see";
-        let unknown = rejection(ErrorReason::ConsentUnknown, "consent_id", detail);
+        let unknown = reject(ErrorReason::ConsentUnknown, "consent_id", api::CONSENT_NOT_VISIBLE);
         view.refusal(&unknown)
     };
     let consent = view.consent(&request.consent_id)?.ok_or_else(unknown)?;

@@ -2,7 +2,8 @@
 //! one command, and `domain::command` decides which status changes are allowed.
 
 use dancu_domain::policy::Licence;
-use dancu_proto::error::rejection;
+use dancu_messages::{Text, api};
+use dancu_proto::error::reject;
 use dancu_proto::registry::CredentialStatus::{self, Revoked, Suspended, Valid};
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::write::Write as Op;
@@ -47,14 +48,14 @@ service! {
     registry::eid_account_server::EidAccount;
     write set_eid_level(SetEidLevelRequest) -> WriteResponse = |it| {
         if !EidLevel::try_from(it.level).is_ok_and(|level| level != EidLevel::Unspecified) {
-            return Err(status::invalid("level", "LEVEL_1 or LEVEL_2"));
+            return Err(status::invalid("level", api::ACCOUNT_LEVEL_REQUIRED));
         }
         let on = Some(status::required(it.on, "on")?);
         Ok(Op::Eid(ChangeEid { key: it.key, level: it.level, on, ..ChangeEid::default() }))
     };
     write lock_eid(LockEidRequest) -> WriteResponse = |it| {
         if it.reason.is_empty() {
-            return Err(status::invalid("reason", "1 to 200 characters"));
+            return Err(status::invalid("reason", api::ACCOUNT_LOCK_REASON_REQUIRED));
         }
         let state = EidState::Locked.into();
         Ok(Op::Eid(ChangeEid { key: it.key, state, lock_reason: it.reason, ..ChangeEid::default() }))
@@ -84,13 +85,12 @@ async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result
     let view = call.read(request.options.as_ref(), need).await?;
     let person = view.single_person(&key, "key")?.person;
     call.access_record.set_fields(&[PersonField::EidAccount]);
-    let refuse = |reason, detail: &str| Err(view.refusal(&rejection(reason, "key", detail)));
+    let refuse = |reason, detail: Text| Err(view.refusal(&reject(reason, "key", detail)));
     let Some(account) = person.eid_account.filter(|account| account.level() != EidLevel::Unspecified) else {
-        let detail = "the person has no electronic identity account";
-        return refuse(ErrorReason::CredentialNotFound, detail);
+        return refuse(ErrorReason::CredentialNotFound, api::ACCOUNT_NOT_FOUND);
     };
     if to_use && account.state() == EidState::Locked {
-        return refuse(ErrorReason::EidLocked, "the electronic identity account is locked");
+        return refuse(ErrorReason::EidLocked, api::ACCOUNT_LOCKED);
     }
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     Ok(ReadEidResponse { meta, account: Some(account) })

@@ -2,6 +2,7 @@
 //! decision explained. The decisions themselves are made in `domain::policy`.
 
 use dancu_domain::{policy, validate};
+use dancu_messages::api;
 use dancu_proto::registry::{
     ErrorReason, ExplainRequest, ExplainResponse, LegalBasis, PutPolicyResponse, ReadPoliciesRequest,
     ReadPoliciesResponse,
@@ -75,10 +76,7 @@ async fn explained(call: &Call, request: ExplainRequest) -> Result<ExplainRespon
         _ => caller.agency(&context)?,
     };
     if agency.is_empty() {
-        return Err(status::invalid(
-            "context.agency_id",
-            "required: the agency whose call is to be explained",
-        ));
+        return Err(status::invalid("context.agency_id", api::EXPLAIN_AGENCY_REQUIRED));
     }
     let view = call.policies().await?;
     let consent = match context.legal_basis() {

@@ -3,7 +3,8 @@
 
 use dancu_domain::identifier::{PersonalId, check_structure};
 use dancu_domain::{date, units};
-use dancu_proto::error::rejection;
+use dancu_messages::{Message, api};
+use dancu_proto::error::{localizable, reject, text_of};
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     AssignPersonalId, CheckUinStructureRequest, CheckUinStructureResponse, ErrorReason, Gender, UnitEdition,
@@ -29,43 +30,52 @@ fn assigned(assign: Option<AssignPersonalId>, replace: bool) -> Result<Op, Statu
 /// Decodes a number and compares it with the values in the request.
 fn check(request: &CheckUinStructureRequest) -> Result<CheckUinStructureResponse, Status> {
     let Ok(gender) = Gender::try_from(request.gender) else {
-        return Err(status::invalid("gender", "not a known gender"));
+        return Err(status::invalid("gender", api::UIN_CHECK_GENDER_INVALID));
     };
     let place = request.place_code.as_str();
     let three_digits = place.len() == 3 && place.bytes().all(|byte| byte.is_ascii_digit());
     if !place.is_empty() && !three_digits {
-        return Err(status::invalid("place_code", "3 digits, or empty"));
+        return Err(status::invalid("place_code", api::UIN_CHECK_PLACE_INVALID));
     }
     if let Some(birth) = &request.birth_date {
-        date::check(birth).map_err(|detail| rejection(ErrorReason::DateInvalid, "birth_date", detail))?;
+        date::check(birth)
+            .map_err(|detail| reject(ErrorReason::DateInvalid, "birth_date", text_of(detail)))?;
     }
     let id = match PersonalId::parse(&request.personal_id) {
         Ok(id) => id,
-        Err(problem) => {
-            let problem = problem.to_owned();
-            return Ok(CheckUinStructureResponse { problem, ..CheckUinStructureResponse::default() });
-        }
+        Err(problem) => return Ok(not_valid(&text_of(problem))),
     };
     let place_code = format!("{:03}", id.place());
     let agrees = match &request.birth_date {
-        Some(birth) => check_structure(&request.personal_id, birth, gender),
+        Some(birth) => check_structure(&request.personal_id, birth, gender).map_err(text_of),
         None if matches!(gender, Gender::Male | Gender::Female) && id.gender() != gender => {
-            Err("digit 4 must agree with the gender")
+            Err(api::PERSONAL_ID_GENDER_MISMATCH.into())
         }
         None => Ok(()),
     };
     let agrees = agrees.and_then(|()| {
         let same_place = place.is_empty() || place == place_code;
-        if same_place { Ok(()) } else { Err("digits 1 to 3 must be the code of the place") }
+        if same_place { Ok(()) } else { Err(api::PERSONAL_ID_PLACE_MISMATCH.into()) }
     });
+    let verdict = match agrees {
+        Ok(()) => CheckUinStructureResponse { valid: true, ..CheckUinStructureResponse::default() },
+        Err(problem) => not_valid(&problem),
+    };
     Ok(CheckUinStructureResponse {
-        valid: agrees.is_ok(),
-        problem: agrees.err().unwrap_or_default().to_owned(),
         place_name: province(&place_code).to_owned(),
         place_code,
         gender: id.gender().into(),
         birth_year: id.birth_year(),
+        ..verdict
     })
+}
+
+fn not_valid(problem: &Message) -> CheckUinStructureResponse {
+    CheckUinStructureResponse {
+        problem: problem.english(),
+        localizable: localizable(problem),
+        ..CheckUinStructureResponse::default()
+    }
 }
 
 /// Returns the name of a province before the 2025 mergers. In a personal id, province codes have a leading zero. Returns an empty
@@ -109,6 +119,7 @@ mod tests {
             let answer = check(&request).expect("the request is well formed");
             assert_eq!(answer.valid, problem.is_empty(), "case {i} (from 0)");
             assert!(answer.problem.contains(problem), "case {i} (from 0): {}", answer.problem);
+            assert_eq!(answer.localizable.is_none(), answer.valid, "case {i} (from 0)");
         }
         let answer = check(&request("079305123456", None, Unspecified, "")).expect("well formed");
         assert_eq!((answer.place_code.as_str(), answer.gender(), answer.birth_year), ("079", Female, 2005));

@@ -2,7 +2,8 @@
 //! not read the registry, so a node can serve it in any state.
 
 use dancu_domain::{text, units};
-use dancu_proto::error::rejection;
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ConvertUnitResponse, ErrorReason, GetUnitRequest, GetUnitResponse, Unit, UnitEdition,
 };
@@ -32,20 +33,18 @@ service! {
 /// Looks up a unit by its code and edition.
 fn find(code: &str, of: i32) -> Result<&'static units::Unit, Status> {
     let of = edition(of, "edition")?;
-    units::find(of, code).ok_or_else(|| {
-        let detail = "this edition has no unit with this code; the other one may have";
-        rejection(ErrorReason::UnitUnknown, "code", detail).into()
-    })
+    units::find(of, code)
+        .ok_or_else(|| reject(ErrorReason::UnitUnknown, "code", api::UNIT_LOOKUP_CODE_UNKNOWN).into())
 }
 
 /// Looks up a unit by name. Returns the candidates if several units have that name.
 fn named(request: &GetUnitRequest) -> Result<GetUnitResponse, Status> {
     if !request.code.is_empty() {
-        return Err(status::invalid("code", "must be empty beside a name"));
+        return Err(status::invalid("code", api::UNIT_LOOKUP_CODE_WITH_NAME));
     }
     if text::longer_than(&request.name, NAME_CHARS) {
-        let detail = format!("at most {NAME_CHARS} characters");
-        return Err(rejection(ErrorReason::TooLarge, "name", detail).into());
+        let detail = api::AtMostCharacters { max: NAME_CHARS };
+        return Err(reject(ErrorReason::TooLarge, "name", detail).into());
     }
     let of = match request.edition() {
         UnitEdition::Unspecified if request.edition != 0 => edition(request.edition, "edition")?,
@@ -58,8 +57,7 @@ fn named(request: &GetUnitRequest) -> Result<GetUnitResponse, Status> {
             candidates: Vec::new(),
         }),
         Err(several) if several.is_empty() => {
-            let detail = "no unit has this name: write it with its province, as in phường Hoàn Kiếm, Hà Nội";
-            Err(rejection(ErrorReason::UnitUnknown, "name", detail).into())
+            Err(reject(ErrorReason::UnitUnknown, "name", api::UNIT_LOOKUP_NAME_UNKNOWN).into())
         }
         Err(several) => Ok(GetUnitResponse {
             candidates: several.into_iter().map(Unit::from).collect(),
@@ -71,6 +69,6 @@ fn named(request: &GetUnitRequest) -> Result<GetUnitResponse, Status> {
 fn edition(number: i32, field: &str) -> Result<UnitEdition, Status> {
     match UnitEdition::try_from(number) {
         Ok(edition @ (UnitEdition::V63 | UnitEdition::V34)) => Ok(edition),
-        _ => Err(status::invalid(field, "required: V63 or V34, because a code alone is ambiguous")),
+        _ => Err(status::invalid(field, api::UNIT_LOOKUP_EDITION_REQUIRED)),
     }
 }

@@ -10,7 +10,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use dancu_proto::error::{reason_name, rejection};
+use dancu_messages::Message;
+use dancu_proto::error::{reason_name, reject};
 use dancu_proto::registry::{Consistency, ErrorReason, PersonKey, ReadOptions, Rejection, person_key};
 use dancu_runtime::metrics::Metrics;
 use futures::future::BoxFuture;
@@ -62,7 +63,7 @@ fn every_reason_has_a_status_with_its_name() {
     let reasons: Vec<_> = (1..).map_while(|number| ErrorReason::try_from(number).ok()).collect();
     assert_eq!(reasons.len(), 49, "all reasons of the proto, which are numbered without a gap");
     for reason in reasons {
-        let status = Status::from(rejection(reason, "", "why"));
+        let status = Status::from(reject(reason, "", Message::verbatim("why")));
         assert_eq!(status.code(), reason.status_code());
         assert!(!matches!(status.code(), Code::Ok | Code::Unknown));
         let info = status.get_details_error_info().unwrap();
@@ -75,7 +76,8 @@ fn every_reason_has_a_status_with_its_name() {
 
 #[test]
 fn rejection_has_reason_field_and_revisions() {
-    let at_field = rejection(ErrorReason::DateInvalid, "person.birth_date", "31 June is no day");
+    let at_field =
+        reject(ErrorReason::DateInvalid, "person.birth_date", Message::verbatim("31 June is no day"));
     let status = Status::from(at_field);
     assert_eq!(status.code(), Code::InvalidArgument);
     assert_eq!(status.message(), "person.birth_date: 31 June is no day");
@@ -86,7 +88,7 @@ fn rejection_has_reason_field_and_revisions() {
     assert_eq!(info.metadata["retry_safe"], "false");
     assert_eq!(details.bad_request().unwrap().field_violations[0].field, "person.birth_date");
 
-    let mut conflict = rejection(ErrorReason::RevisionConflict, "", "");
+    let mut conflict = reject(ErrorReason::RevisionConflict, "", Message::verbatim(""));
     conflict.current_record_revision = 41;
     let status = status::rejected_at(&conflict, 99);
     assert_eq!(status.code(), Code::Aborted);
@@ -94,6 +96,24 @@ fn rejection_has_reason_field_and_revisions() {
     let info = status.get_details_error_info().unwrap();
     assert_eq!(info.metadata["current_record_revision"], "41");
     assert_eq!(info.metadata["revision"], "99");
+}
+
+/// gRPC clients reject trailers of more than 8 KiB, and the caller would then get no reason at all.
+#[test]
+fn message_arguments_do_not_make_the_trailers_too_large() {
+    for length in [10, 300, 330, 1_000, 100_000] {
+        let status = Status::from(Error::invalid("peer_addresses", "ễ".repeat(length)));
+        let metadata = status.get_details_error_info().unwrap().metadata;
+        let size: usize = metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
+        assert!(size < 1_200, "{size} bytes for {length} characters");
+        if metadata.contains_key("message_id") {
+            let mut trailers = HeaderMap::new();
+            status.add_header(&mut trailers).unwrap();
+            let size: usize =
+                trailers.iter().map(|(name, value)| name.as_str().len() + value.len() + 32).sum();
+            assert!(size < 8 << 10, "{size} bytes of trailers for {length} characters");
+        }
+    }
 }
 
 #[test]
@@ -124,6 +144,7 @@ fn raft_errors_have_a_retry_delay() {
         let delay = details.retry_info().and_then(|info| info.retry_delay);
         assert_eq!(delay.is_some(), comes_back, "{reason}");
         assert_eq!(pushback, delay.map(|delay| delay.as_millis().to_string()).as_deref(), "{reason}");
+        assert!(details.error_info().unwrap().metadata.contains_key("message_id"), "{reason}");
         assert!(!status.message().contains("/data"), "no internals: {}", status.message());
     }
 }

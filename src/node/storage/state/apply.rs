@@ -17,7 +17,7 @@ use super::chain::StateHash;
 use super::changes::{self, checkable_account};
 use super::commands::{Commands, undecodable};
 use super::compact;
-use super::decide::EntryBuilder;
+use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
 use super::requests::Requests;
@@ -190,7 +190,7 @@ impl EntryBuilder<'_, '_> {
         if batch.level < CHANGES {
             self.position.counters.level = level.min(CHANGES - 1);
         }
-        let replies = self.batch(id, commands, usize::MAX)?;
+        let replies = self.batch(id, commands, usize::MAX, DecidedBy::EveryNode)?;
         self.position.counters.level = level;
         Ok(replies)
     }

@@ -25,7 +25,7 @@ use dancu_proto::store::{Account, Changes, LogId, PolicyRow, RowChange};
 
 use super::StateStore;
 use super::commands::{Commands, undecodable};
-use super::decide::EntryBuilder;
+use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
 use super::replaced;
@@ -184,7 +184,7 @@ pub(super) fn decide_again(
     let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
     builder.begin(id);
     builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
-    builder.batch(id, &commands, usize::MAX)?;
+    builder.batch(id, &commands, usize::MAX, DecidedBy::Leader)?;
     builder.end(id);
     Ok(builder.position)
 }

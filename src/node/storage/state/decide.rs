@@ -13,8 +13,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use dancu_domain::command::{self, Alias, Counters, Effect, Overlay, View, leads_to};
+use dancu_domain::level;
 use dancu_domain::policy::Policies;
-use dancu_proto::registry::{ErrorReason, Rejection};
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::{
     Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, Reply, RequestRow,
     StoredMembership, SupersededRow, reply,
@@ -33,6 +36,15 @@ use super::tables::{
 use super::view::{Tables, record, version_of};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
+
+/// Who decides a batch of commands, which determines the form of the stored replies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum DecidedBy {
+    /// The leader alone. Other nodes copy its rows, so rejections have the current wording and a message id.
+    Leader,
+    /// Every node. Nodes of all releases must store the same bytes, so rejections have the released wording and no message id.
+    EveryNode,
+}
 
 /// The state on which entries are decided, and the rows that they write.
 pub(super) struct EntryBuilder<'a, 't> {
@@ -89,6 +101,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         id: LogId,
         commands: &Commands,
         max_bytes: usize,
+        by: DecidedBy,
     ) -> Result<Vec<Reply>, StorageError> {
         let batch = &commands.batch;
         let time_ms = self.position.counters.time_ms.max(batch.proposed_at_ms);
@@ -103,7 +116,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
             if !replies.is_empty() && self.rows.bytes() > max_bytes {
                 break;
             }
-            replies.push(self.command(id, command, encoded, expires_at_ms)?);
+            replies.push(self.command(id, command, encoded, expires_at_ms, by)?);
         }
         Ok(replies)
     }
@@ -122,6 +135,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         command: &Command,
         encoded: &[u8],
         expires_at_ms: u64,
+        by: DecidedBy,
     ) -> Result<Reply, StorageError> {
         let key = match &command.context {
             Some(context) if !context.request_id.is_empty() => {
@@ -137,7 +151,10 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         if let Some(row) = live {
             return Ok(self.reply_to_duplicate(row, &op_sha256));
         }
-        let reply = self.decide(command)?;
+        let mut reply = self.decide(command)?;
+        if by == DecidedBy::EveryNode {
+            level::as_released(&mut reply);
+        }
         let op_sha256 = op_sha256.to_vec().into();
         let row = RequestRow { reply: Some(reply.clone()), op_sha256, expires_at_ms };
         self.requests.put(&mut self.rows, key, row, existing.as_ref());
@@ -149,14 +166,8 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         if row.op_sha256 == op_sha256[..] {
             return row.reply.clone().unwrap_or_default();
         }
-        let rejection = Rejection {
-            reason: ErrorReason::RequestIdReused.into(),
-            field: "context.request_id".to_owned(),
-            detail:
-                "this request_id was used before by this agency for something else; give each write a new one"
-                    .to_owned(),
-            ..Rejection::default()
-        };
+        let rejection =
+            reject(ErrorReason::RequestIdReused, "context.request_id", api::RPC_REQUEST_ID_REUSED);
         Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: self.position.counters.revision }
     }
 

@@ -33,7 +33,7 @@ use prost::Message;
 
 use super::changes::{self, RULES_DIGEST};
 use super::commands::Commands;
-use super::decide::EntryBuilder;
+use super::decide::{DecidedBy, EntryBuilder};
 use super::position::Position;
 use super::requests::{RequestLayer, Requests};
 use super::view::Tables;
@@ -187,7 +187,7 @@ impl Decider {
         let id = LogId { index: last.index + 1, ..last };
         builder.begin(id);
         builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
-        let replies = builder.batch(id, commands, making.max_bytes)?;
+        let replies = builder.batch(id, commands, making.max_bytes, DecidedBy::Leader)?;
         builder.end(id);
         let EntryBuilder { view, pending, requests, rows, position, .. } = builder;
         let (rows_of_entry, earliest_expiry) = (view.into_layer(), requests.earliest());

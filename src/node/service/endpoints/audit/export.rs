@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use dancu_messages::api;
 use dancu_proto::registry::export_accesses_response::Part;
 use dancu_proto::registry::{
     Checkpoint, ExportAccessesRequest, ExportAccessesResponse, ExportRecords, ExportStart,
@@ -69,10 +70,7 @@ impl State {
             .map(|(_, record)| record.into())
             .collect();
         if records.is_empty() {
-            return Err(super::unknown(
-                "from",
-                "the records were deleted during the export: start at a later position",
-            ));
+            return Err(super::unknown("from", api::AUDIT_DELETED_DURING_EXPORT));
         }
         self.next += records.len() as u64;
         Ok(Some((Part::Records(ExportRecords { records }), self)))

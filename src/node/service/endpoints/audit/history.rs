@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use dancu_messages::api;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AccessHistoryRequest, AccessHistoryResponse, AccessRecord, LogCoverage, PersonKey, QueryAccessesRequest,
@@ -147,7 +148,7 @@ pub(super) fn limit(asked: u32) -> Result<usize, Status> {
     match asked as usize {
         0 => Ok(DEFAULT_LIMIT),
         limit @ 1..=MAX_LIMIT => Ok(limit),
-        _ => Err(status::invalid("limit", "1 to 500, or 0 for 50")),
+        _ => Err(status::invalid("limit", api::AuditLimitInvalid { max: MAX_LIMIT, default: DEFAULT_LIMIT })),
     }
 }
 
@@ -169,7 +170,7 @@ pub(super) fn place(token: &[u8]) -> Result<Option<RecordPosition>, Status> {
         Some([time_ms, node_id, position]) => {
             Ok(Some(RecordPosition { time_ms: *time_ms, node_id: *node_id, position: *position }))
         }
-        _ => Err(status::invalid("page", "is not the next_page of an answer")),
+        _ => Err(status::invalid("page", api::AUDIT_PAGE_INVALID)),
     }
 }
 

@@ -14,6 +14,7 @@ mod follower;
 mod message;
 mod turns;
 
+use dancu_messages::api;
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status};
 
@@ -38,7 +39,7 @@ service! {
         async |call, it| put(call, it.feed.map(Item::Feed), "feed").await;
     call delete_feed(DeleteFeedRequest) -> PutPolicyResponse = async |call, it| {
         if it.name.is_empty() {
-            return Err(status::invalid("name", "required: the name of a feed"));
+            return Err(status::invalid("name", api::FEED_LOOKUP_NAME_REQUIRED));
         }
         put(call, Some(Item::DeletedFeed(it.name)), "name").await
     };

@@ -10,6 +10,7 @@
 use dancu_domain::policy::Licence;
 use dancu_domain::units::{self, Coverage};
 use dancu_domain::{matching, text, validate};
+use dancu_messages::api;
 use dancu_proto::registry::{
     Address, Consistency, FindPersonsRequest, FindPersonsResponse, FoundPerson, Operation, PartialDate,
     Person, ReadOptions, Rejection,
@@ -40,8 +41,7 @@ pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPers
         let options = request.options.unwrap_or_else(recent);
         (call.read(Some(&options), may_find).await?, None)
     } else {
-        let foreign =
-            || status::invalid("page", "is not the next_page of this search: start the search again");
+        let foreign = || status::invalid("page", api::SEARCH_PAGE_MISMATCH);
         let page = Page::of(&request.page, &request).ok_or_else(foreign)?;
         let view = call.read(Some(&as_of(page.revision)), may_find).await?.at_instant(page.instant_ms)?;
         (view, Some(page.after))
@@ -130,8 +130,7 @@ impl Search {
             }
         }
         if of_provinces && goes_on == after {
-            let detail = "too many people have this name: add the birth date, or at least the year";
-            return Err(status::invalid("birth_date", detail));
+            return Err(status::invalid("birth_date", api::SEARCH_TOO_MANY_MATCHES));
         }
         Ok((hits, goes_on))
     }

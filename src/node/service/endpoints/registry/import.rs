@@ -15,6 +15,7 @@
 use std::sync::Arc;
 
 use dancu_domain::validate;
+use dancu_messages::api;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     Atomicity, CreatePerson, ErrorReason, ImportReject, ImportRequest, ImportResponse, Person,
@@ -98,7 +99,7 @@ impl Reader {
             let expected = self.next.max(1);
             return Err(status::invalid(
                 "chunk",
-                &format!("expected chunk {expected}, not {}", request.chunk),
+                api::RpcChunkOutOfOrder { expected, received: request.chunk },
             ));
         }
         self.next += 1;

@@ -9,13 +9,14 @@
 mod counting;
 mod scan;
 
+use dancu_messages::{Message, Text, api};
 use tonic::Status;
 
 pub(in crate::service) use self::counting::Counting;
 use dancu_domain::date;
 use dancu_domain::policy::Licence;
 use dancu_domain::statistics::{EVENT_FIELDS, FIELDS, Figures, Grouping, Month, Subject, table_of};
-use dancu_proto::error::rejection;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Consistency, CountEventsRequest, CountEventsResponse, CountPopulationRequest, CountPopulationResponse,
     ErrorReason, Operation, PartialDate, PersonField, ReadOptions, Rejection,
@@ -114,9 +115,12 @@ impl CountQuery {
     /// Returns the state to count, and the kind of results that the caller may get.
     async fn view(&self, call: &Lookup, options: &ReadOptions) -> Result<(LicensedView, Figures), Status> {
         if self.exact && call.caller().is_operator() {
-            let detail =
-                "operators get published figures: exact ones are for agencies that are licensed for them";
-            return Err(rejection(ErrorReason::OperationNotPermitted, "exact", detail).into());
+            return Err(reject(
+                ErrorReason::OperationNotPermitted,
+                "exact",
+                api::COUNT_EXACT_NOT_FOR_OPERATORS,
+            )
+            .into());
         }
         let view = call.read(Some(options), |licence| self.authorize(licence)).await?;
         call.access_record.set_fields(self.counted);
@@ -141,12 +145,8 @@ impl CountQuery {
             return Ok(());
         }
         licence.may_read(self.counted, self.field).map_err(|refused| {
-            let detail = format!(
-                "{}: without that, exact figures are those of the first moment of a month, with the ages of that day, and of \
-                 months that are over",
-                refused.detail
-            );
-            Rejection { detail, ..refused }
+            let why = api::CountExactOnlyByMonth { cause: refused.message() };
+            reject(refused.reason(), refused.field, why)
         })
     }
 }
@@ -173,18 +173,15 @@ fn published_state(
     options: ReadOptions,
     ages_on: Option<PartialDate>,
 ) -> Result<(ReadOptions, Month), Rejection> {
-    let refuse = |field, detail: &str| Err(rejection(ErrorReason::FieldInvalid, field, detail));
+    let refuse = |field, detail: Text| Err(reject(ErrorReason::FieldInvalid, field, detail));
     if ages_on.is_some() {
-        return refuse("ages_on", "only for exact figures");
+        return refuse("ages_on", api::COUNT_AGES_ON_NEEDS_EXACT);
     }
     let month = Month::of_instant(if options.as_of_ms == 0 { now_ms() } else { options.as_of_ms });
     let published = ReadOptions { unit_edition: options.unit_edition, ..state_at(month) };
     let is_absent = options == ReadOptions { unit_edition: options.unit_edition, ..ReadOptions::default() };
     if !is_absent && options != published {
-        return refuse(
-            "options",
-            "published figures exist for the first moment of a month in Viet Nam only: give it as AS_OF, or ask for exact figures",
-        );
+        return refuse("options", api::COUNT_PUBLISHED_ONLY_BY_MONTH);
     }
     Ok((published, month))
 }
@@ -203,12 +200,12 @@ fn exact_state(
 fn period(asked: &CountEventsRequest, present: Month) -> Result<(Month, Month), Rejection> {
     let first = month(asked.from, "from")?;
     let last = asked.until.map_or(Ok(first), |until| month(Some(until), "until"))?;
-    let refuse = |detail: &str| Err(rejection(ErrorReason::FieldInvalid, "until", detail));
+    let refuse = |detail: Message| Err(reject(ErrorReason::FieldInvalid, "until", detail));
     if last < first || last.since(first) >= MONTHS {
-        return refuse("from the first month on, at most 120 months");
+        return refuse(api::CountPeriodInvalid { max_months: MONTHS }.into());
     }
     if last > present || (last == present && !asked.exact) {
-        return refuse("the month is not over: only exact figures exist before its end");
+        return refuse(api::COUNT_MONTH_NOT_OVER.into());
     }
     Ok((first, last))
 }
@@ -218,9 +215,6 @@ fn month(date: Option<PartialDate>, field: &str) -> Result<Month, Rejection> {
     let is_month = |date: &PartialDate| {
         date::check(date).is_ok() && date.month > 0 && date.day <= 1 && YEARS.contains(&date.year)
     };
-    let expected = || {
-        let detail = "required: a month from 1970 to 2099, as year and month";
-        rejection(ErrorReason::FieldInvalid, field, detail)
-    };
+    let expected = || reject(ErrorReason::FieldInvalid, field, api::COUNT_MONTH_REQUIRED);
     date.filter(is_month).map(|date| Month::of(&date)).ok_or_else(expected)
 }

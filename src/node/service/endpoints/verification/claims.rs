@@ -167,12 +167,16 @@ fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> (Vec<Attri
         let mut judged = matching::verify_within(person, &permitted, &weakest, level).into_iter();
         let verdict = |claim: &Claim| match licence.permits(claim) {
             true => judged.next().unwrap_or_default(),
-            false => AttributeVerdict {
-                attribute: claim.attribute,
-                verdict: Verdict::NotPermitted.into(),
-                note: licence.may_verify(&[claim.attribute()], "").err().unwrap_or_default().detail,
-                ..AttributeVerdict::default()
-            },
+            false => {
+                let denied = licence.may_verify(&[claim.attribute()], "").err().unwrap_or_default();
+                AttributeVerdict {
+                    attribute: claim.attribute,
+                    verdict: Verdict::NotPermitted.into(),
+                    note: denied.detail,
+                    localizable: denied.localizable.map(|boxed| *boxed),
+                    ..AttributeVerdict::default()
+                }
+            }
         };
         claims.iter().map(verdict).collect()
     };

@@ -141,6 +141,7 @@ async fn bad_json_is_refused_with_the_field_and_the_place() {
         let shown = &error["details"][0]["debug"];
         let told = (got, shown["reason"].as_str(), shown["metadata"]["field"].as_str().unwrap_or_default());
         assert_eq!(told, (status, Some(reason), field), "{request:.80}: {error}");
+        assert!(shown["metadata"]["message_id"].is_string(), "{request:.80}: {error}");
         assert!(error["message"].as_str().unwrap().contains(message), "{request:.80}: {error}");
     }
     server.shutdown().await;

@@ -2,6 +2,7 @@
 //! fails these tests until it has a request in `licensed/questions.rs`.
 
 mod answers;
+mod messages;
 mod questions;
 mod search;
 mod tokens;
@@ -38,6 +39,7 @@ const AGENCY: &str = "A1";
 
 /// A connection of an agency with one policy, and the server behind it.
 struct Licensed {
+    address: String,
     channel: Channel,
     _stop: tokio_util::sync::DropGuard,
 }
@@ -80,8 +82,8 @@ impl Server {
             (io.unwrap(), ConnectionContext::new(caller, Arc::default()))
         });
         tokio::spawn(transport::serve(incoming, calls, stopping.clone()));
-        let channel = Channel::from_shared(address).unwrap().connect().await.unwrap();
-        Licensed { channel, _stop: stopping.drop_guard() }
+        let channel = Channel::from_shared(address.clone()).unwrap().connect().await.unwrap();
+        Licensed { address, channel, _stop: stopping.drop_guard() }
     }
 }
 

@@ -56,7 +56,12 @@ async fn stream_answers_in_order_and_continues_after_a_failed_request() {
                 assert_eq!(response.meta.unwrap().consistency_served(), Consistency::Linearizable);
                 Ok(response.all_match)
             }
-            Answer::Error(error) => Err((Code::from(error.code), error.reason().as_str_name())),
+            Answer::Error(error) => {
+                let id =
+                    if sequence.is_multiple_of(2) { "read-person-not-found" } else { "rpc-field-required" };
+                assert_eq!(error.localizable.as_ref().unwrap().id, id);
+                Err((Code::from(error.code), error.reason().as_str_name()))
+            }
         };
         let expected = match sequence % 3 {
             0 => Ok(true),

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use dancu_domain::level::CHANGES;
 use dancu_domain::other_rules::as_build;
+use dancu_messages::api;
 use dancu_proto::registry::event::Event as Life;
-use dancu_proto::registry::{Event, Marriage, RelatedPerson};
+use dancu_proto::registry::{Event, Marriage, Rejection, RelatedPerson};
 use dancu_proto::store::Changes;
 
 use super::super::{Commands, Decided, Decider, Making, Outcome, Readiness, StateObserver};
@@ -194,6 +195,51 @@ fn decision_that_cannot_be_repeated_is_reported() {
         store.apply(&[formed.clone(), Entry { payload, ..entry.clone() }]).unwrap();
         assert_eq!(noted.0.load(Ordering::Relaxed), reported);
     }
+}
+
+/// A log at this cluster version whose last entry is rejected, and a later retry of that entry's command.
+fn log_with_rejection(level: u32) -> (Vec<Entry>, Entry) {
+    let mut log = Log { level, ..Log::default() };
+    let taken = request("a", create(person(1, "Bình")));
+    let entries = vec![log.members(&[1]), log.one(create(person(1, "An"))), log.batch(vec![taken.clone()])];
+    (entries, log.batch(vec![taken]))
+}
+
+/// Nodes of earlier releases decide the same entries, and all nodes compare their chain hashes.
+#[test]
+fn rejection_that_every_node_decides_is_stored_as_released() {
+    let released = Rejection {
+        reason: ErrorReason::IdentifierTaken.into(),
+        field: "person.personal_id".to_owned(),
+        detail: "this personal id belongs to another person".to_owned(),
+        ..Rejection::default()
+    };
+    for level in [0, 1, CHANGES] {
+        let ((entries, retry), disk) = (log_with_rejection(level), Disk::new());
+        let first = replies(disk.store.apply(&entries).unwrap()).concat().pop().unwrap();
+        assert_eq!(first.outcomes()[0].rejection(), Some(&released), "cluster version {level}");
+        assert_eq!(apply_one(&disk.store, retry), first, "the stored reply");
+    }
+}
+
+#[test]
+fn rejection_that_the_leader_decides_is_stored_with_its_message_id() {
+    let ((entries, retry), mut leader) = (log_with_rejection(CHANGES), TestLeader::new());
+    for entry in entries.iter().chain([&retry]) {
+        leader.take(entry, Making { with_account: true, ..ALL });
+        leader.apply(usize::MAX);
+    }
+    let [.., first, stored] = &leader.replies[..] else { panic!("each entry has replies") };
+    let rejection = stored[0].outcomes()[0].rejection().unwrap();
+    assert_eq!(rejection.localizable.as_ref().unwrap().id, api::PERSONAL_ID_TAKEN.id());
+    assert_eq!(first, stored);
+
+    // A follower that checks the decision arrives at the same rows.
+    let (folder, noted) = (tempfile::tempdir().unwrap(), Arc::new(Differences::default()));
+    let follower = StateStore::open(folder.path(), &StateOptions::default(), noted.clone()).unwrap();
+    follower.apply(&leader.log).unwrap();
+    assert_eq!(noted.0.load(Ordering::Relaxed), 0);
+    assert_eq!(fingerprint(&follower), fingerprint(&leader.disk.store));
 }
 
 /// A man of 20 years marries.

@@ -27,6 +27,7 @@ const OWN: [&str; 13] = [
 ];
 
 /// Renders a response without the fields that always differ. Batches and streams carry their rejections inside the response.
+/// The result includes message ids and their arguments, which could reveal a reason that the English text hides.
 pub fn normalized(
     types: &Types,
     method: &str,

@@ -41,11 +41,12 @@ async fn token(agency: &Licensed, whose: Key) -> Result<String, Status> {
     Ok(token)
 }
 
-/// The reason, field and message of a rejection.
+/// The reason, field and message of a rejection. The message includes its id.
 async fn why(agency: &Licensed, whose: Key) -> (String, String, String) {
     let refused = token(agency, whose).await.unwrap_err();
     let (reason, field, _) = reported_as(&refused);
-    (reason, field, refused.message().to_owned())
+    let id = &refused.get_details_error_info().unwrap().metadata["message_id"];
+    (reason, field, format!("{} ({id})", refused.message()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
