@@ -26,12 +26,12 @@ use axum::http::{HeaderValue, Method, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use dancu_client::request_id;
 use dancu_sha256::Sha256;
-use dancu_ui::language::{fill, tr, within};
+use dancu_ui::language::{Text, localize, tr, within};
 use parking_lot::Mutex;
 use tower::ServiceExt;
 
-use super::Console;
 use super::frame::language_of;
+use super::{Console, m};
 
 /// The secrets that authenticate a browser.
 pub struct SessionAuth {
@@ -70,7 +70,7 @@ enum Verdict {
     /// The request has the one-time token, so the browser is signed in.
     SignedIn,
     /// The request is refused with this status and message.
-    Refused(StatusCode, &'static str),
+    Refused(StatusCode, Text),
 }
 
 impl SessionAuth {
@@ -89,8 +89,7 @@ impl SessionAuth {
         let header = |name: HeaderName| request.headers().get(name).and_then(|value| value.to_str().ok());
         let (ours, local) = (self.address.to_string(), format!("localhost:{}", self.address.port()));
         if ![ours.as_str(), &local].contains(&header(HOST).unwrap_or_default()) {
-            let text = "This is a console of dancu. Open it by the link that it printed.";
-            return Verdict::Refused(StatusCode::MISDIRECTED_REQUEST, text);
+            return Verdict::Refused(StatusCode::MISDIRECTED_REQUEST, m::AUTH_WRONG_HOST);
         }
         if request.method() == Method::GET && self.consume_token(request.uri().query()) {
             return Verdict::SignedIn;
@@ -98,13 +97,12 @@ impl SessionAuth {
         let cookies = header(COOKIE).unwrap_or_default().split("; ");
         let mut ours = cookies.filter_map(|cookie| cookie.strip_prefix(self.cookie().as_str()));
         if !ours.any(|session| secrets_match(session, &self.session)) {
-            let text = "This browser is not signed in. Open the link that `dancu console` printed last; each link works once.";
-            return Verdict::Refused(StatusCode::FORBIDDEN, text);
+            return Verdict::Refused(StatusCode::FORBIDDEN, m::AUTH_NOT_SIGNED_IN);
         }
         let reads = matches!(*request.method(), Method::GET | Method::HEAD);
         let from = header(ORIGIN).and_then(|origin| origin.strip_prefix("http://"));
         if !reads && from != header(HOST) {
-            return Verdict::Refused(StatusCode::FORBIDDEN, "Another site sent this form: nothing was done.");
+            return Verdict::Refused(StatusCode::FORBIDDEN, m::AUTH_CROSS_SITE_FORM);
         }
         Verdict::Admitted
     }
@@ -190,7 +188,7 @@ pub async fn guard(State((console, pages)): State<(Arc<Console>, Router)>, mut r
             if is_below { auth.prefix_links(answer).await } else { answer }
         }
         Verdict::SignedIn => {
-            eprintln!("{}", fill("A browser is signed in. For another one: {}", &[&auth.link()]));
+            eprintln!("{}", localize(m::TerminalSignedIn { link: auth.link() }));
             auth.sign_in_response()
         }
         Verdict::Refused(status, text) => (status, within(language, || tr(text))).into_response(),

@@ -11,10 +11,11 @@ use std::fmt::Write as _;
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::UnitEdition;
 use dancu_ui::figures::{Ages, age_group};
-use dancu_ui::language::{fill, is_vietnamese, tr};
+use dancu_ui::language::{is_vietnamese, localize, tr};
 use dancu_ui::output::{grouped, signed};
 use maud::{Markup, html};
 
+use super::m;
 use super::watch::history::SPAN;
 
 /// Height of the plot area of a column chart, in pixels.
@@ -28,7 +29,7 @@ const AGE_HEIGHT: u32 = 16;
 
 /// A series of values over time, drawn in one color.
 pub struct Series {
-    /// The name in the legend, in English.
+    /// The name in the legend, already translated.
     pub name: &'static str,
     /// One value per tick; `None` where the value is unknown.
     pub values: Vec<Option<i64>>,
@@ -82,7 +83,7 @@ pub fn columns(label: &str, ticks: &[Tick], series: &[Series]) -> Markup {
     let ground = scale.y(scale.low) + if scale.low < 0 { LINE_HEIGHT } else { 0.0 };
     html! {
         @if series.len() > 1 {
-            ul.legend { @for (number, series) in (1..).zip(series) { li.{ "series-" (number) } { (tr(series.name)) } } }
+            ul.legend { @for (number, series) in (1..).zip(series) { li.{ "series-" (number) } { (series.name) } } }
         }
         svg width="100%" height=(ground + 2.3 * LINE_HEIGHT) role="img" aria-label=(label) {
             (level(&scale, scale.high))
@@ -98,7 +99,7 @@ pub fn columns(label: &str, ticks: &[Tick], series: &[Series]) -> Markup {
                         @let (top, bottom) = (scale.y(value.max(0)), scale.y(value.min(0)));
                         rect.bar.{ "series-" (number) } x=(percent(left + step * 0.1 + width * f64::from(number - 1)))
                             width=(percent(width)) y=(top) height=(bottom - top) {
-                            title { (tr(series.name)) ", " (tick.long) ": " (value_name(&scale, value)) }
+                            title { (series.name) ", " (tick.long) ": " (value_name(&scale, value)) }
                         }
                     }
                 }
@@ -129,17 +130,17 @@ pub fn pyramid(label: &str, ages: &Ages) -> Markup {
     let height = |place: u32| f64::from(AGE_HEIGHT * place);
     html! {
         svg width="100%" height=(height(22) + 4.0) role="img" aria-label=(label) {
-            text.strong x="44%" y=(LINE_HEIGHT - 4.0) text-anchor="end" { (tr("men")) " " (grouped(men)) }
-            text.strong x="56%" y=(LINE_HEIGHT - 4.0) { (tr("women")) " " (grouped(women)) }
+            text.strong x="44%" y=(LINE_HEIGHT - 4.0) text-anchor="end" { (tr(m::CHART_MEN)) " " (grouped(men)) }
+            text.strong x="56%" y=(LINE_HEIGHT - 4.0) { (tr(m::CHART_WOMEN)) " " (grouped(women)) }
             @for (place, age) in (1..).zip((0..=100).rev().step_by(5)) {
                 @let [men, women] = ages.groups.get(&age).copied().unwrap_or_default();
                 @let name = age_group(age);
                 text x="50%" y=(height(place) + 12.0) text-anchor="middle" { (name) }
                 rect.bar."series-1" x=(percent(44.0 - length(men))) width=(percent(length(men))) y=(height(place) + 1.0) height=(AGE_HEIGHT - 2) {
-                    title { (fill("men of {}: {}", &[&name, &grouped(men)])) }
+                    title { (localize(m::ChartMenOfAge { ages: &name, count: grouped(men) })) }
                 }
                 rect.bar."series-2" x="56%" width=(percent(length(women))) y=(height(place) + 1.0) height=(AGE_HEIGHT - 2) {
-                    title { (fill("women of {}: {}", &[&name, &grouped(women)])) }
+                    title { (localize(m::ChartWomenOfAge { ages: &name, count: grouped(women) })) }
                 }
             }
         }
@@ -193,9 +194,9 @@ pub fn lines(about: &str, lines: &[Line]) -> Markup {
     let values = || lines.iter().flat_map(|line| &line.points).filter_map(|(_, value)| *value);
     let highest = values().fold(0.0, f64::max);
     let top = ceiling(highest);
-    let told = fill("{}: at most {} in the last 10 minutes", &[&about, &number(highest)]);
+    let description = localize(m::ChartLinesDescription { title: about, highest: number(highest) });
     html! {
-        svg.lines viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label=(told) {
+        svg.lines viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label=(description) {
             path.axis d={ "M0 " (TOP) "H" (WIDTH) "M0 " (BASE) "H" (WIDTH) } {}
             @for (place, line) in lines.iter().enumerate() {
                 @let pieces = pieces(line, top);
@@ -203,8 +204,8 @@ pub fn lines(about: &str, lines: &[Line]) -> Markup {
                 path class={ "line series-" (place + 1) } d=(outline(&pieces)) {}
             }
             text x="0" y=(TOP - 4.0) { (number(top)) }
-            text x="0" y=(HEIGHT - 5.0) { (tr("10 minutes ago")) }
-            text x=(WIDTH) y=(HEIGHT - 5.0) text-anchor="end" { (tr("now")) }
+            text x="0" y=(HEIGHT - 5.0) { (tr(m::CHART_AXIS_START)) }
+            text x=(WIDTH) y=(HEIGHT - 5.0) text-anchor="end" { (tr(m::CHART_AXIS_END)) }
         }
         @if lines.len() > 1 {
             ul.legend {
@@ -370,9 +371,9 @@ impl Steps {
     pub fn legend(&self, text: impl Fn(i64) -> String) -> Markup {
         let start = |step: usize| self.0.get(step).map(|start| text(*start));
         let name = |step: usize| match (step.checked_sub(1).and_then(start), start(step)) {
-            (Some(from), Some(to)) => fill("{} to {}", &[&from, &to]),
-            (Some(from), None) => fill("from {}", &[&from]),
-            (None, Some(to)) => fill("under {}", &[&to]),
+            (Some(from), Some(to)) => localize(m::ChartStepBetween { from, to }),
+            (Some(from), None) => localize(m::ChartStepFrom { from }),
+            (None, Some(to)) => localize(m::ChartStepUnder { to }),
             (None, None) => String::new(),
         };
         let steps = if self.0.is_empty() { 0 } else { self.0.len() + 1 };

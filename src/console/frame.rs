@@ -1,6 +1,8 @@
 //! The layout that all pages share: title, menu and cluster state. Each user chooses a language, which is stored in a cookie.
 
 use std::convert::Infallible;
+use std::future::poll_fn;
+use std::pin::pin;
 
 use axum::extract::FromRequestParts;
 use axum::http::header::COOKIE;
@@ -9,11 +11,10 @@ use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use dancu_ui::cluster::Finding;
-use dancu_ui::language::{self, Language, tr};
-use dancu_ui::options::value_name;
+use dancu_ui::language::{self, Language, Text, tr};
 use maud::{DOCTYPE, Markup, html};
 
-use super::{Console, Role};
+use super::{Console, Role, m};
 
 /// The user who requested a page: their language and the URL they are on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +28,12 @@ impl Reader {
     /// Runs `write` with the user's language selected for translations.
     pub fn write<T>(&self, write: impl FnOnce() -> T) -> T {
         language::within(self.language, write)
+    }
+
+    /// Runs a future that produces text for the user. The language is selected during each poll, and never while the future waits.
+    pub async fn write_async<T>(&self, future: impl Future<Output = T>) -> T {
+        let mut future = pin!(future);
+        poll_fn(|context| self.write(|| future.as_mut().poll(context))).await
     }
 }
 
@@ -57,8 +64,8 @@ pub fn language_of(headers: &HeaderMap) -> Language {
 pub struct Tab {
     /// The page's URL path.
     pub path: &'static str,
-    /// The page's name in English.
-    pub name: &'static str,
+    /// The page's name.
+    pub name: Text,
     /// The role that a user needs to see this entry.
     pub reader: Role,
 }
@@ -96,10 +103,10 @@ impl Console {
         };
         let body = html! {
             body data-renewed-after=(content.refresh_secs) {
-                a.skip href="#content" { (tr("Skip to the content")) }
+                a.skip href="#content" { (tr(m::FRAME_SKIP_TO_CONTENT)) }
                 header {
                     a.brand href="/" { "dancu" }
-                    nav aria-label=(tr("Pages")) {
+                    nav aria-label=(tr(m::FRAME_MENU_LABEL)) {
                         @for page in &self.menu {
                             a href=(page.path) aria-current=[(Some(*page) == tab).then_some("page")] { (tr(page.name)) }
                         }
@@ -107,7 +114,7 @@ impl Console {
                     a.language href={ "/language/" (other) "?back=" (reader.path) } lang=(other) { (other_name) }
                 }
                 p #gone role="alert" hidden {
-                    (tr("The console has stopped. Run dancu console again, and open its new link."))
+                    (tr(m::FRAME_CONSOLE_STOPPED))
                 }
                 main #content tabindex="-1" data-state=(state) {
                     h1 { (content.title) }
@@ -132,16 +139,20 @@ impl Console {
 
     /// Renders the 404 page.
     pub fn not_found(&self, reader: &Reader) -> Response {
-        let write = || Content::new(tr("no page has this address"), Markup::default());
+        let write = || Content::new(tr(m::FRAME_NOT_FOUND), Markup::default());
         (StatusCode::NOT_FOUND, self.page(reader, None, write)).into_response()
     }
 }
 
 /// Wraps `body` in a complete HTML document.
 fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
+    let tag = match reader.language {
+        Language::En => "en",
+        Language::Vi => "vi",
+    };
     html! {
         (DOCTYPE)
-        html lang=(value_name(&reader.language)) {
+        html lang=(tag) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -162,5 +173,22 @@ pub fn state(finding: Finding) -> &'static str {
         Finding::Well => "good",
         Finding::Waiting | Finding::Trouble => "warning",
         Finding::NoWrites => "bad",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::task::yield_now;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn futures_on_one_thread_keep_their_own_language() {
+        let title = || async {
+            yield_now().await;
+            tr(m::TAB_NODES)
+        };
+        let reader = Reader { language: Language::Vi, path: String::new() };
+        assert_eq!(tokio::join!(reader.write_async(title()), title()), ("Các nút", "Nodes"));
     }
 }

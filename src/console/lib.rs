@@ -13,6 +13,7 @@
 //! | frame.rs | the layout that all pages share, in the user's language |
 //! | chart.rs | SVG charts |
 //! | assets/ | the style sheet and the script |
+//! | locales/ | the messages in English and Vietnamese |
 //! | pages/ | one file or directory per page |
 //!
 //! Nodes have no port, password or session for the console. A page can do exactly what the process's certificates allow on the
@@ -25,6 +26,11 @@ mod chart;
 mod frame;
 mod pages;
 mod watch;
+
+/// The messages of this crate, generated from `locales/`.
+mod m {
+    include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+}
 
 use std::net::Ipv4Addr;
 use std::process::ExitCode;
@@ -152,10 +158,8 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         client,
     });
     let link = console.auth.link();
-    output.result(
-        || json!({ "link": link }),
-        || format!("{}\n\n  {link}\n", tr("The console is open for one browser, until Ctrl-C:")),
-    )?;
+    output
+        .result(|| json!({ "link": link }), || format!("{}\n\n  {link}\n", tr(m::TERMINAL_CONSOLE_OPEN)))?;
     if args.open {
         open_in_browser(&link);
     }
@@ -190,7 +194,15 @@ fn open_in_browser(link: &str) {
 
 #[cfg(test)]
 mod tests {
+    use dancu_ui::language::spelling::english_words_in;
+
     use super::*;
+
+    #[test]
+    fn translations_have_no_english_words() {
+        let found = english_words_in(&m::CATALOG);
+        assert!(found.is_empty(), "{found:#?}");
+    }
 
     #[test]
     fn start_page_depends_on_the_roles() {

@@ -15,12 +15,13 @@ use dancu_proto::cluster::{NodeState, NodeStatus, StatusResponse};
 use dancu_runtime::machine::now_ms;
 use dancu_ui::cluster::{Diagnosis, Finding, id};
 use dancu_ui::connect::Connect;
-use dancu_ui::language::tr;
+use dancu_ui::language::{Message, localize};
 use futures::future::join_all;
 use parking_lot::{Mutex, RwLock};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use self::history::History;
+use crate::m;
 
 /// Interval between polls.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -42,7 +43,7 @@ pub struct ClusterView {
     /// The round-trip time of a status request from this machine, by node id.
     pub distances: BTreeMap<u64, Duration>,
     /// Why no node responds at the moment. If set, the other fields are from the last successful poll.
-    pub problem: Option<String>,
+    pub problem: Option<Message>,
     /// Time of the last response, in milliseconds since 1970; 0 before the first one.
     pub seen_ms: u64,
     /// The last ten minutes.
@@ -53,7 +54,7 @@ impl ClusterView {
     /// The most important problem. Nodes that no longer respond count as unhealthy, whatever they reported last.
     pub fn diagnosis(&self) -> Diagnosis {
         if self.is_new() {
-            return Diagnosis { finding: Finding::Waiting, text: tr("asking the nodes").to_owned() };
+            return Diagnosis { finding: Finding::Waiting, text: localize(m::OVERVIEW_FIRST_POLL) };
         }
         let answering: &[NodeStatus] = if self.problem.is_some() { &[] } else { &self.nodes };
         Diagnosis::of(answering)
@@ -117,9 +118,9 @@ impl Watch {
 
     async fn poll(&self, last: &ClusterView) -> ClusterView {
         let reported = timeout(MEMBERS_TIMEOUT, self.client.status(false)).await;
-        let reported = reported.map_err(|_| "no node answered in time".to_owned());
+        let reported = reported.map_err(|_| Message::from(m::OVERVIEW_POLL_TIMED_OUT));
         let (cluster_id, members, problem) =
-            match reported.and_then(|reported| reported.map_err(|error| error.to_string())) {
+            match reported.and_then(|reported| reported.map_err(|error| error.localizable())) {
                 Ok(StatusResponse { cluster_id, nodes }) => {
                     self.discover_endpoints(&nodes).await;
                     (cluster_id, nodes, None)

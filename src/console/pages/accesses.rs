@@ -20,7 +20,8 @@ use dancu_sha256::{hex, unhex};
 use dancu_ui::audit::usage::{Counts, Use, Uses};
 use dancu_ui::audit::words::AccessInWords;
 use dancu_ui::audit::{Names, gaps};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::connect::person_key;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{grouped, shell_word};
 use dancu_ui::time::{self, TIME, date};
 use maud::{Markup, html};
@@ -30,10 +31,10 @@ use super::problem::{FetchError, with_timeout};
 use super::{headings, table};
 use crate::chart::{Series, Tick, columns};
 use crate::frame::{Content, Reader, Tab};
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/accesses", name: "Accesses", reader: Role::Auditor };
+pub const TAB: Tab = Tab { path: "/accesses", name: m::TAB_ACCESSES, reader: Role::Auditor };
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new().route(TAB.path, get(show).post(show_person))
@@ -41,7 +42,7 @@ pub fn routes() -> Router<Arc<Console>> {
 
 async fn show(State(console): State<Arc<Console>>, reader: Reader, params: FormData) -> Response {
     let names = names(&console).await;
-    let counted = count(&console, &names, &params).await;
+    let counted = count(&console, &reader, &names, &params).await;
     console.page(&reader, Some(TAB), || {
         content(
             &console,
@@ -58,7 +59,7 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader, params: FormD
 }
 
 async fn show_person(State(console): State<Arc<Console>>, reader: Reader, params: FormData) -> Response {
-    let (names, found) = tokio::join!(names(&console), find(&console, &params));
+    let (names, found) = tokio::join!(names(&console), find(&console, &reader, &params));
     console.page(&reader, Some(TAB), || {
         let found = found.map_or_else(FetchError::notice, |found| accesses(&found, &params, &names));
         content(&console, html! { (person_form(params.get("person"))) (found) })
@@ -73,8 +74,8 @@ fn content(console: &Console, body: Markup) -> Content {
 fn without_certificate() -> Markup {
     html! {
         p.finding.warning {
-            (tr("Only auditors read the audit trail. Start the console with an auditor's certificate:"))
-            " " code { "--auditor-tls" } " " (tr("or")) " " code { "DANCU_AUDITOR_TLS" } "."
+            (tr(m::ACCESSES_NEED_AUDITOR))
+            " " code { "--auditor-tls" } " " (tr(m::ACCESSES_OR)) " " code { "DANCU_AUDITOR_TLS" } "."
         }
     }
 }
@@ -95,22 +96,26 @@ const PAGE_SIZE: u32 = 100;
 fn person_form(person: &str) -> Markup {
     html! {
         section.card aria-labelledby="of-person" {
-            h2 #of-person { (tr("Who has seen a person's data?")) }
+            h2 #of-person { (tr(m::ACCESSES_FORM_TITLE)) }
             form.fields method="post" action="/accesses" {
                 label {
-                    (tr("Person"))
-                    span.quiet { (tr("personal id, CMND number or uid=NUMBER")) }
+                    (tr(m::ACCESSES_PERSON))
+                    span.quiet { (tr(m::ACCESSES_PERSON_HELP)) }
                     input name="person" value=(person) required maxlength="80" autocomplete="off" spellcheck="false";
                 }
-                div { button { (tr("Show the accesses")) } }
+                div { button { (tr(m::ACCESSES_SHOW)) } }
             }
         }
     }
 }
 
 /// Fetches one page of a person's access history.
-async fn find(console: &Console, params: &FormData) -> Result<AccessHistoryResponse, FetchError> {
-    let key = params.get("person").parse().map_err(FetchError::Malformed)?;
+async fn find(
+    console: &Console,
+    reader: &Reader,
+    params: &FormData,
+) -> Result<AccessHistoryResponse, FetchError> {
+    let key = reader.write(|| person_key(params.get("person"))).map_err(FetchError::Malformed)?;
     let page = unhex(params.get("page")).unwrap_or_default();
     with_timeout(console.client.access_history(key, PAGE_SIZE, page.into(), ReadOptions::default())).await
 }
@@ -120,16 +125,16 @@ fn accesses(found: &AccessHistoryResponse, params: &FormData, names: &Names) -> 
     html! {
         (incomplete(&found.coverage))
         section.card {
-            h2 { (tr("Accesses, newest first")) }
+            h2 { (tr(m::ACCESSES_TITLE)) }
             @if found.accesses.is_empty() {
-                p { (tr("No access to this person is recorded.")) }
+                p { (tr(m::ACCESSES_NONE)) }
             } @else {
                 (access_table(&found.accesses, names))
             }
             @if !found.next_page.is_empty() {
                 form method="post" action="/accesses" {
                     (hidden("person", params.get("person"))) (hidden("page", &hex(&found.next_page)))
-                    button.second { (tr("Older accesses")) }
+                    button.second { (tr(m::ACCESSES_OLDER)) }
                 }
             }
         }
@@ -142,7 +147,7 @@ pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
     html! {
         @if !gaps.is_empty() {
             div.finding.warning {
-                (tr("This list may be incomplete. Nodes that did not answer are asked again the next time:"))
+                (tr(m::ACCESSES_INCOMPLETE))
                 ul { @for gap in gaps { li { (gap) } } }
             }
         }
@@ -151,18 +156,18 @@ pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
 
 fn access_table(accesses: &[AccessRecord], names: &Names) -> Markup {
     html! {
-        (table(tr("Accesses, newest first"), "words", headings("", &[TIME, "who", "what for", "what was seen", "proof"]), html! {
+        (table(tr(m::ACCESSES_TITLE), "words", headings("", &[TIME, m::COLUMN_WHO, m::COLUMN_WHAT_FOR, m::COLUMN_WHAT_WAS_SEEN, m::ACCESSES_PROOF]), html! {
             @for access in accesses { (access_row(access, names)) }
         }))
         p.quiet.small {
-            (tr("The command in the last column proves that the access is in the log that its node has signed."))
+            (tr(m::ACCESSES_PROOF_HINT))
         }
     }
 }
 
 fn access_row(access: &AccessRecord, names: &Names) -> Markup {
     let words = AccessInWords::of(access, names);
-    let purpose = if words.purpose.is_empty() { tr("no purpose stated").to_owned() } else { words.purpose };
+    let purpose = if words.purpose.is_empty() { localize(m::ACCESSES_NO_PURPOSE) } else { words.purpose };
     let grounds = [words.basis, words.procedure];
     let grounds: Vec<_> = grounds.into_iter().filter(|part| !part.is_empty()).collect();
     html! {
@@ -197,11 +202,11 @@ fn period_form(params: &FormData, names: &Names) -> Markup {
     };
     html! {
         section.card aria-labelledby="of-agency" {
-            h2 #of-agency { (tr("How often did agencies ask?")) }
+            h2 #of-agency { (tr(m::USAGE_FORM_TITLE)) }
             form.fields method="get" action="/accesses" {
                 label {
-                    (tr("Agency"))
-                    span.quiet { (tr("its id; empty for all")) }
+                    (tr(m::USAGE_AGENCY))
+                    span.quiet { (tr(m::USAGE_AGENCY_HELP)) }
                     input name="agency" value=(params.get("agency")) maxlength="35" list="agencies" autocomplete="off";
                     datalist #agencies {
                         @for (id, name) in names.agencies().take(MAX_SUGGESTIONS) {
@@ -209,24 +214,29 @@ fn period_form(params: &FormData, names: &Names) -> Markup {
                         }
                     }
                 }
-                label { (tr("From")) input type="date" name="from" value=(or("from", today.saturating_sub(6))) required; }
-                label { (tr("Until")) input type="date" name="until" value=(or("until", today)) required; }
-                div { button { (tr("Count")) } }
+                label { (tr(m::USAGE_FROM)) input type="date" name="from" value=(or("from", today.saturating_sub(6))) required; }
+                label { (tr(m::USAGE_UNTIL)) input type="date" name="until" value=(or("until", today)) required; }
+                div { button { (tr(m::USAGE_COUNT)) } }
             }
         }
     }
 }
 
 /// Counts the calls, if the form was submitted.
-async fn count(console: &Console, names: &Names, params: &FormData) -> Result<Option<Uses>, FetchError> {
+async fn count(
+    console: &Console,
+    reader: &Reader,
+    names: &Names,
+    params: &FormData,
+) -> Result<Option<Uses>, FetchError> {
     let (from, until) = (params.get("from"), params.get("until"));
     if from.is_empty() && until.is_empty() {
         return Ok(None);
     }
     let request = QueryAccessesRequest {
         agency_id: params.get("agency").to_owned(),
-        from_ms: time::since(from).map_err(FetchError::Malformed)?,
-        until_ms: time::until(until).map_err(FetchError::Malformed)?,
+        from_ms: reader.write(|| time::since(from)).map_err(FetchError::Malformed)?,
+        until_ms: reader.write(|| time::until(until)).map_err(FetchError::Malformed)?,
         ..QueryAccessesRequest::default()
     };
     Ok(Some(Uses::count(&console.client, names, request, TIMEOUT).await?))
@@ -243,9 +253,9 @@ fn usage(uses: &Uses, params: &FormData, names: &Names) -> Markup {
         }
         (incomplete(&uses.coverage))
         section.card {
-            h2 { (tr("Calls by agency, procedure and method")) }
+            h2 { (tr(m::USAGE_TITLE)) }
             @if uses.by_use.is_empty() {
-                p { (tr("Nobody asked in this period.")) }
+                p { (tr(m::USAGE_NONE)) }
             } @else {
                 (chart(&uses.by_day))
                 (use_table(uses, names))
@@ -257,12 +267,8 @@ fn usage(uses: &Uses, params: &FormData, names: &Names) -> Markup {
 /// Explains why the count stopped early. `oldest_ms` is 0 if the search had found nothing by then.
 fn unfinished(oldest_ms: u64) -> String {
     match oldest_ms {
-        0 => tr("There are too many calls to search all of them here. This command searches them all:")
-            .to_owned(),
-        ms => {
-            let text = "There are too many calls to count all of them here. These are the newest, since {}. This command counts them all:";
-            fill(text, &[&time::local(ms)])
-        }
+        0 => localize(m::USAGE_SEARCH_UNFINISHED),
+        ms => localize(m::UsageCountUnfinished { time: time::local(ms) }),
     }
 }
 
@@ -280,11 +286,11 @@ fn use_table(uses: &Uses, names: &Names) -> Markup {
     rows.sort_by_key(|(_, counts)| std::cmp::Reverse(counts.calls));
     let further = rows.len().saturating_sub(MAX_ROWS);
     let headings = html! {
-        (headings("", &["who", "procedure", "method"]))
-        (headings("number", &["calls", "refused", "mismatches", "people"]))
+        (headings("", &[m::COLUMN_WHO, m::COLUMN_PROCEDURE, m::USAGE_METHOD]))
+        (headings("number", &[m::USAGE_CALLS, m::COLUMN_REFUSED, m::USAGE_MISMATCHES, m::COLUMN_PEOPLE]))
     };
     html! {
-        (table(tr("Calls by agency, procedure and method"), "words", headings, html! {
+        (table(tr(m::USAGE_TITLE), "words", headings, html! {
             @for (of, counts) in rows.into_iter().take(MAX_ROWS) {
                 tr {
                     th scope="row" { (of.caller) }
@@ -296,7 +302,7 @@ fn use_table(uses: &Uses, names: &Names) -> Markup {
                 }
             }
         }))
-        @if further > 0 { p.quiet { (fill("{} further rows with fewer calls are not shown.", &[&further])) } }
+        @if further > 0 { p.quiet { (localize(m::UsageMore { count: further })) } }
     }
 }
 
@@ -319,10 +325,13 @@ pub fn chart(by_day: &BTreeMap<u64, Counts>) -> Markup {
         days.iter().map(value).collect()
     };
     let series = [
-        Series { name: "answered", values: values(|counts| counts.calls.saturating_sub(counts.refused)) },
-        Series { name: "refused", values: values(|counts| counts.refused) },
+        Series {
+            name: tr(m::USAGE_ANSWERED),
+            values: values(|counts| counts.calls.saturating_sub(counts.refused)),
+        },
+        Series { name: tr(m::COLUMN_REFUSED), values: values(|counts| counts.refused) },
     ];
-    let label = fill("calls by day, {} to {}", &[&date(first), &date(last)]);
+    let label = localize(m::UsageChartDescription { from: date(first), to: date(last) });
     columns(&label, &ticks(&days), &series)
 }
 
@@ -340,7 +349,7 @@ fn ticks(days: &[u64]) -> Vec<Tick> {
 
 #[cfg(test)]
 mod tests {
-    use dancu_proto::registry::{LegalBasis, PersonKey, RequestContext};
+    use dancu_proto::registry::{LegalBasis, RequestContext};
     use dancu_ui::language::{Language, within};
 
     use super::*;
@@ -396,7 +405,7 @@ mod tests {
         assert!(english.contains("No access to this person is recorded."));
         let vietnamese = within(Language::Vi, || shown_accesses(&page()));
         assert!(vietnamese.contains("province-1") && !vietnamese.contains("node"), "{vietnamese}");
-        let malformed = || FetchError::Malformed("x".parse::<PersonKey>().unwrap_err()).notice();
+        let malformed = || FetchError::Malformed(person_key("x").unwrap_err()).notice();
         assert!(malformed().into_string().contains("12 digits"));
         assert!(!within(Language::Vi, malformed).into_string().contains("digits"));
     }

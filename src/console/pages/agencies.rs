@@ -18,7 +18,7 @@ use dancu_proto::registry::{
 use dancu_runtime::machine::now_ms;
 use dancu_ui::audit::Names;
 use dancu_ui::audit::words::agency_of;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{grouped, shell_word};
 use dancu_ui::policy::{policies_of, words};
 use dancu_ui::time;
@@ -29,10 +29,10 @@ use super::entries::FormData;
 use super::problem::{FetchError, with_timeout};
 use super::{headings, listed, table};
 use crate::frame::{Content, Reader, Tab};
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/agencies", name: "Agencies", reader: Role::Operator };
+pub const TAB: Tab = Tab { path: "/agencies", name: m::TAB_AGENCIES, reader: Role::Operator };
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new().route(TAB.path, get(show))
@@ -78,7 +78,7 @@ fn content(known: &AgencyData, asked: &FormData) -> Content {
         (Some(agency), _) => Content::new(display_name(agency), details(agency, known)),
         (None, "") => Content::new(tr(TAB.name), all(known, asked.get("filter"))),
         (None, _) => {
-            let unknown = html! { p.finding.bad { (tr("No agency has this id.")) } (all(known, "")) };
+            let unknown = html! { p.finding.bad { (tr(m::AGENCIES_UNKNOWN_ID)) } (all(known, "")) };
             Content::new(tr(TAB.name), unknown)
         }
     }
@@ -106,17 +106,17 @@ fn all(known: &AgencyData, filter: &str) -> Markup {
     html! {
         (notices(known))
         section.card {
-            h2 { (fill("{} agencies, {} suspended", &[&all.len(), &suspended])) }
+            h2 { (localize(m::AgenciesCount { count: all.len(), suspended })) }
             form.fields method="get" action="/agencies" {
                 label {
-                    (tr("Search"))
-                    span.quiet { (tr("name, id or licence")) }
+                    (tr(m::AGENCIES_SEARCH))
+                    span.quiet { (tr(m::AGENCIES_SEARCH_HELP)) }
                     input name="filter" type="search" value=(filter) maxlength="100";
                 }
-                div { button.second { (tr("Search")) } }
+                div { button.second { (tr(m::AGENCIES_SEARCH)) } }
             }
-            @if found.is_empty() { p { (tr("No agency matches.")) } } @else { (agency_table(known, &found)) }
-            @if further > 0 { p.quiet { (fill("{} further agencies are not shown: search for them.", &[&further])) } }
+            @if found.is_empty() { p { (tr(m::AGENCIES_NO_MATCH)) } } @else { (agency_table(known, &found)) }
+            @if further > 0 { p.quiet { (localize(m::AgenciesMore { count: further })) } }
         }
     }
 }
@@ -131,15 +131,15 @@ fn notices(known: &AgencyData) -> Markup {
     html! {
         @match &known.refusals {
             None => p.quiet {
-                (tr("Only auditors see refusals. With an auditor's certificate they are shown here; on the command line:"))
+                (tr(m::AGENCIES_REFUSALS_NEED_AUDITOR))
                 " " code { "dancu audit find --refused" }
             },
-            Some(Err(_)) => p.finding.warning { (tr("Refusals are missing here: the nodes did not answer in time.")) },
-            Some(Ok(Refusals { since_ms: 0, .. })) => p.finding.good { (tr("Among the newest accesses, none was refused.")) },
-            Some(Ok(refusals)) => p.quiet { (fill("Refusals are counted since {}.", &[&time::local(refusals.since_ms)])) },
+            Some(Err(_)) => p.finding.warning { (tr(m::AGENCIES_REFUSALS_UNAVAILABLE)) },
+            Some(Ok(Refusals { since_ms: 0, .. })) => p.finding.good { (tr(m::AGENCIES_NO_REFUSALS)) },
+            Some(Ok(refusals)) => p.quiet { (localize(m::AgenciesRefusalsSince { time: time::local(refusals.since_ms) })) },
         }
         @if known.feeds.is_err() {
-            p.finding.warning { (tr("Feeds are missing here: the nodes did not answer in time.")) }
+            p.finding.warning { (tr(m::AGENCIES_FEEDS_UNAVAILABLE)) }
         }
     }
 }
@@ -147,9 +147,9 @@ fn notices(known: &AgencyData) -> Markup {
 fn agency_table(known: &AgencyData, agencies: &[(bool, &Agency)]) -> Markup {
     let refusals = known.refusals();
     let headings = html! {
-        (headings("", &["agency", "purposes", "provinces"]))
-        (headings("number", if refusals.is_some() { &["feeds", "refused"] } else { &["feeds"] }))
-        (headings("", &["state"]))
+        (headings("", &[m::COLUMN_AGENCY, m::AGENCIES_PURPOSES, m::AGENCIES_PROVINCES]))
+        (headings("number", if refusals.is_some() { &[m::AGENCIES_FEEDS, m::COLUMN_REFUSED] } else { &[m::AGENCIES_FEEDS] }))
+        (headings("", &[m::AGENCIES_STATE]))
     };
     let rows = html! {
         @for (unusual, agency) in agencies.iter().take(MAX_ROWS) {
@@ -164,7 +164,7 @@ fn agency_table(known: &AgencyData, agencies: &[(bool, &Agency)]) -> Markup {
             }
         }
     };
-    table(tr("Agencies"), "words", headings, rows)
+    table(tr(m::TAB_AGENCIES), "words", headings, rows)
 }
 
 fn link(agency: &Agency) -> Markup {
@@ -187,7 +187,7 @@ fn purposes(known: &AgencyData, agency: &Agency) -> String {
 
 fn provinces(agency: &Agency) -> String {
     if agency.provinces.is_empty() {
-        tr("all").to_owned()
+        localize(m::VALUE_ALL)
     } else {
         truncated(&words::provinces(&agency.provinces))
     }
@@ -198,10 +198,10 @@ fn state(unusual: Option<&Refusals>, agency: &Agency) -> Markup {
     html! {
         @if let Some(refusals) = unusual {
             @let guesses = refusals.of_agency(&agency.agency_id).guesses > 0;
-            span.badge.bad { (tr(if guesses { "many wrong claims" } else { "many refusals" })) } " "
+            span.badge.bad { (tr(if guesses { m::AGENCIES_MANY_GUESSES } else { m::AGENCIES_MANY_REFUSALS })) } " "
         }
         @if agency.suspended {
-            span.badge.warning { (tr("access suspended")) } div.quiet.small { (truncated(&agency.suspended_because)) }
+            span.badge.warning { (tr(m::AGENCIES_SUSPENDED)) } div.quiet.small { (truncated(&agency.suspended_because)) }
         }
     }
 }
@@ -219,30 +219,30 @@ fn details(agency: &Agency, known: &AgencyData) -> Markup {
     let names = Names::of(&known.register);
     let id = shell_word(&agency.agency_id);
     html! {
-        p { a href="/agencies" { (tr("All agencies")) } " · " (tr("id")) " " code { (agency.agency_id) } }
+        p { a href="/agencies" { (tr(m::AGENCY_BACK)) } " · " (tr(m::AGENCY_ID)) " " code { (agency.agency_id) } }
         @if agency.suspended {
             div.finding.warning {
-                (fill("This agency is suspended: it can neither read nor write. The reason: {}", &[&agency.suspended_because]))
+                (localize(m::AgencySuspended { reason: &agency.suspended_because }))
                 pre { "dancu policy resume " (id) }
             }
         }
         div.cards.wide {
-            section.card { h2 { (tr("Limits")) } (listed(words::limits(agency))) }
-            section.card { h2 { (tr("Calls and refusals")) } (calls(agency, known, &id)) }
+            section.card { h2 { (tr(m::AGENCY_LIMITS)) } (listed(words::limits(agency))) }
+            section.card { h2 { (tr(m::AGENCY_CALLS)) } (calls(agency, known, &id)) }
         }
         section.card {
-            h2 { (tr("Licences")) }
-            @if agency.policies.is_empty() { p { (tr("This agency has no licence: every call is refused.")) } }
+            h2 { (tr(m::AGENCY_LICENCES)) }
+            @if agency.policies.is_empty() { p { (tr(m::AGENCY_NO_LICENCE)) } }
             @for policy in policies_of(agency, &known.register) {
                 h3 { (policy.name) }
                 (listed(words::policy(policy, &names)))
             }
         }
-        section.card { h2 { (tr("Feeds")) } (feeds(agency, known)) }
+        section.card { h2 { (tr(m::FEEDS_TITLE)) } (feeds(agency, known)) }
         @if !agency.suspended {
             section.card {
-                h2 { (tr("Suspend the agency")) }
-                p { (tr("It can then neither read nor write, at any node:")) }
+                h2 { (tr(m::AGENCY_SUSPEND)) }
+                p { (tr(m::AGENCY_SUSPEND_HINT)) }
                 pre { "dancu policy suspend " (id) " --because \"…\"" }
             }
         }
@@ -256,21 +256,18 @@ fn calls(agency: &Agency, known: &AgencyData, id: &str) -> Markup {
     html! {
         @match &known.refusals {
             None => {
-                p { (tr("Calls are in the audit trail, which only auditors read:")) }
+                p { (tr(m::AGENCY_CALLS_NEED_AUDITOR)) }
                 pre { "dancu audit usage --by-agency " (id) " --from " (from) }
             }
-            Some(Err(_)) => p.finding.warning { (tr("Refusals are missing here: the nodes did not answer in time.")) },
+            Some(Err(_)) => p.finding.warning { (tr(m::AGENCIES_REFUSALS_UNAVAILABLE)) },
             Some(Ok(refusals)) => {
                 @let refused = refusals.of_agency(&agency.agency_id);
                 p {
-                    (fill(
-                        "{} calls were refused lately, {} of them because of too many wrong claims about a person.",
-                        &[&grouped(refused.all), &grouped(refused.guesses)],
-                    ))
+                    (localize(m::AgencyRefusals { count: grouped(refused.all), guesses: grouped(refused.guesses) }))
                 }
                 p {
                     a href={ "/accesses?agency=" (encoded) "&from=" (from) "&until=" (until) } {
-                        (tr("Count the calls of the last seven days"))
+                        (tr(m::AGENCY_COUNT_CALLS))
                     }
                 }
             }
@@ -282,9 +279,9 @@ fn feeds(agency: &Agency, known: &AgencyData) -> Markup {
     let feeds: Vec<&Feed> = known.feeds_of(&agency.agency_id).collect();
     html! {
         @if known.feeds.is_err() {
-            p.finding.warning { (tr("Feeds are missing here: the nodes did not answer in time.")) }
+            p.finding.warning { (tr(m::AGENCIES_FEEDS_UNAVAILABLE)) }
         } @else if feeds.is_empty() {
-            p { (tr("This agency has no copy of the data.")) }
+            p { (tr(m::AGENCY_NO_FEED)) }
         }
         @for feed in feeds {
             h3 { (feed.name) }
@@ -295,10 +292,10 @@ fn feeds(agency: &Agency, known: &AgencyData) -> Markup {
 
 fn feed_lines(feed: &Feed) -> Vec<words::Line> {
     words::lines([
-        ("for the purpose", feed.purpose.clone()),
-        ("legal basis", in_words(feed.legal_basis())),
-        ("provinces", words::provinces(&feed.provinces)),
-        ("receives", words::some_fields(&feed.fields)),
+        (m::AGENCY_FEED_PURPOSE, feed.purpose.clone()),
+        (m::AGENCY_FEED_LEGAL_BASIS, in_words(feed.legal_basis())),
+        (m::AGENCIES_PROVINCES, words::provinces(&feed.provinces)),
+        (m::AGENCY_FEED_FIELDS, words::some_fields(&feed.fields)),
     ])
 }
 

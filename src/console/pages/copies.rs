@@ -15,7 +15,7 @@ use dancu_proto::cluster::NodeStatus;
 use dancu_proto::registry::{Feed, FeedFollower, ListFeedsResponse};
 use dancu_runtime::machine::now_ms;
 use dancu_ui::cluster::{behind, name};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::grouped;
 use dancu_ui::policy::words::provinces;
 use dancu_ui::time::{ago, local};
@@ -26,10 +26,10 @@ use super::overview::stale_warning;
 use super::{headings, table};
 use crate::frame::{Content, Reader, Tab};
 use crate::watch::ClusterView;
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/copies", name: "Feeds and backups", reader: Role::Operator };
+pub const TAB: Tab = Tab { path: "/copies", name: m::TAB_COPIES, reader: Role::Operator };
 
 /// A consumer that is more than this many revisions behind needs attention. The alert rules use the same threshold.
 const FAR_BEHIND: u64 = 100_000;
@@ -55,8 +55,8 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
 fn body(view: &ClusterView, answers: &FeedsByNode, now_ms: u64) -> Markup {
     html! {
         (stale_warning(view, now_ms))
-        section.card { h2 { (tr("Feeds")) } (feeds(answers, now_ms)) }
-        section.card { h2 { (tr("Backups")) } (backups(&view.nodes, now_ms)) }
+        section.card { h2 { (tr(m::FEEDS_TITLE)) } (feeds(answers, now_ms)) }
+        section.card { h2 { (tr(m::BACKUPS_TITLE)) } (backups(&view.nodes, now_ms)) }
     }
 }
 
@@ -93,18 +93,18 @@ fn feeds(answers: &FeedsByNode, now_ms: u64) -> Markup {
         @if let Some((_, reason)) = silent.first() {
             p.finding.warning {
                 @if silent.len() == answers.len() {
-                    (tr("No node lists its feeds now. The consumers go on from where they are once the cluster works again."))
+                    (tr(m::FEEDS_UNAVAILABLE))
                 } @else {
-                    (fill("Consumers at these nodes are missing here, because the nodes did not answer: {}.", &[&names()]))
+                    (localize(m::FeedsIncomplete { nodes: names() }))
                 }
                 " " span.quiet { (with_code(reason)) }
             }
         }
         @if feeds.is_empty() && silent.len() < answers.len() {
-            p.quiet { (with_code(tr("There is no feed. `dancu feed put FILE` makes one, with which an agency keeps a copy of its part of the register."))) }
+            p.quiet { (with_code(tr(m::FEEDS_NONE))) }
         } @else if !feeds.is_empty() {
-            @let headings = html! { (headings("", &["Feed", "agency", "Consumers"])) (headings("roomy", &["purpose", "Provinces"])) };
-            (table(tr("Feeds"), "", headings, html! {
+            @let headings = html! { (headings("", &[m::FEEDS_FEED, m::COLUMN_AGENCY, m::FEEDS_CONSUMERS])) (headings("roomy", &[m::COLUMN_PURPOSE, m::COLUMN_PROVINCES])) };
+            (table(tr(m::FEEDS_TITLE), "", headings, html! {
                 @for (feed, consumers) in feeds.values() { (row(feed, consumers, now_ms)) }
             }))
         }
@@ -117,11 +117,11 @@ fn row(feed: &Feed, consumers: &[Consumer], now_ms: u64) -> Markup {
             th scope="row" { (feed.name) }
             td { (feed.agency_id) }
             td {
-                @if consumers.is_empty() { span.badge.warning { (tr("nobody follows it now")) } }
+                @if consumers.is_empty() { span.badge.warning { (tr(m::FEEDS_NO_CONSUMER)) } }
                 @for consumer in consumers { div { (progress(consumer, now_ms)) } }
             }
             td.roomy { (feed.purpose) }
-            td.roomy { @if feed.provinces.is_empty() { (tr("all")) } @else { (provinces(&feed.provinces)) } }
+            td.roomy { @if feed.provinces.is_empty() { (tr(m::VALUE_ALL)) } @else { (provinces(&feed.provinces)) } }
         }
     }
 }
@@ -130,14 +130,14 @@ fn row(feed: &Feed, consumers: &[Consumer], now_ms: u64) -> Markup {
 fn progress(consumer: &Consumer, now_ms: u64) -> Markup {
     let behind = behind(consumer.follower, consumer.revision);
     let text = match behind {
-        None => tr("receives its first copy").to_owned(),
-        Some(0) => tr("up to date").to_owned(),
-        Some(behind) => fill("{} revisions behind", &[&grouped(behind)]),
+        None => localize(m::FEEDS_FIRST_COPY),
+        Some(0) => localize(m::FEEDS_UP_TO_DATE),
+        Some(behind) => localize(m::FeedsBehind { count: grouped(behind) }),
     };
     let since = ago(consumer.follower.since_ms, now_ms);
     html! {
         @if behind.is_some_and(|behind| behind > FAR_BEHIND) { span.badge.bad { (text) } } @else { (text) }
-        " " span.quiet.small { (fill("at {}, connected {}", &[&consumer.node, &since])) }
+        " " span.quiet.small { (localize(m::FeedsConsumerConnection { node: &consumer.node, since })) }
     }
 }
 
@@ -145,25 +145,25 @@ fn backups(nodes: &[NodeStatus], now_ms: u64) -> Markup {
     let writing: Vec<_> = nodes.iter().filter_map(|node| Some((name(node), node.backup.as_ref()?))).collect();
     html! {
         @if writing.is_empty() {
-            p { (with_code(tr("No node reports a backup. If all disks fail, the register is lost. `dancu backup key FILE` makes the key for one; the section [backup] in the configuration of a provincial node begins it."))) }
+            p { (with_code(tr(m::BACKUPS_NONE))) }
         } @else {
             @let headings = html! {
-                (headings("", &["Written by", "Location", "Newest instant"])) (headings("number", &["Gaps since the start"]))
+                (headings("", &[m::BACKUPS_WRITER, m::BACKUPS_LOCATION, m::BACKUPS_NEWEST])) (headings("number", &[m::BACKUPS_GAPS]))
             };
-            (table(tr("Backups"), "", headings, html! {
+            (table(tr(m::BACKUPS_TITLE), "", headings, html! {
                 @for (name, backup) in &writing {
                     tr {
                         th scope="row" { (name) }
                         td { (backup.location) }
                         td {
                             (local(backup.newest_ms)) " " span.quiet.small { (ago(backup.newest_ms, now_ms)) }
-                            @if !backup.problem.is_empty() { div { span.badge.bad { (tr("Problem")) } " " (backup.problem) } }
+                            @if !backup.problem.is_empty() { div { span.badge.bad { (tr(m::BACKUPS_PROBLEM)) } " " (backup.problem) } }
                         }
                         td.number { (grouped(backup.gaps)) }
                     }
                 }
             }))
-            p.small { (tr("The node that writes the backup can show its gaps and the last drill, which this console cannot read. On its machine:")) }
+            p.small { (tr(m::BACKUPS_STATUS_HINT)) }
             pre { "runuser -u dancu -- dancu backup status --config /etc/dancu/node.toml" }
         }
     }

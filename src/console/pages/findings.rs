@@ -1,8 +1,10 @@
 //! Renders cluster problems that need an operator, each with commands to copy. Used by the overview and by a node's page.
 
 use dancu_ui::cluster::{Advice, Place, Urgency};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use maud::{Markup, html};
+
+use crate::m;
 
 /// At most this many nodes are listed by name; the rest are only counted.
 const MAX_NAMES: usize = 8;
@@ -36,16 +38,16 @@ fn names(nodes: &[String]) -> String {
     let named = nodes[..nodes.len().min(MAX_NAMES)].join(", ");
     match nodes.len().saturating_sub(MAX_NAMES) {
         0 => named,
-        more => fill("{} and {} more", &[&named, &more]),
+        more => localize(m::FindingsMoreNodes { names: named, count: more }),
     }
 }
 
 fn place(advice: &Advice) -> &'static str {
     match (advice.place, advice.nodes.len()) {
-        (Place::Operator, _) => tr("On your machine:"),
-        (Place::Node, 0) => tr("On the machines of the central nodes concerned:"),
-        (Place::Node, 1) => tr("On the machine of this node:"),
-        (Place::Node, _) => tr("On the machine of each of these nodes:"),
+        (Place::Operator, _) => tr(m::FINDINGS_RUN_LOCALLY),
+        (Place::Node, 0) => tr(m::FINDINGS_RUN_ON_CENTRAL_NODES),
+        (Place::Node, 1) => tr(m::FINDINGS_RUN_ON_NODE),
+        (Place::Node, _) => tr(m::FINDINGS_RUN_ON_EACH_NODE),
     }
 }
 

@@ -37,7 +37,7 @@ use maud::{Markup, html};
 
 pub use self::lists::JobSlot;
 pub use self::register::LastOfficer;
-use dancu_ui::language::tr;
+use dancu_ui::language::{Text, tr};
 
 use super::frame::{Reader, Tab};
 use super::{Console, Roles, auth};
@@ -79,9 +79,9 @@ fn listed(rows: impl IntoIterator<Item = (String, String)>) -> Markup {
     html! { dl { @for (name, value) in rows { dt { (name) } dd { (value) } } } }
 }
 
-/// Renders table headers, translated from their English names, all with this CSS class.
-fn headings(class: &str, names: &[&str]) -> Markup {
-    html! { @for name in names { th class=[Some(class).filter(|class| !class.is_empty())] scope="col" { (tr(name)) } } }
+/// Renders table headers, all with this CSS class.
+fn headings(class: &str, names: &[Text]) -> Markup {
+    html! { @for name in names { th class=[Some(class).filter(|class| !class.is_empty())] scope="col" { (tr(*name)) } } }
 }
 
 /// A table that scrolls horizontally on a narrow screen. `name` labels it for screen readers.

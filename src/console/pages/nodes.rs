@@ -10,8 +10,8 @@ use axum::routing::get;
 use dancu_proto::cluster::{CertificateStatus, Member, NodeRole, NodeState, NodeStatus, RoundTrip};
 use dancu_runtime::machine::now_ms;
 use dancu_ui::cluster::{Upgrade, advice, id, is_disk_low, lag, name, state_word, trouble, under_way};
-use dancu_ui::json::word;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::json;
+use dancu_ui::language::{Text, localize, spaced_word, tr, word};
 use dancu_ui::output::{binary, grouped};
 use dancu_ui::time::{ago, local, local_date};
 use maud::{Markup, html};
@@ -22,10 +22,10 @@ use super::{headings, listed};
 use crate::chart::number;
 use crate::frame::{Content, Reader, Tab};
 use crate::watch::ClusterView;
-use crate::{Console, Role, pages};
+use crate::{Console, Role, m, pages};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/nodes", name: "Nodes", reader: Role::Operator };
+pub const TAB: Tab = Tab { path: "/nodes", name: m::TAB_NODES, reader: Role::Operator };
 
 /// More nodes than this are split into two tables side by side, so that they all fit on one screen.
 const ONE_TABLE: usize = 12;
@@ -53,9 +53,9 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
         (stale_warning(view, now_ms))
         div.cards.wide { @for part in nodes.chunks(rows) { (table(view, part, version.is_none())) } }
         p.quiet.small {
-            (tr("Lag: entries of the log that the node has not applied yet. Distance: time for a question from this machine."))
+            (tr(m::NODES_LEGEND))
             " " (level(&view.nodes)) " "
-            @if let Some(version) = version { (fill("All nodes run version {}.", &[&version])) }
+            @if let Some(version) = version { (localize(m::NodesCommonVersion { version })) }
         }
     }
 }
@@ -77,13 +77,17 @@ fn common_version<'a>(nodes: &[&'a NodeStatus]) -> Option<&'a str> {
 }
 
 fn table(view: &ClusterView, nodes: &[&NodeStatus], with_versions: bool) -> Markup {
-    let last: &[&str] = if with_versions { &["Certificate", "Version"] } else { &["Certificate"] };
+    let last: &[Text] = if with_versions {
+        &[m::NODES_CERTIFICATE_EXPIRY, m::NODES_VERSION]
+    } else {
+        &[m::NODES_CERTIFICATE_EXPIRY]
+    };
     let titles = html! {
-        (headings("", &["Node", "State"])) (headings("roomy", &["Votes"])) (headings("number", &["Lag"]))
-        (headings("number roomy", &["Distance"])) (headings("", &["Disk used"])) (headings("roomy", last))
+        (headings("", &[m::NODES_NODE, m::NODES_STATE])) (headings("roomy", &[m::NODES_VOTER])) (headings("number", &[m::NODES_LAG]))
+        (headings("number roomy", &[m::NODES_DISTANCE])) (headings("", &[m::NODES_DISK_USED])) (headings("roomy", last))
     };
     let rows = html! { @for node in nodes { (row(view, node, with_versions)) } };
-    html! { div.card { (pages::table(tr("Nodes"), "dense", titles, rows)) } }
+    html! { div.card { (pages::table(tr(m::TAB_NODES), "dense", titles, rows)) } }
 }
 
 fn row(view: &ClusterView, node: &NodeStatus, with_version: bool) -> Markup {
@@ -93,10 +97,10 @@ fn row(view: &ClusterView, node: &NodeStatus, with_version: bool) -> Markup {
         tr {
             th scope="row" { a href={ "/nodes/" (id(node)) } { (name(node)) } }
             td { (state(node)) }
-            td.roomy { @if node.voter { (tr("yes")) } }
+            td.roomy { @if node.voter { (tr(m::VALUE_YES)) } }
             td.number { (lag(node, &view.nodes).map_or_else(|| "–".to_owned(), grouped)) }
             td.number.roomy {
-                (distance.map_or_else(|| "–".to_owned(), |took| fill("{} ms", &[&number(took.as_secs_f64() * 1000.0)])))
+                (distance.map_or_else(|| "–".to_owned(), |took| localize(m::NodesMilliseconds { count: number(took.as_secs_f64() * 1000.0) })))
             }
             td { (disk(node)) }
             td.roomy { (ends.map_or_else(|| "–".to_owned(), local_date)) }
@@ -108,9 +112,9 @@ fn row(view: &ClusterView, node: &NodeStatus, with_version: bool) -> Markup {
 /// The node's state as a word, highlighted if the node needs attention.
 fn state(node: &NodeStatus) -> Markup {
     let is_ready = node.not_ready.is_empty() || node.state() == NodeState::Unspecified;
-    let word = if is_ready { state_word(node.state()) } else { "not ready".to_owned() };
+    let word = if is_ready { spaced_word(&state_word(node.state())) } else { localize(m::NODES_NOT_READY) };
     html! {
-        @if trouble(node).is_some() { span.badge.bad { (tr(&word)) } } @else { (tr(&word)) }
+        @if trouble(node).is_some() { span.badge.bad { (word) } } @else { (word) }
     }
 }
 
@@ -134,8 +138,8 @@ fn disk(node: &NodeStatus) -> Markup {
 fn level(nodes: &[NodeStatus]) -> Markup {
     html! {
         @match Upgrade::of(nodes) {
-            Some(upgrade) if upgrade.is_finished() => (fill("Level {}: no upgrade is under way.", &[&upgrade.level])),
-            Some(upgrade) => a href="/" { (fill("Level {} of {}: an upgrade is under way.", &[&upgrade.level, &upgrade.highest])) },
+            Some(upgrade) if upgrade.is_finished() => (localize(m::NodesNoUpgrade { level: upgrade.level })),
+            Some(upgrade) => a href="/" { (localize(m::NodesUpgrading { level: upgrade.level, highest: upgrade.highest })) },
             None => {},
         }
     }
@@ -159,7 +163,7 @@ async fn show_one(
 }
 
 /// Names and values.
-type Rows = Vec<(&'static str, String)>;
+type Rows = Vec<(Text, String)>;
 
 fn one(view: &ClusterView, node: &NodeStatus, now_ms: u64) -> Markup {
     let mut own = if view.problem.is_some() { Vec::new() } else { advice(&view.nodes, now_ms) };
@@ -171,18 +175,18 @@ fn one(view: &ClusterView, node: &NodeStatus, now_ms: u64) -> Markup {
         @for what in under_way(node) { p.finding { (what) } }
         (charts(view, id(node)))
         div.cards.wide {
-            section.card { h2 { (tr("State")) ": " (state(node)) } (list(state_rows(view, node))) }
-            section.card { h2 { (tr("Machine")) } (list(machine_rows(&member, node))) }
+            section.card { h2 { (tr(m::NODES_STATE)) ": " (state(node)) } (list(state_rows(view, node))) }
+            section.card { h2 { (tr(m::NODE_MACHINE)) } (list(machine_rows(&member, node))) }
             @if let Some(calls) = &node.calls {
                 section.card {
-                    h2 { (fill("Calls since {}", &[&local(calls.since_ms)])) }
+                    h2 { (localize(m::NodeCallsSince { time: local(calls.since_ms) })) }
                     (list(vec![
-                        ("Verifications", grouped(calls.verifications)),
-                        ("Other reads", grouped(calls.reads)),
-                        ("Writes", grouped(calls.writes)),
-                        ("without permission", grouped(calls.refused)),
-                        ("failed", grouped(calls.failed)),
-                        ("Open connections", grouped(calls.connections)),
+                        (m::CALLS_VERIFICATIONS, grouped(calls.verifications)),
+                        (m::CALLS_OTHER_READS, grouped(calls.reads)),
+                        (m::CALLS_WRITES, grouped(calls.writes)),
+                        (m::CALLS_REFUSED, grouped(calls.refused)),
+                        (m::CALLS_FAILED, grouped(calls.failed)),
+                        (m::CALLS_CONNECTIONS, grouped(calls.connections)),
                     ]))
                 }
             }
@@ -190,11 +194,11 @@ fn one(view: &ClusterView, node: &NodeStatus, now_ms: u64) -> Markup {
             (certificates(node))
             @if let Some(backup) = &node.backup {
                 section.card {
-                    h2 { (tr("Backup")) }
+                    h2 { (tr(m::OVERVIEW_BACKUP)) }
                     (list(vec![
-                        ("Location", backup.location.clone()),
-                        ("Newest instant", ago(backup.newest_ms, now_ms)),
-                        ("Gaps since the start", grouped(backup.gaps)),
+                        (m::BACKUPS_LOCATION, backup.location.clone()),
+                        (m::BACKUPS_NEWEST, ago(backup.newest_ms, now_ms)),
+                        (m::BACKUPS_GAPS, grouped(backup.gaps)),
                     ]))
                     @if !backup.problem.is_empty() { p.finding.warning { (backup.problem) } }
                 }
@@ -214,15 +218,15 @@ fn charts(view: &ClusterView, node_id: u64) -> Markup {
         div.cards {
             (chart(
                 history,
-                tr("Verifications and other reads per second"),
+                tr(m::METRIC_READS),
                 &[
-                    (tr("Verifications"), &|sample| sample.rate(node, |calls| calls.verifications)),
-                    (tr("Other reads"), &|sample| sample.rate(node, |calls| calls.reads)),
+                    (tr(m::CALLS_VERIFICATIONS), &|sample| sample.rate(node, |calls| calls.verifications)),
+                    (tr(m::CALLS_OTHER_READS), &|sample| sample.rate(node, |calls| calls.reads)),
                 ],
             ))
-            (chart(history, tr("Writes per second"), &[("", &|sample| sample.rate(node, |calls| calls.writes))]))
+            (chart(history, tr(m::METRIC_WRITES), &[("", &|sample| sample.rate(node, |calls| calls.writes))]))
             (errors(history, node))
-            (chart(history, tr("Lag, in entries"), &[("", &|sample| Some(sample.lag(node)? as f64))]))
+            (chart(history, tr(m::METRIC_LAG), &[("", &|sample| Some(sample.lag(node)? as f64))]))
         }
     }
 }
@@ -230,88 +234,102 @@ fn charts(view: &ClusterView, node_id: u64) -> Markup {
 fn state_rows(view: &ClusterView, node: &NodeStatus) -> Rows {
     let leader = view.nodes.iter().find(|other| node.leader_id != 0 && id(other) == node.leader_id);
     let confirmed = match node.staleness_bound_ms {
-        u32::MAX => tr("never").to_owned(),
-        ms => fill("{} ms ago", &[&grouped(ms.into())]),
+        u32::MAX => localize(m::NODE_CONFIRMED_NEVER),
+        ms => localize(m::NodeConfirmedAgo { milliseconds: grouped(ms.into()) }),
     };
-    let mut rows = vec![("Votes", tr(if node.voter { "yes" } else { "no" }).to_owned())];
+    let mut rows = vec![(m::NODES_VOTER, tr(if node.voter { m::VALUE_YES } else { m::VALUE_NO }).to_owned())];
     if node.state() == NodeState::Unspecified {
         return rows;
     }
     rows.extend([
-        ("Leader that it follows", leader.map_or_else(|| tr("none").to_owned(), name)),
-        ("Confirmed by the leader", confirmed),
-        ("Lag, in entries", lag(node, &view.nodes).map_or_else(|| "–".to_owned(), grouped)),
+        (m::NODE_LEADER, leader.map_or_else(|| localize(m::VALUE_NONE), name)),
+        (m::NODE_CONFIRMED, confirmed),
+        (m::METRIC_LAG, lag(node, &view.nodes).map_or_else(|| "–".to_owned(), grouped)),
         (
-            "Last applied entry",
-            fill("{} of {}, in term {}", &[&node.applied_index, &node.last_log_index, &node.term]),
+            m::NODE_APPLIED,
+            localize(m::NodeAppliedPosition {
+                applied: node.applied_index,
+                last: node.last_log_index,
+                term: node.term,
+            }),
         ),
-        ("Revision of the register", grouped(node.revision)),
-        ("People on record", if node.persons == 0 { "–".to_owned() } else { grouped(node.persons) }),
-        ("Newest snapshot", fill("entry {}", &[&node.snapshot_index])),
-        ("Log is kept after", fill("entry {}", &[&node.purged_index])),
-        ("Hash of everything applied", node.chain_hash.clone()),
+        (m::NODE_REVISION, grouped(node.revision)),
+        (m::OVERVIEW_PEOPLE, if node.persons == 0 { "–".to_owned() } else { grouped(node.persons) }),
+        (m::NODE_SNAPSHOT, localize(m::NodeEntry { index: node.snapshot_index })),
+        (m::NODE_LOG_START, localize(m::NodeEntry { index: node.purged_index })),
+        (m::NODE_CHAIN_HASH, node.chain_hash.clone()),
     ]);
     if let Some(levels) = &node.levels {
-        let held = if levels.held { tr(" (held)") } else { "" };
-        let text =
-            fill("{}; this version supports {} to {}", &[&levels.level, &levels.lowest, &levels.highest]);
-        rows.push(("Level", text + held));
+        let (level, lowest, highest) = (levels.level, levels.lowest, levels.highest);
+        let text = if levels.held {
+            localize(m::NodeLevelRangeHeld { level, lowest, highest })
+        } else {
+            localize(m::NodeLevelRange { level, lowest, highest })
+        };
+        rows.push((m::NODE_LEVEL, text));
     }
     rows
 }
 
 fn machine_rows(member: &Member, node: &NodeStatus) -> Rows {
     let mut rows = vec![
-        ("Node", fill("number {}, {}", &[&member.node_id, &tr(word(member.role()))])),
-        ("Address for clients", member.client_address.clone()),
-        ("Address for nodes", member.peer_address.clone()),
+        (
+            m::NODES_NODE,
+            localize(m::NodeIdentity { id: member.node_id, role: word(json::word(member.role())) }),
+        ),
+        (m::NODE_CLIENT_ADDRESS, member.client_address.clone()),
+        (m::NODE_PEER_ADDRESS, member.peer_address.clone()),
     ];
     let optional = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
-    rows.extend(optional(&node.http_address).map(|address| ("Address for monitoring", address)));
-    rows.extend(optional(&node.version).map(|version| ("Version", version)));
+    rows.extend(optional(&node.http_address).map(|address| (m::NODE_HTTP_ADDRESS, address)));
+    rows.extend(optional(&node.version).map(|version| (m::NODES_VERSION, version)));
     if node.disk_size_bytes != 0 {
         let (free, size) = (binary(node.disk_free_bytes), binary(node.disk_size_bytes));
-        rows.push(("Data folder", binary(node.data_bytes)));
-        rows.push(("Free on its disk", fill("{} of {}", &[&free, &size])));
+        rows.push((m::NODE_DATA_SIZE, binary(node.data_bytes)));
+        rows.push((m::NODE_DISK_FREE, localize(m::ValuePartOfTotal { part: free, total: size })));
     }
     rows
 }
 
 fn distances(view: &ClusterView, node: &NodeStatus) -> Markup {
-    let ms = |micros: f64| fill("{} ms", &[&number(micros / 1000.0)]);
+    let ms = |micros: f64| localize(m::NodesMilliseconds { count: number(micros / 1000.0) });
     let name_of = |node_id: u64| view.nodes.iter().find(|node| id(node) == node_id).map(name);
     let own = view.distances.get(&id(node));
-    let own = own.map(|took| (tr("This console").to_owned(), ms(took.as_secs_f64() * 1e6)));
+    let own = own.map(|took| (localize(m::NODE_DISTANCE_TO_CONSOLE), ms(took.as_secs_f64() * 1e6)));
     let trip = |trip: &RoundTrip| {
         (name_of(trip.node_id).unwrap_or_else(|| trip.node_id.to_string()), ms(trip.micros.into()))
     };
     let rows: Vec<_> = own.into_iter().chain(node.round_trips.iter().map(trip)).collect();
-    html! { @if !rows.is_empty() { section.card { h2 { (tr("Distances")) } (listed(rows)) } } }
+    html! { @if !rows.is_empty() { section.card { h2 { (tr(m::NODE_DISTANCES)) } (listed(rows)) } } }
 }
 
 fn certificates(node: &NodeStatus) -> Markup {
     let row = |one: &CertificateStatus| {
-        let listener = if one.listener == "peers" { tr("Other nodes") } else { tr("Clients") };
-        let ends = [one.ends_ms, one.authority_ends_ms].map(local_date);
-        (listener.to_owned(), fill("until {}, their authority until {}", &[&ends[0], &ends[1]]))
+        let listener = if one.listener == "peers" {
+            tr(m::NODE_CERTIFICATE_FOR_PEERS)
+        } else {
+            tr(m::NODE_CERTIFICATE_FOR_CLIENTS)
+        };
+        let [date, authority_date] = [one.ends_ms, one.authority_ends_ms].map(local_date);
+        (listener.to_owned(), localize(m::NodeCertificateExpiry { date, authority_date }))
     };
     let rows = node.certificates.iter().map(row);
     html! {
-        @if !node.certificates.is_empty() { section.card { h2 { (tr("Certificates")) } (listed(rows)) } }
+        @if !node.certificates.is_empty() { section.card { h2 { (tr(m::NODE_CERTIFICATES)) } (listed(rows)) } }
     }
 }
 
 fn commands(member: &Member, node: &NodeStatus) -> Markup {
     html! {
         section.card {
-            h2 { (tr("Commands")) }
+            h2 { (tr(m::NODE_COMMANDS)) }
             @if node.voter && node.state() != NodeState::Leader {
-                p.small { (tr("Make it the leader:")) }
+                p.small { (tr(m::NODE_TRANSFER_HINT)) }
                 pre { "dancu cluster transfer " (member.node_id) }
             }
-            p.small { (tr("Restart it, on its machine; the command ends when the node is ready:")) }
+            p.small { (tr(m::NODE_RESTART_HINT)) }
             pre { "systemctl restart dancu@node" }
-            p.small { (tr("Read its log, on its machine:")) }
+            p.small { (tr(m::NODE_LOG_HINT)) }
             pre { "journalctl -u dancu@node -n 50" }
         }
     }

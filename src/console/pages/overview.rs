@@ -9,7 +9,7 @@ use axum::routing::get;
 use dancu_proto::cluster::{NodeState, NodeStatus};
 use dancu_runtime::machine::now_ms;
 use dancu_ui::cluster::{advice, id, is_electing, name};
-use dancu_ui::language::{fill, told, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::grouped;
 use dancu_ui::time::{ago, local};
 use maud::{Markup, html};
@@ -20,10 +20,10 @@ use crate::chart::{Line, lines, number};
 use crate::frame::{Content, Reader, Tab};
 use crate::watch::ClusterView;
 use crate::watch::history::{History, Sample};
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/", name: "Overview", reader: Role::Operator };
+pub const TAB: Tab = Tab { path: "/", name: m::TAB_OVERVIEW, reader: Role::Operator };
 
 /// Data older than this is marked with its timestamp.
 const OLD_MS: u64 = 10_000;
@@ -59,9 +59,9 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     html! {
         (stale_warning(view, now_ms))
         @if view.is_new() {
-            p.finding { (tr("asking the nodes")) }
+            p.finding { (tr(m::OVERVIEW_FIRST_POLL)) }
         } @else if is_brief && view.problem.is_none() {
-            p.finding.warning { (tr("The central nodes elect a new leader. This takes seconds; writes wait for it.")) }
+            p.finding.warning { (tr(m::OVERVIEW_ELECTING)) }
         } @else if view.problem.is_none() && all.is_empty() {
             p.finding.good.calm { (view.diagnosis().text) }
         }
@@ -76,21 +76,21 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
 
 /// Warns if no node responds or the data is stale.
 pub fn stale_warning(view: &ClusterView, now_ms: u64) -> Markup {
-    let seen = || fill("{} ({})", &[&local(view.seen_ms), &ago(view.seen_ms, now_ms)]);
+    let seen = || format!("{} ({})", local(view.seen_ms), ago(view.seen_ms, now_ms));
     html! {
         @if let Some(problem) = &view.problem {
             section.finding.bad {
                 @if view.seen_ms == 0 {
-                    p { (tr("No node has answered yet. Check the addresses (-e) and the certificates of this console.")) }
+                    p { (tr(m::OVERVIEW_NEVER_ANSWERED)) }
                 } @else {
-                    p { (fill("No node answers this console. Everything on this page is of {}.", &[&seen()])) }
+                    p { (localize(m::OverviewNoAnswer { time: seen() })) }
                 }
-                p.quiet { (with_code(&told(problem))) }
-                p.small { (tr("On your machine:")) }
+                p.quiet { (with_code(&localize(problem))) }
+                p.small { (tr(m::FINDINGS_RUN_LOCALLY)) }
                 pre { "dancu cluster status" }
             }
         } @else if !view.is_new() && now_ms.saturating_sub(view.seen_ms) > OLD_MS {
-            p.finding.warning { (fill("The nodes answer slowly. This page is of {}.", &[&seen()])) }
+            p.finding.warning { (localize(m::OverviewSlowAnswers { time: seen() })) }
         }
     }
 }
@@ -105,20 +105,20 @@ fn figures(view: &ClusterView, now_ms: u64) -> Markup {
     html! {
         div.cards.brief {
             (card(
-                tr("Nodes that answer"),
-                &fill("{} of {}", &[&answering, &nodes.len()]),
-                &fill("{} of them vote", &[&voters]),
+                tr(m::OVERVIEW_ANSWERING_NODES),
+                &localize(m::ValuePartOfTotal { part: answering, total: nodes.len() }),
+                &localize(m::OverviewVoters { count: voters }),
             ))
             (leader(view))
             (card(
-                tr("People on record"),
+                tr(m::OVERVIEW_PEOPLE),
                 &people.map_or_else(|| "–".to_owned(), grouped),
-                if people.is_some() { "" } else { tr("the nodes do not report it") },
+                if people.is_some() { "" } else { tr(m::OVERVIEW_PEOPLE_NOT_REPORTED) },
             ))
             (card(
-                tr("Backup"),
-                &newest.map_or_else(|| tr("none").to_owned(), |newest| ago(newest, now_ms)),
-                if newest.is_some() { tr("the last instant that can be restored") } else { tr("no node writes one") },
+                tr(m::OVERVIEW_BACKUP),
+                &newest.map_or_else(|| localize(m::VALUE_NONE), |newest| ago(newest, now_ms)),
+                if newest.is_some() { tr(m::OVERVIEW_BACKUP_NEWEST) } else { tr(m::OVERVIEW_BACKUP_MISSING) },
             ))
         }
     }
@@ -126,14 +126,14 @@ fn figures(view: &ClusterView, now_ms: u64) -> Markup {
 
 fn leader(view: &ClusterView) -> Markup {
     let Some((leader, since)) = view.history.leader() else {
-        return card(tr("Leader"), tr("none"), tr("nothing can be written"));
+        return card(tr(m::OVERVIEW_LEADER), tr(m::VALUE_NONE), tr(m::OVERVIEW_NO_LEADER));
     };
     let node = view.nodes.iter().find(|node| id(node) == leader);
     let since = since.map_or_else(
-        || tr("since before this console started").to_owned(),
-        |since| fill("since {}", &[&local(since)]),
+        || localize(m::OVERVIEW_LEADER_SINCE_UNKNOWN),
+        |since| localize(m::OverviewLeaderSince { time: local(since) }),
     );
-    card(tr("Leader"), &node.map(name).unwrap_or_default(), &since)
+    card(tr(m::OVERVIEW_LEADER), &node.map(name).unwrap_or_default(), &since)
 }
 
 fn card(title: &str, figure: &str, about: &str) -> Markup {
@@ -147,30 +147,30 @@ fn charts(history: &History, nodes: &[NodeStatus]) -> Markup {
     let is_earlier = |node: &&NodeStatus| node.state() != NodeState::Unspecified && node.calls.is_none();
     html! {
         div.cards {
-            (chart(history, tr("Writes per second"), &[("", &|sample| sample.rate(None, |calls| calls.writes))]))
+            (chart(history, tr(m::METRIC_WRITES), &[("", &|sample| sample.rate(None, |calls| calls.writes))]))
             (chart(
                 history,
-                tr("Verifications per second"),
+                tr(m::METRIC_VERIFICATIONS),
                 &[("", &|sample| sample.rate(None, |calls| calls.verifications))],
             ))
             (errors(history, None))
-            (chart(history, tr("Largest lag, in entries"), &[("", &|sample| Some(sample.lag(None)? as f64))]))
+            (chart(history, tr(m::METRIC_LARGEST_LAG), &[("", &|sample| Some(sample.lag(None)? as f64))]))
         }
         @let earlier = nodes.iter().filter(is_earlier).count();
         @if earlier > 0 {
-            p.quiet { (fill("{} nodes run a version that does not count calls: the charts lack them.", &[&earlier])) }
+            p.quiet { (localize(m::OverviewNodesWithoutCounters { count: earlier })) }
         }
     }
 }
 
 /// A chart of the refused and failed calls at one node, or at all nodes.
 pub fn errors(history: &History, node: Option<u64>) -> Markup {
-    let (refused, failed) = (tr("without permission"), tr("failed"));
+    let (refused, failed) = (tr(m::CALLS_REFUSED), tr(m::CALLS_FAILED));
     let lines: [(&str, Value<'_>); 2] = [
         (refused, &|sample| sample.rate(node, |calls| calls.refused)),
         (failed, &|sample| sample.rate(node, |calls| calls.failed)),
     ];
-    chart(history, tr("Errors per second"), &lines)
+    chart(history, tr(m::METRIC_ERRORS), &lines)
 }
 
 pub type Value<'a> = &'a dyn Fn(&Sample) -> Option<f64>;
@@ -191,9 +191,9 @@ pub fn chart(history: &History, title: &str, values: &[(&str, Value<'_>)]) -> Ma
 fn events(history: &History) -> Markup {
     html! {
         section.card {
-            h2 { (tr("Recent events")) }
+            h2 { (tr(m::OVERVIEW_EVENTS)) }
             @if history.events().next().is_none() {
-                p.quiet { (tr("Nothing since this console started: no node came or went, and the leader stayed.")) }
+                p.quiet { (tr(m::OVERVIEW_NO_EVENTS)) }
             }
             (listed(history.events().take(EVENTS).map(|event| (local(event.at_ms), event.text()))))
         }
@@ -204,7 +204,7 @@ fn events(history: &History) -> Markup {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use dancu_ui::language::{Language, within};
+    use dancu_ui::language::{Language, Message, within};
 
     use super::*;
     use crate::watch::samples::{NOW, country};
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn silent_cluster_is_shown_with_its_age() {
         let view = ClusterView {
-            problem: Some("nobody is <there>".to_owned()),
+            problem: Some(Message::verbatim("nobody is <there>")),
             seen_ms: NOW - 180_000,
             ..country()
         };

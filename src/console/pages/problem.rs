@@ -7,85 +7,72 @@ use std::future::Future;
 use std::time::Duration;
 
 use dancu_client::ClientError;
-use dancu_proto::error::reason_name;
 use dancu_proto::registry::ErrorReason;
-use dancu_ui::language::{is_vietnamese, told as translated, tr};
+use dancu_ui::language::{Message, is_vietnamese, localize, tr};
 use maud::{Markup, html};
 use tokio::time::timeout;
 
-/// English explanations of the error reasons. The Vietnamese ones are in the message catalog, which the command line also uses,
-/// keyed by the reason's name.
-const REASONS: [(ErrorReason, &str); 40] = {
-    use ErrorReason as R;
-    [
-        (R::IdStructureInvalid, "this number does not have the right form"),
-        (R::NameCharset, "a name is missing, or has characters that no name may have"),
-        (R::DateInvalid, "this date does not exist"),
-        (R::TooLarge, "this is too long"),
-        (R::FieldInvalid, "an entry is not right"),
-        (
-            R::RequestIdReused,
-            "this form was sent before with other entries: look at the record before you enter it again",
-        ),
-        (R::PersonNotFound, "nobody in the register has this number"),
-        (R::IdentifierTaken, "this number belongs to another person, or was cancelled"),
-        (R::AmbiguousKey, "several people hold this CMND number: use the personal id, or search by name"),
-        (R::RevisionConflict, "the record has just changed: look at it again"),
-        (R::RevisionFuture, "the register has not reached this state yet"),
-        (R::RevisionCompacted, "the history no longer goes back this far"),
-        (R::RevisionLost, "this state was lost when the register was recovered"),
-        (R::Overloaded, "the register has too much to do at the moment: try again soon"),
-        (R::NoQuorum, "the central nodes do not reach each other: try again soon"),
-        (R::StalenessExceeded, "this node's copy of the register is too old"),
-        (R::NotReady, "this node is starting or stopping: try again soon"),
-        (R::Deadline, "the register did not answer in time"),
-        (R::NodeFault, "this node is out of order: tell its operator"),
-        (R::ClusterState, "the register cannot do this at the moment"),
-        (R::IdCancelled, "this number was cancelled before"),
-        (R::PersonInactive, "the record is out of use, or the person is not alive"),
-        (R::EidLocked, "the electronic identity account is locked"),
-        (R::EventConflict, "this contradicts what is in the register"),
-        (R::CredentialNotFound, "nobody has this paper"),
-        (R::IdSpaceExhausted, "no number is left for this place, gender and year of birth"),
-        (R::ProcedureUnknown, "no administrative procedure has this code"),
-        (R::UnitUnknown, "no administrative unit has this code"),
-        (R::MethodNotPermitted, "your certificate does not permit this"),
-        (R::AgencyMismatch, "your certificate belongs to another agency"),
-        (R::AuditUnavailable, "this node cannot record accesses, so it answers none: tell its operator"),
-        (R::AgencyUnknown, "your agency has no licence"),
-        (R::AgencySuspended, "the access of your agency is suspended"),
-        (
-            R::PurposeNotLicensed,
-            "your agency has no licence for this purpose and legal basis: enter those of your licence",
-        ),
-        (R::AttributeNotPermitted, "your agency has no licence for this information with this purpose"),
-        (R::OperationNotPermitted, "your agency has no licence to do this with this purpose"),
-        (R::ConsentMissing, "this needs the consent of the person"),
-        (R::Quota, "your agency has used up its calls for today"),
-        (R::Doubtful, "this looks like a mistake"),
-        (R::RecoveryUnconfirmed, "the register was recovered, and its operator has not opened it yet"),
-    ]
-};
+use crate::m;
 
 /// Explains an error reason in the user's language.
 pub fn words(reason: ErrorReason) -> &'static str {
-    let name = reason_name(reason);
-    match REASONS.iter().find(|(known, _)| *known == reason) {
-        _ if is_vietnamese() && tr(name) != name => tr(name),
-        Some((_, words)) => words,
-        None => tr("no node of the register answers"),
-    }
+    use ErrorReason as R;
+    tr(match reason {
+        R::IdStructureInvalid => m::REASON_ID_STRUCTURE_INVALID,
+        R::NameCharset => m::REASON_NAME_CHARSET,
+        R::DateInvalid => m::REASON_DATE_INVALID,
+        R::TooLarge => m::REASON_TOO_LARGE,
+        R::FieldInvalid => m::REASON_FIELD_INVALID,
+        R::RequestIdReused => m::REASON_REQUEST_ID_REUSED,
+        R::PersonNotFound => m::REASON_PERSON_NOT_FOUND,
+        R::IdentifierTaken => m::REASON_IDENTIFIER_TAKEN,
+        R::AmbiguousKey => m::REASON_AMBIGUOUS_KEY,
+        R::RevisionConflict => m::REASON_REVISION_CONFLICT,
+        R::RevisionFuture => m::REASON_REVISION_FUTURE,
+        R::RevisionCompacted => m::REASON_REVISION_COMPACTED,
+        R::RevisionLost => m::REASON_REVISION_LOST,
+        R::Overloaded => m::REASON_OVERLOADED,
+        R::NoQuorum => m::REASON_NO_QUORUM,
+        R::StalenessExceeded => m::REASON_STALENESS_EXCEEDED,
+        R::NotReady => m::REASON_NOT_READY,
+        R::Deadline => m::REASON_DEADLINE,
+        R::NodeFault => m::REASON_NODE_FAULT,
+        R::ClusterState => m::REASON_CLUSTER_STATE,
+        R::IdCancelled => m::REASON_ID_CANCELLED,
+        R::PersonInactive => m::REASON_PERSON_INACTIVE,
+        R::EidLocked => m::REASON_EID_LOCKED,
+        R::EventConflict => m::REASON_EVENT_CONFLICT,
+        R::CredentialNotFound => m::REASON_CREDENTIAL_NOT_FOUND,
+        R::IdSpaceExhausted => m::REASON_ID_SPACE_EXHAUSTED,
+        R::ProcedureUnknown => m::REASON_PROCEDURE_UNKNOWN,
+        R::UnitUnknown => m::REASON_UNIT_UNKNOWN,
+        R::MethodNotPermitted => m::REASON_METHOD_NOT_PERMITTED,
+        R::AgencyMismatch => m::REASON_AGENCY_MISMATCH,
+        R::AuditUnavailable => m::REASON_AUDIT_UNAVAILABLE,
+        R::AgencyUnknown => m::REASON_AGENCY_UNKNOWN,
+        R::AgencySuspended => m::REASON_AGENCY_SUSPENDED,
+        R::PurposeNotLicensed => m::REASON_PURPOSE_NOT_LICENSED,
+        R::AttributeNotPermitted => m::REASON_ATTRIBUTE_NOT_PERMITTED,
+        R::OperationNotPermitted => m::REASON_OPERATION_NOT_PERMITTED,
+        R::ConsentMissing => m::REASON_CONSENT_MISSING,
+        R::Quota => m::REASON_QUOTA,
+        R::Doubtful => m::REASON_DOUBTFUL,
+        R::RecoveryUnconfirmed => m::REASON_RECOVERY_UNCONFIRMED,
+        R::GuessBudget if is_vietnamese() => m::REASON_GUESS_BUDGET,
+        _ => m::PROBLEM_NO_NODE,
+    })
 }
 
-/// The translated detail message, or the explanation of the reason if there is no detail.
-pub fn in_detail(reason: ErrorReason, detail: &str) -> String {
-    if detail.is_empty() { words(reason).to_owned() } else { translated(detail).into_owned() }
+/// The detail message in the user's language, or the explanation of the reason if there is no detail.
+pub fn in_detail(reason: ErrorReason, detail: &Message) -> String {
+    let detail = localize(detail);
+    if detail.is_empty() { words(reason).to_owned() } else { detail }
 }
 
-/// The error message without its field prefix.
-pub fn detail(error: &ClientError) -> &str {
-    let message = error.message();
-    message.strip_prefix(error.field()).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(message)
+/// The error message in the user's language, after the path of its field if it has one.
+pub fn with_field(error: &ClientError) -> String {
+    let detail = localize(error.localizable());
+    if error.field().is_empty() { detail } else { format!("{}: {detail}", error.field()) }
 }
 
 /// Renders an error.
@@ -94,7 +81,7 @@ pub fn error_box(error: &ClientError) -> Markup {
     html! {
         div.finding.bad role="alert" {
             strong.sentence { (reason) }
-            p.small { (translated(detail(error))) }
+            p.small { (localize(error.localizable())) }
             @if error.reason() == ErrorReason::Unspecified { pre { "dancu cluster status" } }
         }
     }
@@ -120,7 +107,7 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 /// Why the data for a part of a page could not be fetched.
 #[derive(Debug)]
 pub enum FetchError {
-    /// The user's input is not a valid query, for this reason.
+    /// The user's input is not a valid query. The reason is in the user's language.
     Malformed(String),
     /// No node responded in time.
     TimedOut,
@@ -149,9 +136,9 @@ impl FetchError {
     /// Renders the error in the user's language.
     pub fn notice(self) -> Markup {
         match self {
-            Self::Malformed(why) => html! { p.finding.bad role="alert" { (tr(&why)) } },
+            Self::Malformed(why) => html! { p.finding.bad role="alert" { (why) } },
             Self::TimedOut => html! {
-                div.finding.bad role="alert" { p { (tr("No node answered in time.")) } pre { "dancu cluster status" } }
+                div.finding.bad role="alert" { p { (tr(m::PROBLEM_TIMED_OUT)) } pre { "dancu cluster status" } }
             },
             Self::Failed(error) => error_box(&error),
         }
@@ -183,7 +170,7 @@ mod tests {
         for reason in (0..100).filter_map(|number| ErrorReason::try_from(number).ok()) {
             let [english, vietnamese] =
                 [Language::En, Language::Vi].map(|language| within(language, || words(reason)));
-            let is_told = REASONS.iter().any(|(known, _)| *known == reason);
+            let is_told = english != words(ErrorReason::Unspecified);
             assert_ne!(is_told, OTHERS.contains(&reason), "{reason:?}");
             assert!(!is_told || english != vietnamese, "{reason:?} has no Vietnamese words");
         }

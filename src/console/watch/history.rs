@@ -12,7 +12,9 @@ use std::time::{Duration, Instant};
 
 use dancu_proto::cluster::{CallCounters, NodeState, NodeStatus};
 use dancu_ui::cluster::{id, lag, leader_id, name};
-use dancu_ui::language::fill;
+use dancu_ui::language::{Message, localize};
+
+use crate::m;
 
 /// How long samples are kept.
 pub const SPAN: Duration = Duration::from_secs(600);
@@ -25,9 +27,6 @@ const GAP: Duration = Duration::from_secs(15);
 
 /// The number of events that are kept.
 const EVENTS: usize = 30;
-
-/// The message of the event in which the cluster loses its leader.
-const NO_LEADER: &str = "no node leads";
 
 /// A node's call counters at two consecutive responses.
 #[derive(Debug, Clone, PartialEq)]
@@ -82,15 +81,13 @@ impl Sample {
 pub struct Event {
     /// When the console noticed it, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The English message, with a placeholder for the node's name.
-    what: &'static str,
-    node: String,
+    what: Message,
 }
 
 impl Event {
     /// The message in the user's language.
     pub fn text(&self) -> String {
-        fill(self.what, &[&self.node])
+        localize(&self.what)
     }
 }
 
@@ -122,7 +119,7 @@ impl History {
         for node in nodes {
             let known = before.remove(&id(node));
             if !is_first && let Some(what) = change(known.as_ref(), node) {
-                self.add(what, name(node), now_ms);
+                self.add(what, now_ms);
             }
             let last = known.and_then(|known| known.calls);
             let calls = last.zip(node.calls).map(|((at, before), calls)| {
@@ -135,7 +132,7 @@ impl History {
             self.nodes.insert(id(node), LastSeen { name: name(node), state: node.state(), calls });
         }
         for gone in before.into_values() {
-            self.add("{} is no longer a member", gone.name, now_ms);
+            self.add(m::ChangeMemberRemoved { node: gone.name }, now_ms);
         }
         self.record_leader(nodes, is_first, now_ms);
         self.samples.push_back(Arc::new(Sample { at: now, nodes: measured }));
@@ -152,14 +149,14 @@ impl History {
         let node = leader.and_then(|leader| nodes.iter().find(|node| id(node) == leader));
         match node {
             _ if is_first => {}
-            Some(node) => self.add("{} leads now", name(node), now_ms),
-            None => self.add(NO_LEADER, String::new(), now_ms),
+            Some(node) => self.add(m::ChangeNewLeader { node: name(node) }, now_ms),
+            None => self.add(m::CHANGE_NO_LEADER, now_ms),
         }
         self.leader = leader.map(|id| (id, (!is_first).then_some(now_ms)));
     }
 
-    fn add(&mut self, what: &'static str, node: String, at_ms: u64) {
-        self.events.push_front(Event { at_ms, what, node });
+    fn add(&mut self, what: impl Into<Message>, at_ms: u64) {
+        self.events.push_front(Event { at_ms, what: what.into() });
         self.events.truncate(EVENTS);
     }
 
@@ -175,7 +172,7 @@ impl History {
 
     /// When the cluster lost its leader, in milliseconds since 1970, if it has none now and the console saw the change.
     pub fn leaderless_since(&self) -> Option<u64> {
-        let lost = self.events.iter().find(|event| event.what == NO_LEADER);
+        let lost = self.events.iter().find(|event| event.what == Message::from(m::CHANGE_NO_LEADER));
         lost.filter(|_| self.leader.is_none()).map(|event| event.at_ms)
     }
 
@@ -206,16 +203,20 @@ impl History {
 }
 
 /// The event message for a node whose state has changed since the last poll.
-fn change(before: Option<&LastSeen>, node: &NodeStatus) -> Option<&'static str> {
-    let Some(before) = before else { return Some("{} is a new member") };
+fn change(before: Option<&LastSeen>, node: &NodeStatus) -> Option<Message> {
+    let Some(before) = before else { return Some(m::ChangeMemberAdded { node: name(node) }.into()) };
     let start = |calls: &CallCounters| calls.since_ms;
     let starts = before.calls.as_ref().map(|(_, calls)| start(calls)).zip(node.calls.as_ref().map(start));
     match (before.state, node.state()) {
-        _ if starts.is_some_and(|(before, now)| before != now) => Some("{} was restarted"),
+        _ if starts.is_some_and(|(before, now)| before != now) => {
+            Some(m::ChangeRestarted { node: name(node) }.into())
+        }
         (before, now) if before == now => None,
-        (_, NodeState::Unspecified) => Some("{} no longer answers"),
-        (_, NodeState::OutOfService) => Some("{} has left service"),
-        (NodeState::Unspecified | NodeState::OutOfService, _) => Some("{} answers again"),
+        (_, NodeState::Unspecified) => Some(m::ChangeUnreachable { node: name(node) }.into()),
+        (_, NodeState::OutOfService) => Some(m::ChangeOutOfService { node: name(node) }.into()),
+        (NodeState::Unspecified | NodeState::OutOfService, _) => {
+            Some(m::ChangeReachable { node: name(node) }.into())
+        }
         _ => None,
     }
 }

@@ -22,7 +22,6 @@ use dancu_lists::check::{Finding, Format, List, Progress, Summary, compare, pers
 use dancu_lists::import::{Corrections, Understood};
 use dancu_proto::registry::{Person, ReadOptions};
 use dancu_ui::Failure;
-use dancu_ui::language::told;
 use parking_lot::Mutex;
 use tempfile::TempDir;
 use tokio::runtime::Handle;
@@ -166,11 +165,11 @@ impl Job {
             State::Running(..) | State::Done(_) => None,
         });
         if starts {
-            // Run the whole job on one thread, because the language of messages is thread-local.
+            // The job gets its own thread, because it blocks on files. Its copy and its failures are in the language of `reader`.
             let runtime = Handle::current();
             let run = move || {
                 let ended = self.ended.clone();
-                reader.write(|| runtime.block_on(ended.run_until_cancelled(self.run(client))))
+                runtime.block_on(ended.run_until_cancelled(reader.write_async(self.run(client))))
             };
             drop(spawn_blocking(run));
         }
@@ -234,7 +233,7 @@ impl Job {
     }
 }
 
-/// Translates a failure, and strips the temporary directory from it so that the list has the name that the clerk knows.
+/// Strips the temporary directory from a failure, so that the list has the name that the clerk knows.
 fn user_message(failure: &Failure, directory: &Path) -> String {
-    told(&failure.to_string()).replace(&format!("{}/", directory.display()), "")
+    failure.to_string().replace(&format!("{}/", directory.display()), "")
 }

@@ -29,10 +29,10 @@ use self::job::Job;
 pub use self::job::JobSlot;
 use super::entries::FormData;
 use crate::frame::{Reader, Tab};
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/lists", name: "Lists", reader: Role::Agency };
+pub const TAB: Tab = Tab { path: "/lists", name: m::TAB_LISTS, reader: Role::Agency };
 
 /// Starts or resumes the comparison.
 const COMPARE: &str = "/lists/compare";

@@ -14,11 +14,13 @@ use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
 use bytes::Bytes;
 use dancu_lists::import::LARGEST_WORKBOOK;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::localize;
 use dancu_ui::output::binary;
 use futures::{Stream, StreamExt as _};
 use memchr::memmem;
 use unicode_normalization::UnicodeNormalization as _;
+
+use crate::m;
 
 /// Maximum file size, in bytes.
 pub const MAX_FILE_BYTES: u64 = LARGEST_WORKBOOK;
@@ -46,14 +48,10 @@ impl Refusal {
     /// The translated message.
     pub fn text(&self) -> String {
         match self {
-            Self::Missing => tr("Choose a file first.").to_owned(),
-            Self::TooLarge => {
-                let text =
-                    "The file is larger than {}: divide it, or compare it with the command dancu check.";
-                fill(text, &[&binary(MAX_FILE_BYTES)])
-            }
-            Self::Truncated => tr("The browser did not send the whole file: choose it again.").to_owned(),
-            Self::Disk(error) => fill("The file cannot be kept on this machine: {}", &[error]),
+            Self::Missing => localize(m::UPLOAD_NO_FILE),
+            Self::TooLarge => localize(m::UploadTooLarge { size: binary(MAX_FILE_BYTES) }),
+            Self::Truncated => localize(m::UPLOAD_TRUNCATED),
+            Self::Disk(error) => localize(m::UploadDiskError { error }),
         }
     }
 }

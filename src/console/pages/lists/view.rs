@@ -2,8 +2,8 @@
 //! always escaped.
 
 use dancu_lists::check::{Cell, FIELDS, Progress, Summary, TOKEN, name};
-use dancu_lists::import::{Corrections, Understood, fields_of_titles};
-use dancu_ui::language::{fill, told, tr};
+use dancu_lists::import::{Corrections, Understood, fields_of_titles, without_advice};
+use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::output::{binary, grouped};
 use dancu_ui::words;
 use maud::{Markup, html};
@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::job::{Comparison, FlaggedRow, Job, State};
 use super::{COMPARE, COPY, END, TAB, upload};
 use crate::frame::Content;
+use crate::m;
 use crate::pages::entries::FormData;
 use crate::pages::register::{Context, display_name};
 use crate::pages::{captioned, headings};
@@ -21,7 +22,7 @@ const REFRESH_SECS: u32 = 2;
 
 /// The page for the current job, or the upload form if there is none. `refused` says why the last upload was rejected.
 pub fn content(job: Option<&Job>, context: &Context, refused: Option<&str>) -> Content {
-    let title = tr("Compare a list with the register");
+    let title = tr(m::COMPARE_TITLE);
     let Some(job) = job.filter(|_| refused.is_none()) else {
         return Content::new(title, form(refused));
     };
@@ -44,24 +45,24 @@ fn form(refused: Option<&str>) -> Markup {
         @if let Some(why) = refused { p.finding.bad role="alert" { (why) } }
         form.card method="post" action=(TAB.path) enctype="multipart/form-data" {
             p {
-                (tr("The register is asked about each person of a list. You get the list back with a result for each value. Nothing in the register changes."))
+                (tr(m::UPLOAD_INTRODUCTION))
             }
             label for="list" {
-                (tr("List"))
-                span.quiet.small { (fill("an Excel workbook, CSV or JSON, at most {}", &[&binary(upload::MAX_FILE_BYTES)])) }
+                (tr(m::UPLOAD_FILE))
+                span.quiet.small { (localize(m::UploadFileHelp { size: binary(upload::MAX_FILE_BYTES) })) }
             }
             input #list type="file" name="list" required;
-            p.actions { button { (tr("Read the columns")) } }
+            p.actions { button { (tr(m::UPLOAD_SUBMIT)) } }
             p.quiet.small {
-                (tr("The file stays on this machine. It is deleted when you are done, and when the console ends."))
+                (tr(m::UPLOAD_PRIVACY))
             }
         }
     }
 }
 
 /// The button that deletes the list. Its label depends on the step.
-fn end(words: &str) -> Markup {
-    html! { form method="post" action=(END) { p.actions { button.second { (tr(words)) } } } }
+fn end(label: Text) -> Markup {
+    html! { form method="post" action=(END) { p.actions { button.second { (tr(label)) } } } }
 }
 
 /// The name of the form field that selects a column's meaning. It occurs once per column, in column order.
@@ -74,16 +75,16 @@ fn columns(columns: &[Understood], context: &Context) -> Markup {
     html! {
         form.card method="post" action=(COMPARE) {
             @if !columns.is_empty() {
-                (captioned(tr("Columns of the list"), "words", headings("", &["column", "compared as"]), html! {
+                (captioned(tr(m::COMPARE_COLUMNS), "words", headings("", &[m::COMPARE_COLUMN, m::COMPARE_MEANING]), html! {
                     @for column in columns { tr { th scope="row" { (column.column) } td { (choice(column)) } } }
                 }))
-                (reasons(columns.iter().map(|column| (column.column.as_str(), column.why))))
+                (reasons(columns.iter().filter_map(|column| Some((column.column.as_str(), column.why?)))))
             }
             div.fields { (context.fields(false, &[])) }
-            p.quiet.small { (tr("A wrong value counts as a wrong claim of your agency about this person.")) }
-            p.actions { button { (tr("Compare with the register")) } }
+            p.quiet.small { (tr(m::COMPARE_GUESS_WARNING)) }
+            p.actions { button { (tr(m::COMPARE_START)) } }
         }
-        (end("Choose another list"))
+        (end(m::COMPARE_OTHER_LIST))
     }
 }
 
@@ -94,9 +95,9 @@ fn choice(column: &Understood) -> Markup {
     let meaning = meaning(column);
     html! {
         select name=(COLUMN) aria-label=(column.column) {
-            option value="" selected { (meaning.as_deref().unwrap_or(tr("(not compared)"))) }
+            option value="" selected { (meaning.as_deref().unwrap_or(tr(m::COMPARE_COLUMN_IGNORED))) }
             @for field in fields { option value=(field) { (label(field)) } }
-            @if meaning.is_some() { option value=(NOTHING) { (tr("(not compared)")) } }
+            @if meaning.is_some() { option value=(NOTHING) { (tr(m::COMPARE_COLUMN_IGNORED)) } }
         }
     }
 }
@@ -115,12 +116,12 @@ fn label(field: &str) -> String {
     if matches!(part, "" | "detail") { name } else { format!("{name} ({})", parts.join(", ")) }
 }
 
-/// Explains why columns with well-known headers are ignored. The advice about mapping files is cut off, as it does not apply
+/// Explains why columns with well-known headers are ignored. The advice about mapping files is left out, as it does not apply
 /// here.
-fn reasons<'a>(columns: impl Iterator<Item = (&'a str, &'static str)>) -> Markup {
+fn reasons<'a>(columns: impl Iterator<Item = (&'a str, Text)>) -> Markup {
     html! {
-        @for (column, why) in columns.filter(|(_, why)| !why.is_empty()) {
-            p.small { (column) ": " (tr(why).split(": ").next().unwrap_or_default()) }
+        @for (column, why) in columns {
+            p.small { (column) ": " (tr(without_advice(why))) }
         }
     }
 }
@@ -139,7 +140,7 @@ fn meaning(column: &Understood) -> Option<String> {
 }
 
 fn people(progress: Progress) -> String {
-    fill("{} people are compared.", &[&grouped(progress.rows)])
+    localize(m::CompareProgress { count: grouped(progress.rows) })
 }
 
 fn running(job: &Job, progress: Progress, trouble: Option<&str>) -> Markup {
@@ -147,31 +148,31 @@ fn running(job: &Job, progress: Progress, trouble: Option<&str>) -> Markup {
     html! {
         @if let Some(why) = trouble {
             div.finding.warning role="status" {
-                strong { (tr("The register does not answer. It is asked again by itself, and nothing is lost.")) }
-                p.small { (told(why)) }
+                strong { (tr(m::COMPARE_RETRYING)) }
+                p.small { (why) }
             }
         }
         div.card {
             p { (people(progress)) }
-            progress max="100" value=(percent) aria-label=(tr("Part of the list that was read")) { (percent) " %" }
-            p.actions { a.button.second href=(TAB.path) { (tr("Show how far it is")) } }
+            progress max="100" value=(percent) aria-label=(tr(m::COMPARE_PROGRESS_LABEL)) { (percent) " %" }
+            p.actions { a.button.second href=(TAB.path) { (tr(m::COMPARE_REFRESH)) } }
         }
-        (end("Stop, and delete the list here"))
+        (end(m::COMPARE_CANCEL))
     }
 }
 
 fn stopped(progress: Progress, why: &str, context: &Context) -> Markup {
     html! {
         div.finding.bad role="alert" {
-            strong { (tr("The list is not compared to its end.")) }
-            p { (told(why)) }
-            p.small { (people(progress)) " " (tr("Their results are kept.")) }
+            strong { (tr(m::COMPARE_STOPPED)) }
+            p { (why) }
+            p.small { (people(progress)) " " (tr(m::COMPARE_RESULTS_KEPT)) }
         }
         form.card method="post" action=(COMPARE) {
             div.fields { (context.fields(true, &[])) }
-            p.actions { button { (tr("Continue")) } }
+            p.actions { button { (tr(m::COMPARE_RESUME)) } }
         }
-        (end("Choose another list"))
+        (end(m::COMPARE_OTHER_LIST))
     }
 }
 
@@ -181,18 +182,18 @@ fn done(checked: &Comparison) -> Markup {
     let urgent: u64 = urgent.map(|(_, rows, _)| rows).sum();
     html! {
         @if summary.rows() == 0 {
-            p.finding.warning role="status" { (tr("The list has no people.")) }
+            p.finding.warning role="status" { (tr(m::RESULTS_EMPTY_LIST)) }
         } @else if urgent == 0 {
-            p.finding.good role="status" { (tr("No row needs attention.")) }
+            p.finding.good role="status" { (tr(m::RESULTS_ALL_GOOD)) }
         } @else {
             p.finding.warning role="status" {
-                (fill("{} of {} rows need attention.", &[&grouped(urgent), &grouped(summary.rows())]))
+                (localize(m::ResultsNeedAttention { count: grouped(urgent), total: grouped(summary.rows()) }))
             }
         }
         form.card method="post" action=(END) {
             p.actions {
-                a.button href=(COPY) download { (tr("Download the list with the results")) }
-                button.second { (tr("Done: delete the list here")) }
+                a.button href=(COPY) download { (tr(m::RESULTS_DOWNLOAD)) }
+                button.second { (tr(m::RESULTS_DONE)) }
             }
         }
         (counts(summary))
@@ -200,11 +201,11 @@ fn done(checked: &Comparison) -> Markup {
         @for (outcome, count, _) in summary.outcomes().filter(|(outcome, ..)| outcome.needs_attention()) {
             @let rows: Vec<_> = rows.iter().filter(|row| row.finding.outcome == outcome).collect();
             section.card {
-                h2 #(outcome.word()) { span.sentence { (words::name(outcome.word())) } ": " (grouped(count)) }
+                h2 #(outcome.word()) { span.sentence { (tr(outcome.label())) } ": " (grouped(count)) }
                 (table(outcome.word(), &rows))
                 @if count > rows.len() as u64 {
                     p.quiet.small {
-                        (fill("These are the first {}. The list with the results has all of them.", &[&rows.len()]))
+                        (localize(m::ResultsTruncated { count: rows.len() }))
                     }
                 }
             }
@@ -214,19 +215,19 @@ fn done(checked: &Comparison) -> Markup {
 
 /// Tables that count the rows by result and the values by verdict.
 fn counts(summary: &Summary) -> Markup {
-    let of_rows = html! { (headings("", &["result"])) (headings("number", &["rows"])) };
+    let of_rows = html! { (headings("", &[m::RESULTS_RESULT])) (headings("number", &[m::RESULTS_ROWS])) };
     let rows = html! {
         @for (outcome, count, _) in summary.outcomes() { tr {
             th scope="row" {
-                @let words = words::name(outcome.word());
+                @let words = tr(outcome.label());
                 @if outcome.needs_attention() { a href={ "#" (outcome.word()) } { (words) } } @else { (words) }
             }
             td.number { (grouped(count)) }
         } }
     };
     let of_values = html! {
-        (headings("", &["value"]))
-        @for cell in Cell::ALL { th.number scope="col" { (words::name(cell.word())) } }
+        (headings("", &[m::RESULTS_VALUE]))
+        @for cell in Cell::ALL { th.number scope="col" { (tr(cell.label())) } }
     };
     let values = html! {
         @for (attribute, counts) in summary.cells() { tr {
@@ -236,14 +237,14 @@ fn counts(summary: &Summary) -> Markup {
     };
     html! {
         div.cards.wide {
-            section.card { (captioned(tr("Rows by result"), "", of_rows, rows)) }
-            section.card { (captioned(tr("Values by verdict"), "", of_values, values)) }
+            section.card { (captioned(tr(m::RESULTS_BY_RESULT), "", of_rows, rows)) }
+            section.card { (captioned(tr(m::RESULTS_BY_VERDICT), "", of_values, values)) }
         }
     }
 }
 
 fn table(outcome: &str, rows: &[&FlaggedRow]) -> Markup {
-    let columns = ["line", "person in the list", "value that differs", "note"];
+    let columns = [m::RESULTS_LINE, m::RESULTS_PERSON, m::RESULTS_DIFFERING_VALUE, m::RESULTS_NOTE];
     html! {
         table.words.stacked aria-labelledby=(outcome) {
             thead { tr { (headings("", &columns)) } }
@@ -252,7 +253,7 @@ fn table(outcome: &str, rows: &[&FlaggedRow]) -> Markup {
                 td.time data-name=(tr(columns[0])) { @if !sheet.is_empty() { (sheet) ": " } (line) }
                 td data-name=(tr(columns[1])) { (row.person.as_ref().map(display_name).unwrap_or_default()) }
                 td data-name=(tr(columns[2])) { @for value in differing(row) { div { (value) } } }
-                td data-name=(tr(columns[3])) { (told(&row.finding.note)) }
+                td data-name=(tr(columns[3])) { (localize(row.finding.note_message())) }
             } } }
         }
     }

@@ -7,13 +7,14 @@ use dancu_domain::statistics::Month;
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::PopulationEvent;
 use dancu_ui::figures::age_group;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{UTF_8, grouped, no_formula, signed};
 use maud::{Markup, html};
 
 use super::choice::{self, Choice, Measure};
 use super::summary::{Flow, Summary};
 use crate::chart::{Series, Steps, Tick, Tile, columns, map, pyramid, ranking};
+use crate::m;
 use crate::pages::table;
 
 /// The number of migration flows in the ranking.
@@ -69,9 +70,15 @@ fn provinces(summary: &Summary) -> Chart {
             of.balance().into(),
         ]
     };
-    let header = ["province", "people", "growth in a year", "births in a year", "arrivals minus departures"];
-    let sheet = Sheet { header: header.into(), rows: provinces.iter().map(row).collect() };
-    let title = tr("Provinces").to_owned();
+    let header = [
+        m::SHEET_PROVINCE,
+        m::COLUMN_PEOPLE,
+        m::SHEET_YEARLY_GROWTH,
+        m::SHEET_YEARLY_BIRTHS,
+        m::SHEET_NET_MIGRATION,
+    ];
+    let sheet = Sheet { header: header.map(tr).into(), rows: provinces.iter().map(row).collect() };
+    let title = localize(m::COLUMN_PROVINCES);
     let figures = provinces.iter().map(|(unit, of)| (unit.code, of.measure()));
     let figures: HashMap<&str, Option<i64>> = figures.collect();
     Chart { drawing: Some(map_of(choice, &title, &figures)), title, sheet }
@@ -87,7 +94,7 @@ fn map_of(choice: Choice, title: &str, figures: &HashMap<&str, Option<i64>>) -> 
     let tile = |unit: &'static Unit| {
         let is_chosen = choice.province == Some(unit);
         let figure = figures.get(unit.code).copied().flatten();
-        let whole = figure.map_or_else(|| tr("no figures yet").to_owned(), |figure| measure.text(figure));
+        let whole = figure.map_or_else(|| localize(m::CHARTS_NO_DATA), |figure| measure.text(figure));
         Tile {
             figure: figure.map_or_else(|| "–".to_owned(), text),
             words: format!("{}. {}: {whole}", unit.name, tr(measure.name())),
@@ -103,56 +110,59 @@ fn map_of(choice: Choice, title: &str, figures: &HashMap<&str, Option<i64>>) -> 
             }
         }
         (map(choice.edition, title, tile))
-        @if in_thousands { p.quiet.small { (tr("Thousands of people")) } }
+        @if in_thousands { p.quiet.small { (tr(m::MAP_IN_THOUSANDS)) } }
         (steps.legend(text))
     }
 }
 
 fn ages(summary: &Summary) -> Chart {
-    let title = tr("Ages of men and women").to_owned();
+    let title = localize(m::CHARTS_AGES);
     let ages = summary.ages();
     let drawing = ages.as_ref().map(|ages| {
         html! {
             (pyramid(&title, ages))
-            @if ages.unknown > 0 { p.quiet.small { (fill("gender unknown: {}", &[&grouped(ages.unknown)])) } }
+            @if ages.unknown > 0 { p.quiet.small { (localize(m::ChartsUnknownGender { count: grouped(ages.unknown) })) } }
         }
     });
     let groups = ages.unwrap_or_default().groups;
     let row = |(age, [men, women]): (u32, [u64; 2])| {
         vec![Cell::Text(age_group(age)), Cell::Number(men), Cell::Number(women)]
     };
-    let sheet = Sheet { header: vec!["age", "men", "women"], rows: groups.into_iter().map(row).collect() };
+    let sheet = Sheet {
+        header: vec![tr(m::SHEET_AGE), tr(m::CHART_MEN), tr(m::CHART_WOMEN)],
+        rows: groups.into_iter().map(row).collect(),
+    };
     Chart { title, drawing, sheet }
 }
 
 fn births_and_deaths(summary: &Summary) -> Chart {
-    let births = Series { name: "births", values: events(summary, PopulationEvent::Birth) };
-    let deaths = Series { name: "deaths", values: events(summary, PopulationEvent::Death) };
-    by_month(summary, tr("Births and deaths"), &[births, deaths])
+    let births = Series { name: tr(m::SHEET_BIRTHS), values: events(summary, PopulationEvent::Birth) };
+    let deaths = Series { name: tr(m::SHEET_DEATHS), values: events(summary, PopulationEvent::Death) };
+    by_month(summary, tr(m::CHARTS_BIRTHS_AND_DEATHS), &[births, deaths])
 }
 
 fn growth(summary: &Summary) -> Chart {
     let values = summary.choice.year().into_iter().map(|month| summary.growth(month)).collect();
-    by_month(summary, tr("Growth of the population"), &[Series { name: "growth", values }])
+    by_month(summary, tr(m::CHARTS_GROWTH), &[Series { name: tr(m::SHEET_GROWTH), values }])
 }
 
 fn marriages(summary: &Summary) -> Chart {
     // A couple counts twice if both spouses are in the registry.
     let values = events(summary, PopulationEvent::Marriage);
-    by_month(summary, tr("People who married"), &[Series { name: "people", values }])
+    by_month(summary, tr(m::CHARTS_MARRIAGES), &[Series { name: tr(m::COLUMN_PEOPLE), values }])
 }
 
 fn moves(summary: &Summary) -> Chart {
     let arrivals = events(summary, PopulationEvent::Move);
     let Some(province) = summary.choice.province else {
-        let people = Series { name: "people", values: arrivals };
-        return by_month(summary, tr("Moves to another province"), &[people]);
+        let people = Series { name: tr(m::COLUMN_PEOPLE), values: arrivals };
+        return by_month(summary, tr(m::CHARTS_MOVES), &[people]);
     };
     let months = summary.choice.year().into_iter();
     let departures = months.map(|month| summary.departures(month).and_then(as_signed)).collect();
-    let title = fill("Moves to and from {}", &[&province.name]);
-    let arrivals = Series { name: "arrivals", values: arrivals };
-    by_month(summary, &title, &[arrivals, Series { name: "departures", values: departures }])
+    let title = localize(m::ChartsProvinceMoves { province: province.name });
+    let arrivals = Series { name: tr(m::SHEET_ARRIVALS), values: arrivals };
+    by_month(summary, &title, &[arrivals, Series { name: tr(m::SHEET_DEPARTURES), values: departures }])
 }
 
 fn events(summary: &Summary, event: PopulationEvent) -> Vec<Option<i64>> {
@@ -178,7 +188,7 @@ fn by_month(summary: &Summary, title: &str, series: &[Series]) -> Chart {
         std::iter::once(Cell::Month(*month)).chain(values).collect()
     };
     let rows = months.iter().enumerate().map(row).collect();
-    let header = std::iter::once("month").chain(series.iter().map(|series| series.name)).collect();
+    let header = std::iter::once(tr(m::SHEET_MONTH)).chain(series.iter().map(|series| series.name)).collect();
     let drawing = values().any(Option::is_some).then(|| columns(title, &ticks(&months), series));
     Chart { title: title.to_owned(), drawing, sheet: Sheet { header, rows } }
 }
@@ -198,19 +208,26 @@ fn ticks(months: &[Month]) -> Vec<Tick> {
 }
 
 fn flows(summary: &Summary) -> Chart {
-    let title = tr("The largest moves in twelve months").to_owned();
+    let title = localize(m::CHARTS_FLOWS);
     let flows = summary.flows();
     let drawing = flows.as_ref().map(|flows| {
         let largest = flows.iter().take(FLOWS);
         let largest: Vec<_> = largest.map(|(provinces, people)| (provinces.join(" → "), *people)).collect();
         html! {
-            @if largest.is_empty() { p.quiet { (tr("no move of 10 people or more")) } }
-            @else { (ranking([tr("from and to"), tr("people")], &largest)) }
+            @if largest.is_empty() { p.quiet { (tr(m::CHARTS_NO_FLOWS)) } }
+            @else { (ranking([tr(m::CHARTS_FLOW), tr(m::COLUMN_PEOPLE)], &largest)) }
         }
     });
     let row = |([from, to], people): Flow| vec![Cell::Text(from), Cell::Text(to), Cell::Number(people)];
     let rows = flows.unwrap_or_default().into_iter().map(row).collect();
-    Chart { title, drawing, sheet: Sheet { header: vec!["from province", "to province", "people"], rows } }
+    Chart {
+        title,
+        drawing,
+        sheet: Sheet {
+            header: vec![tr(m::SHEET_FROM_PROVINCE), tr(m::SHEET_TO_PROVINCE), tr(m::COLUMN_PEOPLE)],
+            rows,
+        },
+    }
 }
 
 /// A table cell.
@@ -228,7 +245,7 @@ pub enum Cell {
 /// The data table of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sheet {
-    /// The column headers, in English.
+    /// The column headers, already translated.
     pub header: Vec<&'static str>,
     pub rows: Vec<Vec<Cell>>,
 }
@@ -249,7 +266,7 @@ impl Cell {
     /// Formats the value for display.
     fn text(&self) -> String {
         match self {
-            Self::Text(text) if text.is_empty() => tr("unknown").to_owned(),
+            Self::Text(text) if text.is_empty() => localize(m::SHEET_UNKNOWN),
             Self::Text(text) => text.clone(),
             Self::Month(month) => choice::name(*month),
             Self::Number(number) => grouped(*number),
@@ -287,7 +304,7 @@ impl Sheet {
         let is_text = |column: usize| first.and_then(|row| row.get(column)).is_none_or(Cell::is_text);
         let headings = html! {
             @for (column, heading) in self.header.iter().enumerate() {
-                th.number[!is_text(column)] scope="col" { (tr(heading)) }
+                th.number[!is_text(column)] scope="col" { (heading) }
             }
         };
         let rows = html! {
@@ -307,7 +324,7 @@ impl Sheet {
     pub fn csv(&self) -> String {
         let mut writer = csv::Writer::from_writer(UTF_8.as_bytes().to_vec());
         let rows = self.rows.iter().map(|row| row.iter().map(Cell::plain).collect());
-        let header: Vec<String> = self.header.iter().map(|name| tr(name).to_owned()).collect();
+        let header: Vec<String> = self.header.iter().map(|name| (*name).to_owned()).collect();
         let written = std::iter::once(header).chain(rows).try_for_each(|row| writer.write_record(row));
         written.expect("all rows have as many cells as the header, and memory takes them");
         let bytes = writer.into_inner().expect("memory takes them");

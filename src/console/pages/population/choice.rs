@@ -7,12 +7,12 @@ use dancu_domain::statistics::Month;
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::{PartialDate, UnitEdition};
 use dancu_ui::json::word;
-use dancu_ui::language::{fill, is_vietnamese};
+use dancu_ui::language::{Text, is_vietnamese, localize};
 use dancu_ui::output::grouped;
-use dancu_ui::time;
 use dancu_ui::words::code_and_edition;
 
 use super::cache::{CountQuery, Subject};
+use crate::m;
 
 /// No registry has statistics for earlier years.
 const FIRST_YEAR: u32 = 2000;
@@ -112,13 +112,13 @@ pub fn key(month: Month) -> String {
 
 /// `December 2026`, `tháng 12 năm 2026`
 pub fn name(month: Month) -> String {
-    let PartialDate { year, month: number, .. } = month.date();
-    if is_vietnamese() { format!("tháng {number} năm {year}") } else { time::month(month.start_ms()) }
+    let PartialDate { year, month, .. } = month.date();
+    localize(m::PopulationMonth { month, year })
 }
 
 /// `1 December 2026`, `ngày 1 tháng 12 năm 2026`
 pub fn first_day(month: Month) -> String {
-    fill("1 {}", &[&name(month)])
+    localize(m::PopulationFirstDay { month: name(month) })
 }
 
 fn month(text: &str) -> Option<Month> {
@@ -159,13 +159,13 @@ impl Measure {
         }
     }
 
-    /// The measure's label, in English.
-    pub fn name(self) -> &'static str {
+    /// The measure's label.
+    pub fn name(self) -> Text {
         match self {
-            Self::People => "People",
-            Self::Growth => "Growth in a year, %",
-            Self::Births => "Births per 1,000 people",
-            Self::Moves => "Net migration per 1,000 people",
+            Self::People => m::MAP_PEOPLE,
+            Self::Growth => m::MAP_GROWTH,
+            Self::Births => m::MAP_BIRTHS,
+            Self::Moves => m::MAP_MOVES,
         }
     }
 

@@ -33,10 +33,10 @@ use self::cache::{Fetched, FigureCache};
 use self::choice::Choice;
 use self::summary::Summary;
 use crate::frame::{Reader, Tab};
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/population", name: "Population", reader: Role::Any };
+pub const TAB: Tab = Tab { path: "/population", name: m::TAB_POPULATION, reader: Role::Any };
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new()

@@ -6,10 +6,11 @@ use dancu_domain::statistics::Month;
 use dancu_domain::units::Unit;
 use dancu_proto::registry::{PopulationEvent, StatisticsCount, StatisticsProvince, UnitEdition};
 use dancu_ui::figures::Ages;
-use dancu_ui::language::fill;
+use dancu_ui::language::localize;
 
 use super::cache::{CountQuery, Fetched, Subject};
 use super::choice::{Choice, Measure};
+use crate::m;
 
 /// A view of the fetched statistics for one selection.
 #[derive(Clone, Copy)]
@@ -125,7 +126,7 @@ impl Summary<'_> {
     fn name(&self, province: Option<&StatisticsProvince>) -> String {
         match province {
             Some(of) if of.edition() != self.choice.edition && self.choice.edition == UnitEdition::V63 => {
-                fill("{} (present province)", &[&of.name])
+                localize(m::PopulationPresentProvince { province: &of.name })
             }
             Some(of) => of.name.clone(),
             None => String::new(),

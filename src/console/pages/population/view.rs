@@ -4,7 +4,7 @@ use dancu_domain::statistics::Month;
 use dancu_proto::registry::{PopulationEvent, UnitEdition};
 use dancu_runtime::machine::now_ms;
 use dancu_ui::Failure;
-use dancu_ui::language::{fill, is_vietnamese, tr};
+use dancu_ui::language::{is_vietnamese, localize, tr};
 use dancu_ui::output::{grouped, signed};
 use dancu_ui::time::local_date;
 use maud::{Markup, html};
@@ -14,6 +14,7 @@ use super::charts::{CHARTS, Chart, link};
 use super::choice::{self, Choice};
 use super::summary::{Summary, difference};
 use crate::frame::Content;
+use crate::m;
 
 /// Refresh interval while statistics are being fetched, in seconds.
 const FETCHING_REFRESH_SECS: u32 = 2;
@@ -28,8 +29,8 @@ const MAX_ROWS: usize = 70;
 pub fn page(summary: &Summary, present: Month) -> Content {
     let (choice, found) = (&summary.choice, summary.found);
     let title = match choice.province {
-        Some(province) => fill("Population of {}", &[&province.name]),
-        None => tr("Population").to_owned(),
+        Some(province) => localize(m::PopulationOfProvince { province: province.name }),
+        None => localize(m::TAB_POPULATION),
     };
     let refresh_secs = match &found.problem {
         _ if found.counting.is_some() => FETCHING_REFRESH_SECS,
@@ -49,7 +50,7 @@ pub fn page(summary: &Summary, present: Month) -> Content {
             }
         }
         @if !found.is_of_today { p.quiet.small {
-            (tr("Published figures: people are counted by province, gender and five years of age, each count is rounded to tens, and one under 10 is left out. So small groups are missing in totals."))
+            (tr(m::POPULATION_ROUNDING))
         } }
     };
     Content { title, refresh_secs, body }
@@ -58,13 +59,13 @@ pub fn page(summary: &Summary, present: Month) -> Content {
 /// The form that selects the month and the edition, with a link back to the whole country.
 fn form(choice: &Choice, present: Month) -> Markup {
     let editions = [
-        (UnitEdition::V34, "v34", "34 provinces, since July 2025"),
-        (UnitEdition::V63, "v63", "63 provinces, before"),
+        (UnitEdition::V34, "v34", m::POPULATION_EDITION_V34),
+        (UnitEdition::V63, "v63", m::POPULATION_EDITION_V63),
     ];
     html! {
         form.choice method="get" action=(super::TAB.path) {
             label {
-                (tr("First day of"))
+                (tr(m::POPULATION_MONTH_LABEL))
                 select name="month" {
                     @for month in choice.months(present) {
                         option value=(choice::key(month)) selected[month == choice.month] { (choice::name(month)) }
@@ -72,7 +73,7 @@ fn form(choice: &Choice, present: Month) -> Markup {
                 }
             }
             label {
-                (tr("Provinces"))
+                (tr(m::COLUMN_PROVINCES))
                 select name="edition" {
                     @for (edition, key, name) in editions {
                         option value=(key) selected[edition == choice.edition] { (tr(name)) }
@@ -81,8 +82,8 @@ fn form(choice: &Choice, present: Month) -> Markup {
             }
             input type="hidden" name="map" value=(choice.measure.key());
             @if let Some(province) = choice.province_code() { input type="hidden" name="province" value=(province); }
-            button { (tr("Show")) }
-            @if choice.province.is_some() { a href=(link(&choice.within(None))) { (tr("Whole country")) } }
+            button { (tr(m::POPULATION_SHOW)) }
+            @if choice.province.is_some() { a href=(link(&choice.within(None))) { (tr(m::POPULATION_WHOLE_COUNTRY)) } }
         }
     }
 }
@@ -93,22 +94,22 @@ fn state(summary: &Summary) -> Markup {
     let month = summary.choice.month;
     html! {
         @if let Some(problem) = &found.problem {
-            p.finding.warning { (fill("Some figures are missing: {}", &[&Failure::from(problem.clone())])) }
+            p.finding.warning { (localize(m::PopulationIncomplete { cause: Failure::from(problem.clone()) })) }
         } @else if let Some(records) = found.counting {
             p.finding role="status" {
-                (tr("The nodes are counting, and the page shows each figure as soon as it is there."))
-                @if records > 0 { " " (fill("Records read so far: {}", &[&grouped(records)])) }
+                (tr(m::POPULATION_COUNTING))
+                @if records > 0 { " " (localize(m::PopulationRecordsRead { count: grouped(records) })) }
             }
         } @else if found.is_of_today {
-            p.finding { (tr("These are the exact figures of today. Published ones begin with the first day of the next month.")) }
+            p.finding { (tr(m::POPULATION_EXACT_TODAY)) }
         } @else if let (Some(0), Some(people)) = (summary.people(month), found.on_record) {
             p.finding {
-                (fill("The register has {} people today. Published figures begin with the first day of the next month.", &[&grouped(people)]))
+                (localize(m::PopulationTotalToday { count: grouped(people) }))
             }
         } @else if summary.people(month) == Some(0) {
             p.finding {
-                (fill("On {} no group had 10 people, so nothing is published of that day.", &[&choice::first_day(month)]))
-                " " (tr("Agencies with a licence for statistics get exact figures of any day:"))
+                (localize(m::PopulationNothingPublished { day: choice::first_day(month) }))
+                " " (tr(m::POPULATION_EXACT_HINT))
                 pre { "dancu stats --exact --by province" }
             }
         }
@@ -129,18 +130,18 @@ fn figures(summary: &Summary) -> Markup {
     };
     let people = summary.people(month).map(|people| plain(grouped(people)));
     let balance = || summary.balance().map(|balance| plain(signed(balance)));
-    let today = || fill("People today, {}", &[&local_date(now_ms())]);
-    let day = || fill("People on {}", &[&choice::first_day(month)]);
+    let today = || localize(m::FigurePeopleToday { date: local_date(now_ms()) });
+    let day = || localize(m::FigurePeopleOn { day: choice::first_day(month) });
     if summary.found.is_of_today {
         return html! { div.cards { (figure(&today(), people)) } };
     }
     html! {
         div.cards {
             (figure(&day(), people))
-            (figure(tr("Growth in a month"), since(year.last())))
-            (figure(tr("Growth in a year"), since(year.first())))
-            (figure(tr("Births minus deaths in a year"), natural()))
-            @if summary.choice.province.is_some() { (figure(tr("Arrivals minus departures in a year"), balance())) }
+            (figure(tr(m::FIGURE_MONTHLY_GROWTH), since(year.last())))
+            (figure(tr(m::FIGURE_YEARLY_GROWTH), since(year.first())))
+            (figure(tr(m::FIGURE_NATURAL_GROWTH), natural()))
+            @if summary.choice.province.is_some() { (figure(tr(m::FIGURE_NET_MIGRATION), balance())) }
         }
     }
 }
@@ -171,11 +172,11 @@ fn card(name: &str, chart: Chart, summary: &Summary) -> Markup {
             @if let Some(drawing) = drawing {
                 (drawing)
                 div.sources {
-                    @if sheet.rows.len() <= MAX_ROWS { details id=(name) { summary { (tr("Table")) } (sheet.html(&title)) } }
-                    a href=(address) download { (tr("Table for spreadsheets (CSV)")) }
+                    @if sheet.rows.len() <= MAX_ROWS { details id=(name) { summary { (tr(m::CHARTS_TABLE)) } (sheet.html(&title)) } }
+                    a href=(address) download { (tr(m::CHARTS_DOWNLOAD)) }
                 }
             } @else {
-                p.quiet { (tr("no figures yet")) }
+                p.quiet { (tr(m::CHARTS_NO_DATA)) }
             }
         }
     }

@@ -14,16 +14,16 @@ use dancu_domain::validate::MAX_STALENESS_MS;
 use dancu_forms::{Input, Mistake};
 use dancu_proto::registry::{Consistency, LegalBasis, PersonKey, ReadOptions, ResponseMeta};
 use dancu_ui::json::{Words as _, named, word};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{Text, localize, tr};
 use maud::{Markup, html};
 use parking_lot::Mutex;
 use tonic::Code;
 
 use super::{TAB, field};
-use crate::Console;
 use crate::frame::{Content, Reader};
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
+use crate::{Console, m};
 
 /// Deadline of a read, so that no page waits long for a node.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -127,9 +127,9 @@ impl Context {
     pub fn officer_error(&self) -> Option<Mistake> {
         let length = self.0[0].chars().count();
         let text = match length {
-            0 => tr("this is needed").to_owned(),
+            0 => localize(m::CONTEXT_OFFICER_MISSING),
             1..=OFFICER_CHARS => return None,
-            _ => fill("at most {} characters", &[&OFFICER_CHARS]),
+            _ => localize(m::ContextOfficerTooLong { max: OFFICER_CHARS }),
         };
         Some(Mistake { field: OFFICER.to_owned(), row: 0, text })
     }
@@ -138,20 +138,19 @@ impl Context {
     pub fn fields(&self, asked_for: bool, mistakes: &[Mistake]) -> Markup {
         let bases = std::iter::once("").chain(LegalBasis::WORDS.iter().copied()).map(str::to_owned);
         let fields = [
-            ("purpose", tr("as in the licence of your agency"), Input::Text),
-            ("basis", "", Input::Choice(bases.collect())),
-            ("procedure", tr("its code, for example 1.000656"), Input::Text),
-            ("consent", tr("its number, if the legal basis is a consent"), Input::Text),
+            ("purpose", m::COLUMN_PURPOSE, tr(m::CONTEXT_PURPOSE_HELP), Input::Text),
+            ("basis", m::CONTEXT_LEGAL_BASIS, "", Input::Choice(bases.collect())),
+            ("procedure", m::COLUMN_PROCEDURE, tr(m::CONTEXT_PROCEDURE_HELP), Input::Text),
+            ("consent", m::CONTEXT_CONSENT, tr(m::CONTEXT_CONSENT_HELP), Input::Text),
         ];
-        let officer =
-            field::own(OFFICER, tr("Officer"), tr("name or number, at most 20 characters"), Input::Text);
+        let officer = field::own(OFFICER, tr(m::CONTEXT_OFFICER), tr(m::CONTEXT_OFFICER_HELP), Input::Text);
         html! {
             (field::shown(&officer, 0, &self.0[0], mistakes))
             details.whole open[asked_for] {
-                summary { (tr("Purpose and legal basis")) }
+                summary { (tr(m::CONTEXT_DETAILS)) }
                 div.fields {
-                    @for ((name, help, input), value) in fields.into_iter().zip(&self.0[1..]) {
-                        (field::shown(&field::own(&format!(".{name}"), tr(name), help, input), 0, value, &[]))
+                    @for ((name, label, help, input), value) in fields.into_iter().zip(&self.0[1..]) {
+                        (field::shown(&field::own(&format!(".{name}"), tr(label), help, input), 0, value, &[]))
                     }
                 }
             }
@@ -207,7 +206,7 @@ impl PersonRequest {
     /// Renders the page at `path` with the result of a read, or with its error.
     pub fn page<T>(
         &self,
-        (path, title): (&str, &str),
+        (path, title): (&str, Text),
         read: Result<&T, &ClientError>,
         body: impl FnOnce(&T) -> Markup,
     ) -> Response {
@@ -224,7 +223,7 @@ fn failed(path: &str, entries: &FormData, context: &Context, error: &ClientError
         form.card method="post" action=(path) {
             (entries.hidden())
             (context.fields(problem::needs_other_context(error), &[]))
-            p.actions { button { (tr("Try again")) } a.button.second href="/register" { (tr("Find a person")) } }
+            p.actions { button { (tr(m::RECORD_RETRY)) } a.button.second href="/register" { (tr(m::SEARCH_TITLE)) } }
         }
     }
 }
@@ -236,7 +235,7 @@ pub fn stale_read_warning(meta: Option<&ResponseMeta>) -> Markup {
     html! {
         @if let Some(seconds) = seconds {
             p.finding.warning {
-                (fill("The node has no connection to a majority of the central nodes. This was the state {} seconds ago.", &[&seconds]))
+                (localize(m::RecordStale { seconds }))
             }
         }
     }

@@ -11,7 +11,7 @@ use dancu_domain::validate;
 use dancu_forms::{Change, Field, Form, Input, Mistake};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{Consistency, Doubt, ErrorReason, PersonKey, ReadOptions, WriteResponse};
-use dancu_ui::language::{fill, told, tr};
+use dancu_ui::language::{Message, localize, tr};
 use dancu_ui::{json, words};
 use maud::{Markup, html};
 use serde_json::Value;
@@ -19,10 +19,10 @@ use serde_json::Value;
 use super::context::{Context, OFFICER};
 use super::people::Named;
 use super::{PERSON, TAB, field, people};
-use crate::Console;
 use crate::frame::{Content, Reader};
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
+use crate::{Console, m};
 
 /// A life event form with the user's input.
 pub struct Submission {
@@ -161,12 +161,12 @@ impl Submission {
         let general = |text: String| vec![Mistake { field: String::new(), row: 0, text }];
         let change = change.checked().map_err(|failure| general(failure.to_string()))?;
         let valid = validate::write(&change.write());
-        valid.map_err(|why| vec![self.mistake(why.reason(), &why.field, &why.detail)])?;
+        valid.map_err(|why| vec![self.mistake(why.reason(), &why.field, &why.message())])?;
         Ok(change)
     }
 
     /// Converts a rejection to a validation error on the form field that it refers to.
-    pub fn mistake(&self, reason: ErrorReason, path: &str, detail: &str) -> Mistake {
+    pub fn mistake(&self, reason: ErrorReason, path: &str, detail: &Message) -> Mistake {
         // On the form, a person's return to a household is expressed by the role field.
         let path = if path.ends_with(".household") { format!("{path}.role") } else { path.to_owned() };
         let at = self.form.field_at(&path).map(|(field, row)| (field.name.clone(), row));
@@ -234,13 +234,13 @@ impl Submission {
         html! {
             @if !mistakes.is_empty() {
                 div.finding.bad role="alert" {
-                    (tr("Nothing was recorded. Please correct what is marked below."))
+                    (tr(m::EVENT_INVALID))
                     @for mistake in general { p.sentence { (mistake.text) } }
                 }
             }
             form.card method="post" action=(self.path()) {
                 (hidden(".request", &self.request_id)) (hidden(".seen", &self.seen))
-                @if !about.is_empty() { (hidden(".about", about)) p { (tr("From the record of:")) " " strong { (about) } } }
+                @if !about.is_empty() { (hidden(".about", about)) p { (tr(m::EVENT_ABOUT)) " " strong { (about) } } }
                 div.fields {
                     @for field in &self.form.fields {
                         @if !field.repeated {
@@ -253,9 +253,9 @@ impl Submission {
                 }
                 // The Enter key activates the first button.
                 p.actions {
-                    button name=".do" value="check" { (tr("Check")) }
-                    @if people.is_some() { button.second name=".do" value="more" { (tr("One more person")) } }
-                    a.button.second href=(TAB.path) { (tr("Cancel")) }
+                    button name=".do" value="check" { (tr(m::EVENT_CHECK)) }
+                    @if people.is_some() { button.second name=".do" value="more" { (tr(m::EVENT_ADD_PERSON)) } }
+                    a.button.second href=(TAB.path) { (tr(m::EVENT_CANCEL)) }
                 }
             }
         }
@@ -272,7 +272,7 @@ impl Submission {
     fn person(&self, row: usize, mistakes: &[Mistake]) -> Markup {
         html! {
             fieldset.whole {
-                legend { (fill("Person {}", &[&(row + 1)])) }
+                legend { (localize(m::EventPerson { number: row + 1 })) }
                 div.fields {
                     @for field in self.form.fields.iter().filter(|field| field.repeated) {
                         (field::shown(field, row, self.entries.nth(&field.name, row), mistakes))
@@ -286,7 +286,7 @@ impl Submission {
     fn summary(&self, change: &Change, facts: &Facts) -> Markup {
         let (event, warning) = (serde_json::to_string(change).unwrap_or_default(), change.warning());
         html! {
-            p.finding.warning { (tr("Nothing is recorded yet. Please check this:")) }
+            p.finding.warning { (tr(m::EVENT_REVIEW)) }
             @if let Some(warning) = warning { p.finding.bad role="alert" { (warning) } }
             form.card method="post" action=(self.path()) {
                 (self.carried(&self.request_id, &event))
@@ -315,8 +315,8 @@ pub fn listed(facts: &Facts) -> Markup {
 /// The buttons of the confirmation page. The first is the default button, which the Enter key activates; if there is a warning,
 /// it leads back to the form.
 pub fn decision(is_doubtful: bool) -> Markup {
-    let (record, change) = (("record", tr("Record it")), ("change", tr("Change the entries")));
-    let checked = ("record", tr("It was checked: record it all the same"));
+    let (record, change) = (("record", tr(m::EVENT_RECORD)), ("change", tr(m::EVENT_EDIT)));
+    let checked = ("record", tr(m::EVENT_CONFIRM));
     let [main, second] = if is_doubtful { [change, checked] } else { [record, change] };
     html! {
         p.actions {
@@ -359,7 +359,7 @@ pub async fn record(console: &Console, reader: &Reader, mut sheet: Submission) -
     sheet.request_id = request_id();
     // The user is now told that the record has changed, and may still overwrite it.
     sheet.seen = error.current_record_revision().map_or(sheet.seen, |revision| revision.to_string());
-    let mistake = reader.write(|| sheet.mistake(error.reason(), error.field(), problem::detail(&error)));
+    let mistake = reader.write(|| sheet.mistake(error.reason(), error.field(), &error.localizable()));
     if mistake.field.is_empty() {
         return sheet.page(console, reader, &[], Some(&error));
     }
@@ -387,28 +387,27 @@ async fn recorded(
     let keys = uids.iter().copied().map(|uid| Key::PersonUid(uid).into()).collect();
     let names = people::named(&sheet.context.client(&console.client), reader, keys, options).await;
     console.page(reader, Some(TAB), || {
-        let done =
-            if written.changed { tr("This is recorded.") } else { tr("This was in the register already.") };
+        let done = if written.changed { tr(m::EVENT_RECORDED) } else { tr(m::EVENT_UNCHANGED) };
         let body = html! {
             div.finding.good role="status" {
                 strong { (done) }
                 @if !written.new_personal_id.is_empty() {
-                    p { (tr("Personal id that was issued:")) " " span.figure { (written.new_personal_id) } }
+                    p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (written.new_personal_id) } }
                 }
             }
             form.card method="post" action=(PERSON) {
                 (sheet.context.hidden())
-                h2 { (tr("Records with this event")) }
+                h2 { (tr(m::EVENT_RECORDS)) }
                 @for (uid, name) in uids.iter().zip(names) {
                     p {
                         button.link name="key" value={ "uid=" (uid) } {
-                            (name.map_or_else(|_| fill("record {}", &[uid]), |person| person.name))
+                            (name.map_or_else(|_| localize(m::RecordByUid { uid }), |person| person.name))
                         }
                     }
                 }
                 p.actions {
-                    a.button.second href=(sheet.path()) { (tr("Record another one")) }
-                    a.button.second href=(TAB.path) { (tr("Find a person")) }
+                    a.button.second href=(sheet.path()) { (tr(m::EVENT_ANOTHER)) }
+                    a.button.second href=(TAB.path) { (tr(m::SEARCH_TITLE)) }
                 }
             }
         };
@@ -420,14 +419,14 @@ async fn recorded(
 fn unknown_outcome(sheet: &Submission, error: &ClientError) -> Markup {
     html! {
         div.finding.warning role="alert" {
-            strong { (tr("It is not known whether this was recorded.")) }
-            p { (tr("Please repeat it until there is an answer. However often it is sent, it is recorded once.")) }
-            p.small { (told(error.message())) }
+            strong { (tr(m::EVENT_OUTCOME_UNKNOWN)) }
+            p { (tr(m::EVENT_RETRY_HINT)) }
+            p.small { (problem::with_field(error)) }
         }
         form.card method="post" action=(sheet.path()) {
             (sheet.carried(&sheet.request_id, sheet.entries.get(".event")))
             @for doubt in sheet.entries.all(".confirm") { (hidden(".confirm", doubt)) }
-            p.actions { button name=".do" value="record" { (tr("Repeat it")) } }
+            p.actions { button name=".do" value="record" { (tr(m::EVENT_RETRY)) } }
         }
     }
 }
@@ -439,12 +438,12 @@ fn doubts(sheet: &Submission, facts: &Facts, error: &ClientError) -> Markup {
     let words: Vec<&str> = all.filter_map(|doubt| Doubt::try_from(doubt).ok()).map(json::word).collect();
     html! {
         div.finding.warning role="alert" {
-            strong { (tr("Nothing is recorded yet, because this may be a mistake:")) }
+            strong { (tr(m::EVENT_DOUBTFUL)) }
             ul { @for doubt in doubts { li { (words::doubt(doubt)) } } }
             @if let Some(uid) = error.person_uid().filter(|_| error.doubts().contains(&Doubt::RecordedAlready)) {
                 form method="post" action=(PERSON) target="_blank" {
                     (sheet.context.hidden())
-                    button.second name="key" value={ "uid=" (uid) } { (tr("Show that record in another window")) }
+                    button.second name="key" value={ "uid=" (uid) } { (tr(m::EVENT_SHOW_DUPLICATE)) }
                 }
             }
         }

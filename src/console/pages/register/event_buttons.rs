@@ -9,6 +9,7 @@ use dancu_ui::language::tr;
 use maud::{Markup, html};
 
 use super::people;
+use crate::m;
 
 /// Frequent events. The others are in a collapsed section below them.
 const DAILY: [&str; 7] = ["birth", "death", "marriage", "divorce", "adoption", "move", "correct"];
@@ -40,7 +41,7 @@ fn grouped(buttons: Vec<(String, Markup)>) -> Markup {
         p.actions { @for (_, button) in daily { (button) } }
         @if !others.is_empty() {
             details {
-                summary { (tr("Numbers, contacts, and mistakes to take back")) }
+                summary { (tr(m::EVENT_RARE_BUTTONS)) }
                 p.actions { @for (_, button) in others { (button) } }
             }
         }

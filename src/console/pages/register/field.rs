@@ -5,6 +5,8 @@ use dancu_ui::language::tr;
 use dancu_ui::words;
 use maud::{Markup, html};
 
+use crate::m;
+
 /// Defines a field that belongs to the console and has no matching command-line option.
 pub fn own(name: &str, label: &str, help: &str, input: Input) -> Field {
     let [name, label, help] = [name, label, help].map(str::to_owned);
@@ -24,7 +26,7 @@ pub fn shown(field: &Field, row: usize, value: &str, mistakes: &[Mistake]) -> Ma
             } @else {
                 label for=(id) {
                     (field.label)
-                    @if field.required { " " span.bad title=(tr("needed")) { "*" } }
+                    @if field.required { " " span.bad title=(tr(m::EVENT_FIELD_REQUIRED)) { "*" } }
                     @if !field.help.is_empty() { span.quiet.small { (field.help) } }
                 }
                 (input)

@@ -35,10 +35,10 @@ use axum::routing::get;
 pub use self::context::{Context, LastOfficer};
 pub use self::people::display_name;
 use crate::frame::Tab;
-use crate::{Console, Role};
+use crate::{Console, Role, m};
 
 /// This page's menu entry.
-pub const TAB: Tab = Tab { path: "/register", name: "Register", reader: Role::Agency };
+pub const TAB: Tab = Tab { path: "/register", name: m::TAB_REGISTER, reader: Role::Agency };
 
 /// A person's record.
 const PERSON: &str = "/register/person";

@@ -6,13 +6,14 @@ use dancu_proto::registry::DiscloseAccessesResponse;
 use dancu_runtime::machine::now_ms;
 use dancu_ui::audit::Names;
 use dancu_ui::audit::words::AccessInWords;
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{localize, tr};
 use dancu_ui::time;
 use maud::{Markup, html};
 
 use super::context::PersonRequest;
 use super::{ASKED, PERSON, people, record};
 use crate::frame::Content;
+use crate::m;
 
 /// Maximum number of accesses on a page.
 const ACCESSES: u32 = 100;
@@ -28,11 +29,11 @@ pub async fn print(visit: PersonRequest) -> Response {
     visit.console.paper(&visit.reader, || {
         let person = answer.person.clone().unwrap_or_default();
         Content::new(
-            tr("What the population register holds about a person"),
+            tr(m::PAPER_TITLE),
             html! {
-                p { (fill("{}, printed on {}", &[&people::display_name(&person), &time::local(now_ms())])) }
+                p { (localize(m::PaperPrinted { person: people::display_name(&person), time: time::local(now_ms()) })) }
                 (record::groups(&person, &names, false))
-                @if let Some(asked) = &asked { h2 { (tr("Who asked about this person")) } (table(asked)) }
+                @if let Some(asked) = &asked { h2 { (tr(m::RECORD_ACCESSES)) } (table(asked)) }
             },
         )
     })
@@ -40,11 +41,11 @@ pub async fn print(visit: PersonRequest) -> Response {
 
 /// Serves the list of who accessed a person's data, for the clerk's screen.
 pub async fn asked(visit: PersonRequest) -> Response {
-    visit.page((ASKED, "Who asked about this person"), find(&visit).await.as_ref(), |found| {
+    visit.page((ASKED, m::RECORD_ACCESSES), find(&visit).await.as_ref(), |found| {
         html! {
             form.card method="post" action=(PERSON) {
                 (visit.context.hidden())
-                p.actions { button.second name="key" value=(visit.entries.get("key")) { (tr("Back to the record")) } }
+                p.actions { button.second name="key" value=(visit.entries.get("key")) { (tr(m::RECORD_BACK)) } }
                 (table(found))
             }
         }
@@ -60,10 +61,10 @@ fn table(found: &DiscloseAccessesResponse) -> Markup {
     let names = Names::disclosed(&found.accesses);
     let accesses = found.accesses.iter().filter_map(|disclosed| disclosed.access.as_ref());
     let accesses: Vec<AccessInWords> = accesses.map(|access| AccessInWords::of(access, &names)).collect();
-    let headings = [time::TIME, "who", "what for", "what was seen"];
+    let headings = [time::TIME, m::COLUMN_WHO, m::COLUMN_WHAT_FOR, m::COLUMN_WHAT_WAS_SEEN];
     html! {
         @if accesses.is_empty() {
-            p { (tr("No access to this person is recorded.")) }
+            p { (tr(m::ACCESSES_NONE)) }
         } @else {
             // On a narrow screen each access is a block with a line for each column.
             table.words.stacked {
@@ -77,7 +78,7 @@ fn table(found: &DiscloseAccessesResponse) -> Markup {
             }
         }
         @if !found.next_page.is_empty() {
-            p.quiet { (fill("These are the newest {}.", &[&ACCESSES])) }
+            p.quiet { (localize(m::PaperAccessesTruncated { count: ACCESSES })) }
         }
     }
 }
@@ -86,7 +87,7 @@ fn table(found: &DiscloseAccessesResponse) -> Markup {
 fn purpose(access: &AccessInWords) -> String {
     let parts = [&access.purpose, &access.basis, &access.procedure];
     let parts: Vec<&str> = parts.into_iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
-    if parts.is_empty() { tr("no purpose stated").to_owned() } else { parts.join(" · ") }
+    if parts.is_empty() { localize(m::ACCESSES_NO_PURPOSE) } else { parts.join(" · ") }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use dancu_proto::registry::{
 };
 use dancu_ui::answer::resolution_text;
 use dancu_ui::json::{self, Fields as _};
-use dancu_ui::language::{fill, tr};
+use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::{history, time, words};
 use maud::{Markup, html};
 use serde_json::{Map, Value};
@@ -20,14 +20,15 @@ use serde_json::{Map, Value};
 use super::context::{Context, PersonRequest, stale_read_warning};
 use super::people::Names;
 use super::{ASKED, HISTORY, HOUSEHOLD, PAPER, PERSON, event_buttons, people};
+use crate::m;
 use crate::pages::entries::hidden;
 use crate::pages::{captioned, headings, table};
 
 /// The groups of a record and their fields. The first group takes every field that no other group lists.
-pub const GROUPS: [(&str, &[&str]); 4] = [
-    ("Identity", &[]),
+pub const GROUPS: [(Text, &[&str]); 4] = [
+    (m::RECORD_IDENTITY, &[]),
     (
-        "Residence",
+        m::RECORD_RESIDENCE,
         &[
             "permanent_residence",
             "temporary_residences",
@@ -39,8 +40,8 @@ pub const GROUPS: [(&str, &[&str]); 4] = [
             "email_addresses",
         ],
     ),
-    ("Family", &["marital_status", "relations"]),
-    ("Papers", &["credentials", "eid_account", "extensions", "provenance"]),
+    (m::RECORD_FAMILY, &["marital_status", "relations"]),
+    (m::RECORD_CREDENTIALS, &["credentials", "eid_account", "extensions", "provenance"]),
 ];
 
 /// Internal fields that mean nothing to a clerk.
@@ -53,7 +54,7 @@ pub async fn show(visit: PersonRequest) -> Response {
 
 /// Renders a record, or the error that prevented reading it.
 pub fn page(visit: &PersonRequest, read: Result<&(ReadPersonResponse, Names), &ClientError>) -> Response {
-    visit.page((PERSON, "A person's record"), read, |(answer, names)| body(&visit.context, answer, names))
+    visit.page((PERSON, m::RECORD_TITLE), read, |(answer, names)| body(&visit.context, answer, names))
 }
 
 /// Reads a record and the names of the relatives in it.
@@ -107,13 +108,13 @@ pub fn body(context: &Context, answer: &ReadPersonResponse, names: &Names) -> Ma
                 h2 { (people::display_name(&person)) }
                 p.actions {
                     @if !person.residence_file_no.is_empty() {
-                        button.second formaction=(HOUSEHOLD) name="key" value=(key) { (tr("People of the household")) }
+                        button.second formaction=(HOUSEHOLD) name="key" value=(key) { (tr(m::HOUSEHOLD_TITLE)) }
                     }
-                    button.second formaction=(HISTORY) name="key" value=(key) { (tr("What changed")) }
-                    button.second formaction=(ASKED) name="key" value=(key) { (tr("Who asked about this person")) }
-                    button.second formaction=(PAPER) formtarget="_blank" name="key" value=(key) { (tr("Print for the person")) }
+                    button.second formaction=(HISTORY) name="key" value=(key) { (tr(m::RECORD_SHOW_HISTORY)) }
+                    button.second formaction=(ASKED) name="key" value=(key) { (tr(m::RECORD_ACCESSES)) }
+                    button.second formaction=(PAPER) formtarget="_blank" name="key" value=(key) { (tr(m::RECORD_PRINT)) }
                 }
-                h3 { (tr("Record an event")) }
+                h3 { (tr(m::EVENT_BUTTONS)) }
                 (event_buttons::of(&person, &resolution))
             }
             (groups(&person, names, true))
@@ -133,17 +134,17 @@ pub fn groups(person: &Person, names: &Names, has_links: bool) -> Markup {
     }
 }
 
-fn group_of(field: &str) -> &'static str {
-    GROUPS.iter().find(|(_, fields)| fields.contains(&field)).map_or(GROUPS[0].0, |(title, _)| title)
+fn group_of(field: &str) -> Text {
+    GROUPS.iter().find(|(_, fields)| fields.contains(&field)).map_or(GROUPS[0].0, |(title, _)| *title)
 }
 
 /// The fields of a group that have a value.
-fn group(title: &str, record: &Map<String, Value>, names: (&Names, bool)) -> Markup {
+fn group(title: Text, record: &Map<String, Value>, names: (&Names, bool)) -> Markup {
     let is_in_it = |field: &&str| !TECHNICAL.contains(field) && group_of(field) == title;
     let fields = Person::MESSAGE.fields.iter().map(|field| field.name).filter(is_in_it);
     let known: Vec<(&str, &Value)> = fields.filter_map(|field| Some((field, record.get(field)?))).collect();
     html! {
-        @if known.is_empty() { p.quiet { (tr("nothing is recorded")) } }
+        @if known.is_empty() { p.quiet { (tr(m::RECORD_EMPTY_GROUP)) } }
         dl.facts {
             @for (field, value) in known {
                 dt { (words::name(field)) }
@@ -162,9 +163,9 @@ fn one(field: &str, item: &Value, (names, has_links): (&Names, bool)) -> Markup 
     html! {
         @if let Some(uid) = uid {
             (item.get("kind").map(|kind| words::line("kind", kind)).unwrap_or_default()) ": "
-            @if !has_links { (names.get(&uid).cloned().unwrap_or_else(|| fill("record {}", &[&uid]))) }
+            @if !has_links { (names.get(&uid).cloned().unwrap_or_else(|| localize(m::RecordByUid { uid }))) }
             @else { button.link name="key" value={ "uid=" (uid) } {
-                @match names.get(&uid) { Some(name) => { (name) }, None => { (tr("open the record")) } }
+                @match names.get(&uid) { Some(name) => { (name) }, None => { (tr(m::RECORD_OPEN)) } }
             } }
         } @else if field == "credentials" {
             @let (paper, details) = words::paper(item);
@@ -183,21 +184,21 @@ pub async fn show_changes(visit: PersonRequest) -> Response {
     let answer = visit.read(read).await;
     let relatives = answer.as_ref().map(|answer| history::relatives(&answer.versions)).unwrap_or_default();
     let names = people::by_uid(&visit.client(), &visit.reader, relatives, ReadOptions::default()).await;
-    visit.page((HISTORY, "What changed in a record"), answer.as_ref(), |answer| {
+    visit.page((HISTORY, m::HISTORY_TITLE), answer.as_ref(), |answer| {
         changes(&visit.context, visit.entries.get("key"), answer, &names)
     })
 }
 
 /// Renders the body of the history page.
 pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse, names: &Names) -> Markup {
-    let titles = [time::TIME, "change", "agency", "officer"];
+    let titles = [time::TIME, m::HISTORY_CHANGE, m::COLUMN_AGENCY, m::HISTORY_OFFICER];
     let (versions, before) = answer.versions.split_at(answer.versions.len().min(VERSIONS as usize));
     html! {
         (stale_read_warning(answer.meta.as_ref()))
         form.card method="post" action=(PERSON) {
             (context.hidden())
-            p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }
-            (table(tr("What changed in a record"), "worded stacked", headings("", &titles), html! {
+            p.actions { button.second name="key" value=(key) { (tr(m::RECORD_BACK)) } }
+            (table(tr(m::HISTORY_TITLE), "worded stacked", headings("", &titles), html! {
                 @for line in history::lines(versions, before.first(), names) { tr {
                     td.time data-name=(tr(titles[0])) { (time::local(line.written_at_ms)) }
                     td.sentence data-name=(tr(titles[1])) { (line.change) }
@@ -205,7 +206,7 @@ pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse,
                     td data-name=(tr(titles[3])) { (line.officer) }
                 } }
             }))
-            @if answer.more || !before.is_empty() { p.quiet { (tr("There are older changes.")) } }
+            @if answer.more || !before.is_empty() { p.quiet { (tr(m::HISTORY_TRUNCATED)) } }
         }
     }
 }
@@ -213,7 +214,7 @@ pub fn changes(context: &Context, key: &str, answer: &ReadPersonHistoryResponse,
 /// Shows the household of the person in the form.
 pub async fn show_household(visit: PersonRequest) -> Response {
     let read = |client: Client, key, options| async move { client.household(key, options).await };
-    visit.page((HOUSEHOLD, "People of the household"), visit.read(read).await.as_ref(), |found| {
+    visit.page((HOUSEHOLD, m::HOUSEHOLD_TITLE), visit.read(read).await.as_ref(), |found| {
         household(&visit.context, visit.entries.get("key"), found)
     })
 }
@@ -225,18 +226,18 @@ pub fn household(context: &Context, key: &str, found: &ReadHouseholdResponse) ->
         (stale_read_warning(found.meta.as_ref()))
         form.card method="post" action=(PERSON) {
             (context.hidden())
-            p.actions { button.second name="key" value=(key) { (tr("Back to the record")) } }
-            @if found.members.is_empty() { p { (tr("belongs to no household")) } } @else {
-                @let name = fill("household {}", &[&found.residence_file_no]);
-                (captioned(&name, "worded stacked", headings("", &["name", "role", "personal id"]), html! {
+            p.actions { button.second name="key" value=(key) { (tr(m::RECORD_BACK)) } }
+            @if found.members.is_empty() { p { (tr(m::HOUSEHOLD_NONE)) } } @else {
+                @let name = localize(m::HouseholdCaption { number: &found.residence_file_no });
+                (captioned(&name, "worded stacked", headings("", &[m::COLUMN_NAME, m::HOUSEHOLD_ROLE, m::HOUSEHOLD_PERSONAL_ID]), html! {
                     @for member in &found.members { tr {
                         th scope="row" {
                             button.link name="key" value={ "uid=" (member.person_uid) } {
                                 (member.birth_name.as_ref().map(full_name).unwrap_or_default())
                             }
                         }
-                        td data-name=(tr("role")) { (words::in_words(member.role())) }
-                        td data-name=(tr("personal id")) { (member.personal_id) }
+                        td data-name=(tr(m::HOUSEHOLD_ROLE)) { (words::in_words(member.role())) }
+                        td data-name=(tr(m::HOUSEHOLD_PERSONAL_ID)) { (member.personal_id) }
                     } }
                 }))
             }
@@ -245,7 +246,7 @@ pub fn household(context: &Context, key: &str, found: &ReadHouseholdResponse) ->
             form.actions method="post" action="/register/event/move" {
                 (context.hidden()) (hidden(".seen", &seen))
                 @for member in &found.members { (hidden("id", &people::key(&member.personal_id, member.person_uid))) }
-                button.second { (tr("All of them move")) }
+                button.second { (tr(m::HOUSEHOLD_MOVE_ALL)) }
             }
         }
     }

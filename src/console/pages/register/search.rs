@@ -11,17 +11,17 @@ use dancu_proto::registry::{
 };
 use dancu_sha256::{hex, unhex};
 use dancu_ui::json::{Words as _, fields};
-use dancu_ui::language::tr;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::words;
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
 use super::context::{Context, PersonRequest, stale_read_warning};
 use super::{PERSON, TAB, event_buttons, field, record};
-use crate::Console;
 use crate::frame::{Content, Reader};
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::{captioned, problem};
+use crate::{Console, m};
 
 /// Fields that may distinguish people with the same name. The results show those that differ.
 const DISTINGUISHING_FIELDS: [&str; 8] = [
@@ -49,7 +49,7 @@ pub async fn find(State(console): State<Arc<Console>>, reader: Reader, entries: 
     let context = console.last_officer.context(&entries, &console.client);
     if !entries.get("number").is_empty() {
         let Some(key) = number(&entries) else {
-            let text = || tr("expected a personal id of 12 digits or a CMND number of 9 digits").to_owned();
+            let text = || localize(m::SEARCH_INVALID_NUMBER);
             let mistake = Mistake { field: "number".to_owned(), row: 0, text: reader.write(text) };
             return page(&console, &reader, &entries, &[mistake], || html! {});
         };
@@ -91,7 +91,7 @@ fn request(entries: &FormData) -> Result<FindPersonsRequest, Vec<Mistake>> {
         mistakes.push(Mistake { field: field.to_owned(), row: 0, text: text.to_owned() });
     };
     if entries.get("name").is_empty() {
-        wrong("name", tr("enter a number above, or a name here"));
+        wrong("name", tr(m::SEARCH_NAME_MISSING));
     }
     let mut request =
         FindPersonsRequest { name: entries.get("name").to_owned(), limit: PAGE_SIZE, ..Default::default() };
@@ -99,13 +99,13 @@ fn request(entries: &FormData) -> Result<FindPersonsRequest, Vec<Mistake>> {
         let date = typed("birth_date", entries.get("born")).ok();
         request.birth_date = date.and_then(|date| date.as_str()?.parse().ok());
         if request.birth_date.is_none() {
-            wrong("born", tr("expected a date that exists, as in 31/01/2026, 01/2026 or 2026"));
+            wrong("born", tr(m::SEARCH_INVALID_DATE));
         }
     }
     if !entries.get("place").is_empty() {
         match address(entries.get("place")) {
             Ok(unit) => request.unit = Some(unit),
-            Err(text) => wrong("place", &for_forms(&text)),
+            Err(message) => wrong("place", &for_forms(message)),
         }
     }
     request.page = unhex(entries.get(".page")).unwrap_or_default().into();
@@ -128,25 +128,20 @@ fn page(
             (found)
             (events(&context))
         };
-        Content::new(tr("Find a person"), body)
+        Content::new(tr(m::SEARCH_TITLE), body)
     })
 }
 
 fn form(entries: &FormData, context: &Context, mistakes: &[Mistake]) -> Markup {
     let papers = std::iter::once("").chain(CredentialType::WORDS.iter().copied()).map(str::to_owned);
     let number = [
-        ("number", tr("Number"), tr("personal id, CMND number, or that of another paper"), Input::Text),
-        ("paper", tr("Kind of the other paper"), "", Input::Choice(papers.collect())),
+        ("number", tr(m::SEARCH_NUMBER), tr(m::SEARCH_NUMBER_HELP), Input::Text),
+        ("paper", tr(m::SEARCH_CREDENTIAL_TYPE), "", Input::Choice(papers.collect())),
     ];
     let name = [
-        ("name", tr("Whole name"), tr("also without diacritics"), Input::Text),
-        ("born", tr("Date of birth"), tr("the year is enough"), Input::Date),
-        (
-            "place",
-            tr("Permanent residence"),
-            tr("a province or commune, for example phường Hoàn Kiếm, Hà Nội"),
-            Input::Text,
-        ),
+        ("name", tr(m::SEARCH_NAME), tr(m::SEARCH_NAME_HELP), Input::Text),
+        ("born", tr(m::SEARCH_BIRTH_DATE), tr(m::SEARCH_BIRTH_DATE_HELP), Input::Date),
+        ("place", tr(m::SEARCH_RESIDENCE), tr(m::SEARCH_RESIDENCE_HELP), Input::Text),
     ];
     let fields = |fields: Vec<(&str, &str, &str, Input)>| {
         html! {
@@ -157,12 +152,12 @@ fn form(entries: &FormData, context: &Context, mistakes: &[Mistake]) -> Markup {
     };
     html! {
         form.card method="post" action=(TAB.path) {
-            h2 { (tr("By a number")) }
+            h2 { (tr(m::SEARCH_BY_NUMBER)) }
             div.fields { (fields(number.into())) }
-            h2 { (tr("Or by name")) }
+            h2 { (tr(m::SEARCH_BY_NAME)) }
             div.fields { (fields(name.into())) }
             (context.fields(false, mistakes))
-            p.actions { button { (tr("Find")) } }
+            p.actions { button { (tr(m::SEARCH_SUBMIT)) } }
         }
     }
 }
@@ -173,26 +168,26 @@ fn results(entries: &FormData, context: &Context, found: &FindPersonsResponse) -
     let records: Vec<Map<String, Value>> = records.collect();
     let columns = ["birth_date", "permanent_residence"].into_iter().chain(differing_fields(&records));
     let columns: Vec<&str> = columns.collect();
-    let titles = html! { th scope="col" { (tr("name")) } @for column in &columns { th scope="col" { (words::name(column)) } } };
+    let titles = html! { th scope="col" { (tr(m::COLUMN_NAME)) } @for column in &columns { th scope="col" { (words::name(column)) } } };
     let cell =
         |record: &Map<String, Value>, field: &str| record.get(field).map(|value| words::line(field, value));
     html! {
         (stale_read_warning(found.meta.as_ref()))
         @if records.is_empty() {
-            p.finding.warning role="status" { (tr("Nobody was found. Enter the whole name, or leave out the date or the place.")) }
+            p.finding.warning role="status" { (tr(m::SEARCH_NO_RESULTS)) }
         } @else {
             form.card method="post" action=(PERSON) {
                 (context.hidden())
                 // On a narrow screen each person is a block with a line for each column.
-                (captioned(tr("People found"), "worded stacked", titles, html! {
+                (captioned(tr(m::SEARCH_RESULTS), "worded stacked", titles, html! {
                     @for (found, record) in found.persons.iter().zip(&records) { tr {
                         th scope="row" {
                             button.link name="key" value={ "uid=" (found.person.as_ref().map_or(0, |person| person.uid)) } {
                                 (cell(record, "birth_name").unwrap_or_default())
                             }
                             @match found.name_strength() {
-                                MatchStrength::Folded => { " " span.badge.warning { (tr("the same without diacritics")) } },
-                                MatchStrength::Variant => { " " span.badge.warning { (tr("similar name")) } },
+                                MatchStrength::Folded => { " " span.badge.warning { (tr(m::SEARCH_MATCH_FOLDED)) } },
+                                MatchStrength::Variant => { " " span.badge.warning { (tr(m::SEARCH_MATCH_VARIANT)) } },
                                 _ => {},
                             }
                         }
@@ -204,7 +199,7 @@ fn results(entries: &FormData, context: &Context, found: &FindPersonsResponse) -
         @if !found.next_page.is_empty() {
             form.actions method="post" action=(TAB.path) {
                 (entries.hidden()) (context.hidden()) (hidden(".page", &hex(&found.next_page)))
-                button.second { (tr("More people")) }
+                button.second { (tr(m::SEARCH_MORE)) }
             }
         }
     }
@@ -222,7 +217,7 @@ fn events(context: &Context) -> Markup {
     html! {
         form.card method="post" action=(TAB.path) {
             (context.hidden())
-            h2 { (tr("Record an event")) }
+            h2 { (tr(m::EVENT_BUTTONS)) }
             (event_buttons::all())
         }
     }

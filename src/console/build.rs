@@ -1,0 +1,5 @@
+//! Generates the typed messages of the catalog in `locales/`.
+
+fn main() -> Result<(), dancu_catalog::Error> {
+    dancu_catalog::generate()
+}
