@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use dancu_client::ClientError;
 use dancu_proto::registry::ErrorReason;
-use dancu_ui::language::{Message, is_vietnamese, localize, tr};
+use dancu_ui::language::{Message, localize, tr};
 use maud::{Markup, html};
 use tokio::time::timeout;
 
@@ -58,8 +58,17 @@ pub fn words(reason: ErrorReason) -> &'static str {
         R::Quota => m::REASON_QUOTA,
         R::Doubtful => m::REASON_DOUBTFUL,
         R::RecoveryUnconfirmed => m::REASON_RECOVERY_UNCONFIRMED,
-        R::GuessBudget if is_vietnamese() => m::REASON_GUESS_BUDGET,
-        _ => m::PROBLEM_NO_NODE,
+        R::GuessBudget => m::REASON_GUESS_BUDGET,
+        R::ConsentUnknown => m::REASON_CONSENT_UNKNOWN,
+        R::FieldMaskInvalid => m::REASON_FIELD_MASK_INVALID,
+        R::BatchAborted => m::REASON_BATCH_ABORTED,
+        R::AccessUnknown => m::REASON_ACCESS_UNKNOWN,
+        R::ReceiptUnavailable => m::REASON_RECEIPT_UNAVAILABLE,
+        R::ReceiptKeyRefused => m::REASON_RECEIPT_KEY_REFUSED,
+        R::FeedUnknown => m::REASON_FEED_UNKNOWN,
+        R::OtherCluster => m::REASON_OTHER_CLUSTER,
+        // Nodes never send this reason: the client sets it.
+        R::Unspecified => m::PROBLEM_NO_NODE,
     })
 }
 
@@ -147,32 +156,22 @@ impl FetchError {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::HashMap;
+
     use dancu_ui::language::{Language, within};
 
     use super::*;
 
-    /// Reasons that only other calls return: feeds, receipts, accesses, batches and patches.
-    const OTHERS: [ErrorReason; 10] = [
-        ErrorReason::FieldMaskInvalid,
-        ErrorReason::BatchAborted,
-        ErrorReason::AccessUnknown,
-        ErrorReason::ReceiptUnavailable,
-        ErrorReason::ReceiptKeyRefused,
-        ErrorReason::ConsentUnknown,
-        ErrorReason::GuessBudget,
-        ErrorReason::FeedUnknown,
-        ErrorReason::OtherCluster,
-        ErrorReason::Unspecified,
-    ];
-
     #[test]
-    fn every_reason_has_words_in_both_languages() {
-        for reason in (0..100).filter_map(|number| ErrorReason::try_from(number).ok()) {
-            let [english, vietnamese] =
-                [Language::En, Language::Vi].map(|language| within(language, || words(reason)));
-            let is_told = english != words(ErrorReason::Unspecified);
-            assert_ne!(is_told, OTHERS.contains(&reason), "{reason:?}");
-            assert!(!is_told || english != vietnamese, "{reason:?} has no Vietnamese words");
+    fn every_reason_has_its_own_words_in_both_languages() {
+        let mut seen = HashMap::new();
+        for reason in (0..1000).filter_map(|number| ErrorReason::try_from(number).ok()) {
+            for language in [Language::En, Language::Vi] {
+                let text = within(language, || words(reason));
+                let says_no_node = text == m::PROBLEM_NO_NODE.render(language);
+                assert_eq!(says_no_node, reason == ErrorReason::Unspecified, "{reason:?} in {language:?}");
+                assert_eq!(seen.insert(text, reason), None, "{reason:?} in {language:?}: {text}");
+            }
         }
     }
 
