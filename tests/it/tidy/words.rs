@@ -38,7 +38,8 @@ pub fn unwraps(source: &Source) -> Vec<String> {
 
 /// Finds printing outside the CLI. The library logs with tracing, and standard output belongs to the program that uses it.
 pub fn prints(source: &Source) -> Vec<String> {
-    if matches!(source.top(), "build" | "cli" | "console" | "lists" | "ui" | "main")
+    // Build scripts, and the crate `catalog` that they call, print instructions for Cargo.
+    if matches!(source.top(), "build" | "catalog" | "cli" | "console" | "lists" | "ui" | "main")
         || source.module() == "build"
     {
         return Vec::new();
