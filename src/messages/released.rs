@@ -76,7 +76,7 @@ impl Template {
                         literal.push_str(&unescape_unicode_to_string(value));
                     }
                     Expression::Inline(VariableReference { id }) => {
-                        template.rest.push((id.name, String::new()))
+                        template.rest.push((id.name, String::new()));
                     }
                     _ => return None,
                 },

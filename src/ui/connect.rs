@@ -7,11 +7,9 @@ use std::time::Duration;
 
 use clap::Args;
 use dancu_client::{Certificates, Client, ClientError, ClientOptions};
-use dancu_proto::error::text_of;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PartialDate, PersonKey, ReadOptions,
-    UnitEdition,
+    Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PersonKey, ReadOptions, UnitEdition,
 };
 
 use super::json::word;
@@ -152,11 +150,6 @@ pub fn person_key(text: &str) -> Result<PersonKey, String> {
 /// Like [`person_key`], for a credential.
 pub fn credential_key(text: &str) -> Result<CredentialKey, String> {
     CredentialKey::parse(text).map_err(localize)
-}
-
-/// Like [`person_key`], for a date.
-pub fn date(text: &str) -> Result<PartialDate, String> {
-    text.parse().map_err(|english| localize(text_of(english)))
 }
 
 impl Connect {
@@ -355,10 +348,8 @@ mod tests {
 
     #[test]
     fn parsers_report_errors_in_the_readers_language() {
-        let errors =
-            || [person_key("uid=x").err(), date("x").err(), number("2", 0.0..=1.0).err()].map(Option::unwrap);
-        let expected =
-            ["cần uid=SỐ", "cần một ngày dạng 2026-01-31, 2026-01 hoặc 2026", "cần một số từ 0 đến 1"];
+        let errors = || [person_key("uid=x").err(), number("2", 0.0..=1.0).err()].map(Option::unwrap);
+        let expected = ["cần uid=SỐ", "cần một số từ 0 đến 1"];
         assert_eq!(within(Language::Vi, errors), expected);
     }
 
