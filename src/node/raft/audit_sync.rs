@@ -147,7 +147,10 @@ pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
     let (audit, metrics) = (audit.clone(), replica.metrics.clone());
     // Must not run on a runtime worker, because a copy stays locked while its disk hangs.
     let publishing = machine::blocking(move || {
-        for node_id in audit.archive().nodes().unwrap_or_default() {
+        let nodes = audit.archive().nodes().inspect_err(|error| {
+            tracing::warn!(%error, "listing the copies of audit logs failed: their metrics are out of date");
+        });
+        for node_id in nodes.unwrap_or_default() {
             if let Ok(Some(segments)) = audit.segments_of(node_id) {
                 metrics.audit_carried.get_or_create(&NodeLabels { node: node_id }).set(segments.size());
             }
