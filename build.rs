@@ -47,7 +47,7 @@ const HASHABLE: &[&str] = &[
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let root = Path::new("../../proto");
-    // Do not watch the whole directory, or editing its README would recompile every crate.
+    // Do not watch the whole directory, or editing any other file in it would recompile every crate.
     println!("cargo:rerun-if-changed={}", root.join("dancu").display());
     let mut files = Vec::new();
     collect(root, &mut files)?;

@@ -5,8 +5,8 @@
 #     - job_name: dancu
 #       static_configs: [{targets: ["central-1.dancu.example:7003", "central-2.dancu.example:7003"]}]
 #
-# Severity "page" needs immediate action: calls fail, or will within hours. "ticket" can wait until the next morning. README.md has
-# the remedies under "When something is wrong". scripts/try-alerts tests the rules.
+# Severity "page" needs immediate action: calls fail, or will within hours. "ticket" can wait until the next morning. The remedies
+# are in docs/troubleshooting.md. scripts/try-alerts tests the rules.
 groups:
   - name: dancu
     rules:

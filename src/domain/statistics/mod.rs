@@ -43,7 +43,7 @@
 //! | a cell with one person, or a total minus all its other cells | A base cell with fewer than ten people is 0 in every table. |
 //!
 //! The base cells are those above, but with single years of age. The remaining risk is the difference between two months, in
-//! which more than one person normally changes. `cluster/access.md` documents this limit.
+//! which more than one person normally changes. `docs/access-control.md` documents this limit.
 //!
 //! | file | contents |
 //! |---|---|

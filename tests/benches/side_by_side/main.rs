@@ -1,5 +1,5 @@
 //! Benchmarks dancu against other systems. All systems run on one machine and take turns, so that fluctuations in the machine's
-//! speed affect them equally. `scripts/bench` builds and runs this program; README.md in the parent directory has the method and the
+//! speed affect them equally. `scripts/bench` builds and runs this program; docs/benchmarks.md has the method and the
 //! results.
 //!
 //! ```text

@@ -3,7 +3,7 @@
 //! Two registries are identical except for one field of one person. An agency without permission for that field sends the same
 //! requests to both. For every second seed, it identifies people by tokens. As long as all responses are equal, so is everything
 //! that can be computed from them: differences between statistics, counts of failed attempts, ids, revisions, the contents of
-//! receipts, and disclosed accesses. Responses may differ only in the ways that `cluster/access.md` documents:
+//! receipts, and disclosed accesses. Responses may differ only in the ways that `docs/access-control.md` documents:
 //!
 //! | one registry | the other | required evidence |
 //! |---|---|---|
