@@ -50,6 +50,7 @@ mod data_format;
 mod harness_checks;
 mod import;
 mod import_ward;
+mod manual;
 mod node_flood;
 mod node_service_manager;
 mod node_trouble;

@@ -1,22 +1,22 @@
-//! Style rules as tests, so that reviewers need not remember them.
+//! The project's style rules, written as tests so that reviewers do not have to remember them.
 //!
 //! | file | rule |
 //! |---|---|
-//! | source.rs | reads the tree; the code of a file without its comments and texts |
-//! | imports.rs | the permitted uses between the modules of a node, and of crates such as openraft and rocksdb |
-//! | sizes.rs | lengths of files and functions |
-//! | words.rs | module docs, and forbidden words |
-//! | proto.rs | comments on all declarations in the .proto files |
-//! | samples.rs | the configurations in cluster/ equal the generated ones |
-//! | monitoring.rs | alert rules and dashboard only use existing metrics |
-//! | pages.rs | the manual: valid links and commands, and a short README.md |
+//! | source.rs | (no rule) reads the source tree, and blanks out comments and string literals |
+//! | imports.rs | which modules of `dancu-node` may use each other, and which may use openraft and rocksdb |
+//! | sizes.rs | the maximum length of files and functions |
+//! | words.rs | every file has module docs, and none contains a forbidden word |
+//! | proto.rs | every declaration in a .proto file has a comment |
+//! | samples.rs | the sample configurations in cluster/ match the generated ones |
+//! | monitoring.rs | the alerting rules and the dashboard use only metrics that exist |
+//! | pages.rs | links and commands in the manual are valid, also in the Debian package, and README.md is short |
 //!
-//! Each rule is a function from text to complaints, with a test on a bad example, because a check that cannot fail is
-//! useless. `CARGO_MANIFEST_DIR` names the tree to check.
+//! Each rule is a function that returns a list of violations. Each has a test with a bad example, which proves that the rule can
+//! fail. `CARGO_MANIFEST_DIR` selects the tree to check.
 
 mod imports;
 mod monitoring;
-mod pages;
+pub mod pages;
 mod proto;
 mod samples;
 mod sizes;
@@ -25,13 +25,13 @@ mod words;
 
 use source::Source;
 
-/// Fails with all complaints together, so that one run shows everything to fix.
+/// Reports all violations at once, so that a single run shows everything that needs fixing.
 fn check(complaints: impl IntoIterator<Item = String>) {
     let complaints: Vec<String> = complaints.into_iter().collect();
     assert!(complaints.is_empty(), "{} to fix:\n{}", complaints.len(), complaints.join("\n"));
 }
 
-/// Runs a rule on the Rust files in one of the folders.
+/// Applies a rule to every Rust file in the given directories.
 fn check_rust(folders: &[&str], rule: impl Fn(&Source) -> Vec<String>) {
     let files = source::files(folders, &["rs"]);
     assert!(!files.is_empty(), "no Rust file found below {folders:?}: the rule would hold for nothing");
@@ -109,6 +109,15 @@ fn manual_has_no_dead_links() {
 }
 
 #[test]
+fn links_in_the_packaged_manual_resolve() {
+    let assets = pages::assets(&source::read("Cargo.toml"));
+    let pages = pages::all();
+    check(pages.iter().flat_map(|page| pages::dead_in_package(page, &assets)));
+    let packaged = pages.iter().filter(|page| !pages::installed_at(&page.path, &assets).is_empty());
+    assert!(packaged.count() > 1, "the package has no manual: the rule would hold for nothing");
+}
+
+#[test]
 fn commands_of_the_manual_are_valid() {
     check(pages::all().iter().flat_map(pages::misunderstood));
 }
@@ -117,5 +126,5 @@ fn commands_of_the_manual_are_valid() {
 fn first_page_is_short_and_its_translation_has_the_same_commands() {
     let readme = source::read("README.md");
     check(pages::long(&readme));
-    check(pages::untranslated(&readme, &source::read("cluster/README.vi.md")));
+    check(pages::untranslated(&readme, &source::read("docs/README.vi.md")));
 }

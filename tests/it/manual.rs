@@ -1,0 +1,124 @@
+//! Runs the examples in the manual, so that they keep working as printed.
+//!
+//! Each page gets a new `dancu dev` cluster and one shell, which runs the page's `sh` blocks in order. The shell starts in the
+//! state that `docs/getting-started.md` sets up. Every command must exit with 0, unless its comment says `exit code N`.
+//!
+//! A block that cannot run here needs the line `<!-- not run: REASON -->` directly above it. The test changes nothing in a command
+//! except the port numbers of `dancu dev`. It checks exit codes only; other tests check what the commands print.
+
+use std::fmt::Write as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Instant;
+use std::{env, fs};
+
+use dancu_harness::command::{VARIABLES, ended};
+use dancu_harness::dev::{Dev, base_port};
+
+use crate::tidy::pages;
+
+/// The default base port of `dancu dev`, which the manual uses.
+const PRINTED_PORT: u16 = 7001;
+
+/// The commands in a page's blocks, except for blocks that are marked as not run.
+fn runnable(page: &str) -> Vec<String> {
+    let blocks = pages::blocks(page).into_iter().filter(|block| block.not_run.is_none());
+    blocks.flat_map(|block| block.commands).map(|command| command.text).collect()
+}
+
+/// The exit code that a command's comment specifies, or 0.
+fn expected_code(command: &str) -> &str {
+    let comment = command.rsplit_once(" # ").map_or("", |(_, comment)| comment);
+    let code = comment.split_once("exit code ").map_or("0", |(_, rest)| rest);
+    code.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default()
+}
+
+/// Replaces the default client and HTTP ports of the four nodes with those of the cluster at `port`.
+fn with_ports(command: &str, port: u16) -> String {
+    let address = |port: u16| format!("127.0.0.1:{port}");
+    let offsets = (0..4_u16).flat_map(|node| [node, node + 200]);
+    offsets.fold(command.to_owned(), |text, offset| {
+        text.replace(&address(PRINTED_PORT + offset), &address(port + offset))
+    })
+}
+
+/// A shell in `directory` that has the binary under test on its `PATH`, and none of the user's dancu settings.
+fn shell(directory: &Path) -> Command {
+    let path =
+        format!("{}:{}", dancu_harness::program().parent().unwrap().display(), env::var("PATH").unwrap());
+    let mut shell = Command::new("bash");
+    for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("DANCU_")) {
+        shell.env_remove(name);
+    }
+    shell.current_dir(directory).stdin(Stdio::null()).env("PATH", path).env("LC_ALL", "C.UTF-8");
+    shell
+}
+
+/// Runs the commands in one shell, and describes the first one that exits with an unexpected code.
+fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> {
+    let outputs = tempfile::tempdir().unwrap();
+    let mut script = "set -u -o pipefail\n".to_owned();
+    for (index, command) in commands.iter().enumerate() {
+        // Braces do not start a subshell, so `cd` and variables carry over to the next command.
+        writeln!(script, "{{ {command}\n}} > \"$1/{index}\" 2>&1; echo $?").unwrap();
+    }
+    shell.args(["-c", &script, "bash"]).arg(outputs.path());
+    let (_, codes, errors) = ended(shell.output().unwrap());
+    let mut codes = codes.lines();
+    for (index, command) in commands.iter().enumerate() {
+        let (code, expected) = (codes.next().unwrap_or("none (the shell exited)"), expected_code(command));
+        if code != expected {
+            let output = fs::read(outputs.path().join(index.to_string())).unwrap_or_default();
+            let output = String::from_utf8_lossy(&output);
+            return Some(format!("{command}\nexpected exit code {expected}, got {code}\n{output}{errors}"));
+        }
+    }
+    None
+}
+
+/// Runs a page's commands against a new cluster, in a directory that also has the sample files.
+fn run_page(commands: &[String]) -> Option<String> {
+    let directory = tempfile::tempdir().unwrap();
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster");
+    std::os::unix::fs::symlink(samples, directory.path().join("cluster")).unwrap();
+    let port = base_port();
+    let dev = Dev::start_at(&directory.path().join("dancu-dev"), port);
+    let mut shell = shell(directory.path());
+    shell.env("DANCU_ENDPOINTS", dev.address(0));
+    shell.envs(VARIABLES.into_iter().zip(["tls", "operator_tls", "auditor_tls"].map(|key| dev.folder(key))));
+    let commands: Vec<String> = commands.iter().map(|command| with_ports(command, port)).collect();
+    first_failure(shell, &commands)
+}
+
+#[test]
+fn manual_examples_work_as_printed() {
+    let (mut failures, mut total) = (Vec::new(), 0);
+    for page in pages::all() {
+        for reason in pages::blocks(&page.text).into_iter().filter_map(|block| block.not_run) {
+            println!("{}: a block is not run: {reason}", page.path);
+        }
+        let commands = runnable(&page.text);
+        if commands.is_empty() {
+            continue;
+        }
+        let started = Instant::now();
+        failures.extend(run_page(&commands).map(|failure| format!("{}: {failure}", page.path)));
+        println!("{}: ran {} commands in {:.1?}", page.path, commands.len(), started.elapsed());
+        total += commands.len();
+    }
+    assert!(total > 0, "found no examples to run");
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}
+
+#[test]
+fn manual_example_with_an_unexpected_exit_code_is_found() {
+    let directory = tempfile::tempdir().unwrap();
+    let failure = |page: &str| first_failure(shell(directory.path()), &runnable(page));
+    let block = |commands: &str| format!("```sh\n{commands}\n```\n");
+    assert_eq!(failure(&(block("A=1\nfalse # fails: exit code 1") + &block("test $A = 1"))), None);
+    assert_eq!(failure(&format!("<!-- not run: it fails -->\n{}", block("false"))), None);
+    assert!(failure(&format!("<!-- not run: -->\n{}", block("false"))).is_some(), "a marker needs a reason");
+    for commands in ["true\nfalse", "true # exit code 1", "false | cat", "exit 0", "echo $NO_SUCH_VARIABLE"] {
+        assert!(failure(&block(commands)).is_some(), "{commands}");
+    }
+}
