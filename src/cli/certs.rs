@@ -7,14 +7,14 @@ use clap::{Args, ValueEnum};
 use dancu_runtime::config::is_node_name;
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::authority::{self, Authority, Listed, list};
-use dancu_runtime::tls::{Circle, Principal, Right, date, left};
+use dancu_runtime::tls::{Principal, Right, TrustDomain, date, left};
 use dancu_ui::Failure;
 use dancu_ui::options::value_name;
 use dancu_ui::output::{Output, table};
 use serde_json::{Value, json};
 
 /// The two trust domains, each with its own CA: one for peer connections and one for client connections.
-const TRUST_DOMAINS: [Circle; 2] = [Circle::Peers, Circle::Clients];
+const TRUST_DOMAINS: [TrustDomain; 2] = [TrustDomain::Peers, TrustDomain::Clients];
 
 /// Default validity of a certificate in days: one year, plus a month to renew it.
 const CERTIFICATE_DAYS: u32 = 397;
@@ -229,7 +229,7 @@ impl Issue {
 /// Issues the certificates. Returns the directories that the subject needs, as JSON and as a message.
 fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure> {
     let holder = to.holder()?;
-    let authority = Authority::open(folder, Circle::Clients)?;
+    let authority = Authority::open(folder, TrustDomain::Clients)?;
     let hosts = match to {
         Issue::Node { host, .. } => host,
         Issue::Agency { csr: Some(request), .. } => {
@@ -247,7 +247,7 @@ fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure
         let text = format!("{} is for {holder}: its --tls folder", for_clients.display());
         return Ok((json!({ "tls": for_clients }), text));
     };
-    let for_peers = Authority::open(folder, Circle::Peers)?.issue(&holder, &[], days)?;
+    let for_peers = Authority::open(folder, TrustDomain::Peers)?.issue(&holder, &[], days)?;
     let (clients, peers) = (for_clients.display(), for_peers.display());
     let text = format!("{holder} gets {clients} as its client_tls and {peers} as its peer_tls");
     Ok((json!({ "client_tls": for_clients, "peer_tls": for_peers }), text))
@@ -285,7 +285,8 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
 
 fn revoke(folder: &Path, kind: Kind, name: &str, output: &Output) -> Result<ExitCode, Failure> {
     let holder = named(kind, name)?;
-    let circles: &[Circle] = if let Kind::Node = kind { &TRUST_DOMAINS } else { &[Circle::Clients] };
+    let circles: &[TrustDomain] =
+        if let Kind::Node = kind { &TRUST_DOMAINS } else { &[TrustDomain::Clients] };
     for circle in circles {
         Authority::open(folder, *circle)?.revoke(&holder)?;
     }

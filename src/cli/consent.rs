@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use dancu_proto::registry::{ConsentRecord, ConsentResponse, PersonField};
-use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::word;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table, yes_or_no};
@@ -37,7 +37,7 @@ pub enum Command {
         #[command(flatten)]
         connect: Connect,
         #[command(flatten)]
-        whom: Whom,
+        whom: PersonArgs,
     },
 }
 
@@ -47,7 +47,7 @@ pub struct Grant {
     #[command(flatten)]
     connect: Connect,
     #[command(flatten)]
-    whom: Whom,
+    whom: PersonArgs,
     /// Id of the consent, at most 40 characters
     consent_id: String,
     /// The agency that may rely on it

@@ -13,7 +13,7 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::{resolution_text, verified};
-use dancu_ui::connect::{Connect, Freshness, Whom};
+use dancu_ui::connect::{Connect, Freshness, PersonArgs};
 use dancu_ui::json::{named, whole, word};
 use dancu_ui::language::{self, localize, tr};
 use dancu_ui::output::{Output, table};
@@ -27,7 +27,7 @@ use crate::{dates, m};
 #[command(override_usage = "dancu verify [OPTIONS] <PERSON> <CLAIMS>")]
 pub struct Args {
     #[command(flatten)]
-    whom: Whom,
+    whom: PersonArgs,
     #[command(flatten)]
     freshness: Freshness,
     #[arg(long, value_name = "STRENGTH", default_value = "canonical", value_parser = strength(), help = tr(m::HELP_VERIFY_REQUIRE))]

@@ -115,6 +115,7 @@ macro_rules! function {
 mod access;
 mod audit;
 mod cluster;
+mod connect_failure;
 mod consent;
 mod credentials;
 mod endpoints;
@@ -122,7 +123,6 @@ mod error;
 mod feed;
 mod import;
 mod lineage;
-mod obstacle;
 mod persons;
 mod policy;
 mod retry;

@@ -11,9 +11,9 @@ use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
+use super::connect_failure::{ConnectFailure, ConnectFailures, cause};
 use super::endpoints::Target;
 use super::error::local_status;
-use super::obstacle::{ConnectFailure, ConnectFailures, cause};
 use super::{Client, ClientError};
 
 /// Upper bound of the first backoff. It doubles after each pass over all endpoints.

@@ -176,18 +176,23 @@ pub async fn dial(uri: &Uri) -> Result<TcpStream, DialError> {
 
 /// The protocol of a listener.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Spoken {
+pub enum Protocol {
     Tls,
     /// HTTP/1 without TLS.
     Http1,
 }
+
+/// Deprecated: use [`Protocol`].
+pub use Protocol as Spoken;
+/// Deprecated: use [`probe_protocol`].
+pub use probe_protocol as spoken_at;
 
 /// The timeout for detecting a listener's protocol.
 const PROBE: Duration = Duration::from_millis(500);
 
 /// Detects the protocol of a listener that closed a plaintext HTTP/2 connection. Sends an HTTP/1 request, which gets either an
 /// HTTP response or a TLS alert. Returns `None` for any other protocol, or if there is no response.
-pub async fn spoken_at(address: &str) -> Option<Spoken> {
+pub async fn probe_protocol(address: &str) -> Option<Protocol> {
     if simulation().is_some_and(|simulation| (simulation.active)()) {
         return None;
     }
@@ -200,8 +205,8 @@ pub async fn spoken_at(address: &str) -> Option<Spoken> {
     };
     match timeout(PROBE, ask).await.ok()?.ok()? {
         // A TLS alert, of any version.
-        [0x15, 0x03, ..] => Some(Spoken::Tls),
-        begin if begin == *b"HTTP/" => Some(Spoken::Http1),
+        [0x15, 0x03, ..] => Some(Protocol::Tls),
+        begin if begin == *b"HTTP/" => Some(Protocol::Http1),
         _ => None,
     }
 }

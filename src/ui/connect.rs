@@ -83,12 +83,12 @@ pub struct Connect {
     )]
     consent: String,
     #[command(flatten)]
-    shown: Shown,
+    shown: TlsArgs,
 }
 
 /// The client certificates.
 #[derive(Args, Clone)]
-pub struct Shown {
+pub struct TlsArgs {
     #[arg(
         long,
         env = "DANCU_TLS",
@@ -115,7 +115,7 @@ pub struct Shown {
     auditor_tls: Option<PathBuf>,
 }
 
-impl Shown {
+impl TlsArgs {
     /// Loads the certificates.
     ///
     /// # Errors
@@ -134,7 +134,7 @@ impl Shown {
 }
 
 /// The agency id that is used if neither a certificate nor an option specifies one.
-pub const NAMELESS: &str = "dancu-cli";
+pub const DEFAULT_AGENCY: &str = "dancu-cli";
 
 /// Parses a number and checks that it is in `range`.
 pub fn number(text: &str, range: RangeInclusive<f64>) -> Result<f64, String> {
@@ -180,7 +180,7 @@ impl Connect {
     /// When a certificate cannot be used.
     pub fn options(&self) -> Result<ClientOptions, Failure> {
         let certificates = self.shown.certificates()?;
-        let agency = self.agency.as_deref().or(certificates.agency_id()).unwrap_or(NAMELESS);
+        let agency = self.agency.as_deref().or(certificates.agency_id()).unwrap_or(DEFAULT_AGENCY);
         Ok(ClientOptions {
             deadline: self.timeout(),
             agency_id: agency.to_owned(),
@@ -301,7 +301,7 @@ pub fn read_options(text: &str) -> Result<ReadOptions, String> {
 /// Identifies a person in exactly one way.
 #[derive(Args, Clone)]
 #[group(required = true, multiple = false)]
-pub struct Whom {
+pub struct PersonArgs {
     #[arg(long, value_name = "PERSON", value_parser = person_key, help = tr(m::HELP_ID))]
     id: Option<PersonKey>,
     #[arg(long, help = tr(m::HELP_OLD_ID))]
@@ -312,7 +312,7 @@ pub struct Whom {
     credential: Option<CredentialKey>,
 }
 
-impl Whom {
+impl PersonArgs {
     /// Returns the person's key for the API.
     pub fn key(&self) -> PersonKey {
         let old = || self.old_id.clone().map(Key::OldIdNumber);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use dancu_harness::distance::Distance;
-use dancu_testkit::workload::{Told, Wrong};
+use dancu_testkit::workload::{WorkloadResult, Wrong};
 
 use super::nemesis::PastFault;
 use super::resources::Resource;
@@ -24,7 +24,7 @@ pub struct Run<'a> {
     /// The latency of the link to each node; empty if no latency is simulated.
     pub lines: &'a [Distance],
     /// The history of the clients.
-    pub told: &'a Told,
+    pub told: &'a WorkloadResult,
     /// The faults.
     pub past: &'a [PastFault],
     /// The leaders, with their start times and terms.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
 use dancu_testkit::check;
-use dancu_testkit::workload::{Judged, Tally, Told, Wrong};
+use dancu_testkit::workload::{Judged, Tally, WorkloadResult, Wrong};
 use serde::Serialize;
 
 use super::fault::Fault;
@@ -73,7 +73,7 @@ pub struct RunActivity<'a> {
 
 /// Determines the verdict. The last argument has the violations and shortcomings found during the run.
 pub fn judge(
-    told: &mut Told,
+    told: &mut WorkloadResult,
     tally: &Tally,
     &RunActivity { past, wanted, leader_changes, seconds }: &RunActivity<'_>,
     (mut broken, mut lacking): (Vec<String>, Vec<String>),
@@ -137,7 +137,7 @@ pub fn judge(
 }
 
 /// Runs both checkers on every record that was not checked during the run, on all processors.
-fn judge_histories(told: &mut Told) {
+fn judge_histories(told: &mut WorkloadResult) {
     let (history, next) = (&told.history, AtomicUsize::new(0));
     let work = || {
         let mut found = Judged::default();

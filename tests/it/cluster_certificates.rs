@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use dancu::tls::Circle;
+use dancu::tls::TrustDomain;
 use dancu::tls::authority::Authority;
 use dancu_harness::command::run;
 use dancu_harness::{Cluster, TIMEOUT, eventually, http_get};
@@ -86,8 +86,8 @@ async fn cluster_certificates_ca_is_rotated_without_downtime() {
     for (step, believed) in [("announce", 2.0), ("switch", 2.0), ("finish", 1.0)] {
         let (code, _, error) = run(["certs", "replace-authority", "--folder", &root, step, "--days", "500"]);
         assert_eq!(code, 0, "{error}");
-        let authority = |circle: Circle| Authority::open(Path::new(&root), circle).unwrap();
-        for circle in [Circle::Peers, Circle::Clients] {
+        let authority = |circle: TrustDomain| Authority::open(Path::new(&root), circle).unwrap();
+        for circle in [TrustDomain::Peers, TrustDomain::Clients] {
             let metric = |name: &str| format!("{name}{{listener=\"{}\"}}", circle.name());
             let ends = authority(circle).ends() as f64;
             let taken = async || {

@@ -6,7 +6,7 @@ use dancu::proto::registry::person_key::Key;
 use dancu::proto::registry::write_outcome::Outcome;
 use dancu::proto::registry::{Atomicity, PersonKey, ReadOptions, RequestContext, person_result};
 use dancu_harness::{Cluster, seed};
-use dancu_testkit::events::{Events, Foreseen};
+use dancu_testkit::events::{Events, PredictedEvent};
 
 const BATCHES: usize = 40;
 const BATCH: usize = 500;
@@ -23,7 +23,7 @@ async fn cluster_events_match_the_model_on_all_nodes() {
             cluster.node(leader).kill().unwrap();
             cluster.restart(leader).await;
         }
-        let foreseen: Vec<Foreseen> = events.by_ref().take(BATCH).collect();
+        let foreseen: Vec<PredictedEvent> = events.by_ref().take(BATCH).collect();
         let writes = foreseen.iter().map(|event| event.write.clone()).collect();
         let context = RequestContext { confirmed: Events::confirmed(), ..client.context() };
         let answer = client.commit_batch(context, writes, Atomicity::Each).await.unwrap();

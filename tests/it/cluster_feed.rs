@@ -56,7 +56,7 @@ use tonic::Code;
 
 use self::copy::Kept;
 use self::register::{PROVINCES, Writer};
-use crate::cluster_licences::{certificate, policy};
+use crate::cluster_permissions::{certificate, policy};
 
 const FIELDS: [PersonField; 5] = [
     PersonField::PersonalId,

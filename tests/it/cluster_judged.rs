@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dancu_harness::{Cluster, TIMEOUT, eventually, seed};
 use dancu_testkit::check::judge;
-use dancu_testkit::workload::{Tally, Told, Workload};
+use dancu_testkit::workload::{Tally, Workload, WorkloadResult};
 
 /// The number of calls to complete, which is enough for the first records to be closed and checked before the end.
 pub const CALLS: u64 = 4800;
@@ -30,7 +30,7 @@ async fn lose_leader(cluster: &mut Cluster, kill: bool) {
 }
 
 /// Fails unless both checkers accept the history and the history is long enough to be conclusive.
-pub fn judge_all(told: &Told, tally: &Tally, seed: u64) {
+pub fn judge_all(told: &WorkloadResult, tally: &Tally, seed: u64) {
     assert!(told.strange.is_empty(), "seed {seed}: {}", told.strange[0]);
     if let Some(wrong) = told.judged.wrong.first() {
         panic!("seed {seed}: {}", wrong.what);

@@ -10,7 +10,7 @@ use dancu::proto::registry::{
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-use crate::cluster_licences::{client, policy, verifies};
+use crate::cluster_permissions::{client, policy, verifies};
 use crate::cluster_policy::{NAME, consent, create, refused, relying, says};
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,7 +7,7 @@ use dancu::proto::DESCRIPTORS;
 use dancu::proto::registry::verify_stream_response::Result as Part;
 use dancu::proto::registry::{ErrorReason, RequestContext, VerifyStreamResponse};
 use dancu::tls::authority::Authority;
-use dancu::tls::{Circle, Principal, Right};
+use dancu::tls::{Principal, Right, TrustDomain};
 use dancu_harness::{AGENCY, Cluster, raw};
 use prost::Message as _;
 use prost::encoding::{WireType, encode_key, encode_varint};
@@ -122,7 +122,7 @@ pub fn expected(method: &str) -> [bool; 4] {
 
 fn channels(cluster: &Cluster) -> [Channel; 4] {
     let address = cluster.fleet.nodes[0].client_address();
-    let clients = Authority::open(cluster.certified.root(), Circle::Clients).unwrap();
+    let clients = Authority::open(cluster.certified.root(), TrustDomain::Clients).unwrap();
     let holders = [
         Principal::agency(AGENCY),
         Principal::operator("observer", Right::Observe),

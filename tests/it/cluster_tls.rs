@@ -12,7 +12,7 @@ use dancu::proto::cluster::{AddNodeRequest, NodeState};
 use dancu::proto::registry::population_registry_client::PopulationRegistryClient;
 use dancu::proto::registry::{AccessRecord, CreatePerson, ErrorReason, QueryAccessesRequest, ReadOptions};
 use dancu::tls::authority::Authority;
-use dancu::tls::{Circle, Principal, Right};
+use dancu::tls::{Principal, Right, TrustDomain};
 use dancu_harness::command::{dancu, ended, run};
 use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options, people};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -25,14 +25,14 @@ fn certs(cluster: &Cluster, arguments: &[&str]) {
     assert_eq!(code, 0, "{err}");
 }
 
-fn refused_handshakes(cluster: &Cluster, circle: Circle, nodes: usize) -> f64 {
+fn refused_handshakes(cluster: &Cluster, circle: TrustDomain, nodes: usize) -> f64 {
     let metric = format!("handshakes_refused_total{{listener=\"{}\"}}", circle.name());
     (0..nodes).map(|i| cluster.metric_or_zero(i, &metric)).sum()
 }
 
 /// A client of the first node that presents this certificate and claims to be this agency.
 fn client(cluster: &Cluster, holder: &Principal, agency: &str) -> Client {
-    let clients = Authority::open(cluster.certified.root(), Circle::Clients).unwrap();
+    let clients = Authority::open(cluster.certified.root(), TrustDomain::Clients).unwrap();
     let tls = Certificates::load(&clients.ensure(holder, &[], 10).unwrap()).unwrap();
     let certificates = Certificates { agency: Some(tls), ..Certificates::default() };
     let options = ClientOptions { certificates, agency_id: agency.to_owned(), ..options() };
@@ -69,7 +69,7 @@ async fn cluster_tls_peers_need_a_certificate_of_the_cluster() {
     let mut heard = Vec::new();
     stream.read_to_end(&mut heard).await.unwrap();
     assert!(!heard.windows(2).any(|two| two == [0, 4]), "it answered with HTTP/2: {heard:?}");
-    let counted = async || (refused_handshakes(&cluster, Circle::Peers, 1) > 0.0).then_some(());
+    let counted = async || (refused_handshakes(&cluster, TrustDomain::Peers, 1) > 0.0).then_some(());
     eventually("the refusal is counted", TIMEOUT, counted).await;
     assert_eq!(cluster.status(0).await.state(), NodeState::Leader);
 }
@@ -96,7 +96,7 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     eventually("a node whose certificate was taken back is refused", TIMEOUT, async || {
         cluster.node(3).start().unwrap();
         cluster.node(3).wait_serving(TIMEOUT).unwrap();
-        let refused = refused_handshakes(&cluster, Circle::Peers, 3) > 0.0;
+        let refused = refused_handshakes(&cluster, TrustDomain::Peers, 3) > 0.0;
         cluster.node(3).kill().unwrap();
         refused.then_some(())
     })
@@ -106,10 +106,16 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     cluster.node(3).start().unwrap();
     cluster.node(3).wait_serving(TIMEOUT).unwrap();
 
-    let expiry = |circle: Circle| format!("certificate_expires_seconds{{listener=\"{}\"}}", circle.name());
-    let expires = cluster.metric(0, &expiry(Circle::Peers));
+    let expiry =
+        |circle: TrustDomain| format!("certificate_expires_seconds{{listener=\"{}\"}}", circle.name());
+    let expires = cluster.metric(0, &expiry(TrustDomain::Peers));
     certs(&cluster, &["renew", "--within", "400", "--days", "500"]);
-    for (i, circle) in [(0, Circle::Peers), (1, Circle::Clients), (2, Circle::Peers), (3, Circle::Clients)] {
+    for (i, circle) in [
+        (0, TrustDomain::Peers),
+        (1, TrustDomain::Clients),
+        (2, TrustDomain::Peers),
+        (3, TrustDomain::Clients),
+    ] {
         let taken = async || (cluster.metric(i, &expiry(circle)) > expires + 86_400.0).then_some(());
         eventually("the new certificate is taken", TIMEOUT, taken).await;
     }
@@ -163,7 +169,7 @@ async fn strangers_hear_why(cluster: &Cluster) {
         let error = unreachable(certificates, address).await;
         assert!(error.message().contains(expected), "{expected}: {error}");
     }
-    assert!(refused_handshakes(cluster, Circle::Clients, 1) >= 2.0);
+    assert!(refused_handshakes(cluster, TrustDomain::Clients, 1) >= 2.0);
 }
 
 /// A client without a certificate, or with a certificate for another name, gets an explanation but no data.
@@ -222,13 +228,13 @@ async fn cluster_tls_clients_are_who_their_certificates_say() {
     certs(&cluster, &["revoke", "agency", "G12"]);
     let refused = async || open.read_person(read()).await.err().map(drop);
     eventually("an agency whose certificate was taken back is refused", TIMEOUT, refused).await;
-    let before = refused_handshakes(&cluster, Circle::Clients, 1);
+    let before = refused_handshakes(&cluster, TrustDomain::Clients, 1);
     let refused = unreachable(&agency.options().certificates, &address).await;
     assert!(
         refused.message().contains("it refused the certificate of agency G12: it was revoked"),
         "{refused}"
     );
-    assert!(refused_handshakes(&cluster, Circle::Clients, 1) > before);
+    assert!(refused_handshakes(&cluster, TrustDomain::Clients, 1) > before);
     let told =
         async || refused_accesses(&cluster).await.into_iter().find(|access| access.method == "handshake");
     let knocked = eventually("the refusal is on record", TIMEOUT, told).await;

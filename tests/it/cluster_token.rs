@@ -11,7 +11,7 @@ use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 use crate::cluster_backup::{backed_up, burn, newest, restore};
-use crate::cluster_licences::{claim, client, policy, verifies};
+use crate::cluster_permissions::{claim, client, policy, verifies};
 use crate::cluster_policy::{NAME, create, refused};
 
 /// Authorizes two agencies that identify people by token.

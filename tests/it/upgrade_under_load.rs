@@ -25,7 +25,7 @@ use dancu_harness::people::citizen;
 use dancu_harness::service::Services;
 use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually, seed};
 use dancu_testkit::check::history::Call;
-use dancu_testkit::workload::{Told, Workload};
+use dancu_testkit::workload::{Workload, WorkloadResult};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster_judged::{CALLS, judge_all};
@@ -120,7 +120,7 @@ async fn marriages(client: Client, stop: CancellationToken) -> (u32, u32) {
 
 /// Drops point-in-time reads from the history, because the first release serves them before that time has passed for the whole
 /// cluster.
-fn forget_instants(told: &mut Told) {
+fn forget_instants(told: &mut WorkloadResult) {
     let found = told.judged.wrong.len();
     told.judged.wrong.retain(|wrong| !wrong.what.starts_with("as-of"));
     // Such a record was closed like the others, and its history is complete, so it is checked again without these reads.

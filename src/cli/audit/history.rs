@@ -11,7 +11,7 @@ use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
 use dancu_ui::audit::gaps;
 use dancu_ui::audit::words::{AccessInWords, Names};
-use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table, table_that_fits};
@@ -197,7 +197,7 @@ pub struct Disclose {
     #[command(flatten)]
     connect: Connect,
     #[command(flatten)]
-    whom: Whom,
+    whom: PersonArgs,
     /// Maximum number of accesses to list
     #[arg(long, default_value_t = 100)]
     limit: usize,

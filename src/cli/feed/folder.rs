@@ -361,7 +361,7 @@ mod tests {
 
     use dancu_proto::registry::{FeedCursor, FollowResponse};
     use dancu_runtime::tls::authority::Authority;
-    use dancu_runtime::tls::{Circle, Tls};
+    use dancu_runtime::tls::{Tls, TrustDomain};
 
     use super::*;
     use crate::feed::folder::FeedDirectory;
@@ -436,7 +436,7 @@ mod tests {
     fn signatures_prove_who_made_a_folder() {
         let folder = tempfile::tempdir().unwrap();
         let (files, root) = (folder.path().join("files"), folder.path().join("certs"));
-        let authority = Authority::init(&root, Circle::Clients, 10).unwrap();
+        let authority = Authority::init(&root, TrustDomain::Clients, 10).unwrap();
         let tls = |id| {
             let certificate = authority.issue(&Principal::agency(id), &[], 5).unwrap();
             Some(Arc::new(Tls::load(&certificate, None).unwrap()))

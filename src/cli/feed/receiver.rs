@@ -516,7 +516,7 @@ pub fn redacted_url(url: &Uri) -> String {
 #[cfg(test)]
 mod tests {
     use dancu_runtime::tls::authority::Authority;
-    use dancu_runtime::tls::{Circle, Principal};
+    use dancu_runtime::tls::{Principal, TrustDomain};
     use serde_json::json;
 
     use super::*;
@@ -607,7 +607,7 @@ mod tests {
     #[test]
     fn renewed_certificate_is_read_while_the_command_runs() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::init(folder.path(), Circle::Clients, 100).unwrap();
+        let authority = Authority::init(folder.path(), TrustDomain::Clients, 100).unwrap();
         let issue = |days| authority.issue(&Principal::agency("TAX"), &[], days).unwrap();
         let agency = Arc::new(Tls::load(&issue(5), None).unwrap());
         let file = folder.path().join("clients/authority.pem");

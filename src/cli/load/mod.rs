@@ -34,7 +34,7 @@ use dancu_node::storage::state::load::Loader;
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine::{self, now_ms};
 use dancu_ui::Failure;
-use dancu_ui::connect::NAMELESS;
+use dancu_ui::connect::DEFAULT_AGENCY;
 use dancu_ui::json::joined;
 use dancu_ui::language::{Language, localize, within};
 use dancu_ui::output::{Output, grouped, paragraphs, yes_or_no};
@@ -63,7 +63,7 @@ pub struct Args {
     #[arg(long)]
     rejects: Option<PathBuf>,
     /// The agency that is recorded as having added the people
-    #[arg(long, env = "DANCU_AGENCY", default_value = NAMELESS)]
+    #[arg(long, env = "DANCU_AGENCY", default_value = DEFAULT_AGENCY)]
     agency: String,
 }
 

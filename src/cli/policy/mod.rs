@@ -19,7 +19,7 @@ use dancu_proto::registry::{
     ExplainRequest, ExplainResponse, LiftGuessesRequest, RequestContext, SuspendAgencyRequest,
 };
 use dancu_ui::Failure;
-use dancu_ui::connect::{Connect, Whom};
+use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::whole;
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, table, yes_or_no};
@@ -63,7 +63,7 @@ pub enum Command {
         /// Id of the agency
         agency_id: String,
         #[command(flatten)]
-        whom: Whom,
+        whom: PersonArgs,
         /// The reason, which the person's audit trail shows
         #[arg(long)]
         because: String,

@@ -39,7 +39,7 @@ use dancu_proto::registry::{
 };
 use dancu_ui::Failure;
 use dancu_ui::answer::written;
-use dancu_ui::connect::{Connect, Freshness, Whom};
+use dancu_ui::connect::{Connect, Freshness, PersonArgs};
 use dancu_ui::failure::{malformed, read_text};
 use dancu_ui::json::{self, Texts};
 use dancu_ui::language::{localize, tr};
@@ -99,7 +99,7 @@ pub struct Ask {
     #[command(flatten)]
     connect: Connect,
     #[command(flatten)]
-    whom: Whom,
+    whom: PersonArgs,
     #[command(flatten)]
     freshness: Freshness,
 }
@@ -152,7 +152,7 @@ pub struct Edit {
     #[command(flatten)]
     submit: Submit,
     #[command(flatten)]
-    whom: Whom,
+    whom: PersonArgs,
 }
 
 impl Edit {

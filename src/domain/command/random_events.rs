@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind};
-use dancu_testkit::events::{Events, Foreseen};
+use dancu_testkit::events::{Events, PredictedEvent};
 use dancu_testkit::fixtures::{context, seed};
 
 use super::model::Register;
@@ -71,7 +71,7 @@ fn check_consistency(
     records: &mut Records,
     changed: impl Iterator<Item = u64> + Clone,
     n: usize,
-    foreseen: &Foreseen,
+    foreseen: &PredictedEvent,
 ) {
     let today = day_of(NOW_MS);
     for uid in changed.clone() {
@@ -87,7 +87,7 @@ pub(super) fn outcome(
     register: &mut Register,
     seed: u64,
     n: usize,
-    foreseen: &Foreseen,
+    foreseen: &PredictedEvent,
 ) -> Result<(), ErrorReason> {
     let op = Op::Write(foreseen.write.clone());
     let entropy = [&seed.to_be_bytes()[..], &(n as u64).to_be_bytes()].concat().into();

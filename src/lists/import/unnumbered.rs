@@ -27,7 +27,10 @@ impl Unnumbered {
     ///
     /// # Errors
     /// If an earlier line has an identical person, in which case the error includes that line's number; or if there are too many.
-    #[expect(clippy::result_large_err, reason = "one call per row, and the caller consumes the error at once")]
+    #[expect(
+        clippy::result_large_err,
+        reason = "one call per row, and the caller consumes the error at once"
+    )]
     pub fn add(&mut self, person: &Person, line: u64) -> Result<(), (Rejection, Option<u64>)> {
         if !person.personal_id.is_empty() {
             return Ok(());

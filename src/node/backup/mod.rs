@@ -25,7 +25,7 @@
 //! | `archive` | writes and lists base backups and log segments |
 //! | `source` | reads an archive for a restore, skips damaged objects, and finds related archives |
 //! | `pruning` | deletes outdated and unreferenced objects |
-//! | `keeper` | the archiver, which a node runs every few seconds |
+//! | `archiver` | the task that a node runs every few seconds |
 //! | `condition` | checks the health of an archive |
 //! | `restore` | rebuilds the state at a recovery target |
 //! | `withdrawn` | keeps a restore of an earlier state from reviving what was withdrawn since |
@@ -44,12 +44,12 @@
 //! - Compression. The files of a base backup are already compressed.
 
 mod archive;
+mod archiver;
 mod catalog;
 mod condition;
 mod drill;
 mod envelope;
 mod error;
-mod keeper;
 mod keys;
 mod new_file;
 mod place;
@@ -63,11 +63,13 @@ mod trial;
 mod withdrawn;
 
 pub use archive::{Archive, Newest, Survey};
+/// Deprecated: use [`Archiver`].
+pub use archiver::Archiver as Keeper;
+pub use archiver::{Archiver, Confirmed, Owner};
 pub use catalog::{Catalog, Point, Range, Target};
 pub use condition::Complaint;
 pub use drill::{DrillResult, Expected, drill};
 pub use error::BackupError;
-pub use keeper::{Confirmed, Keeper, Owner};
 pub use keys::{PrivateKey, PublicKey};
 pub use place::Place;
 pub use restore::{Progress, Restored, restore};

@@ -24,7 +24,7 @@ use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place, PublicKey, try_place};
+use crate::backup::{Archive, Archiver, BackupError, Confirmed, Owner, Place, PublicKey, try_place};
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::storage::data_dir::Identity;
 use crate::storage::error::StorageError;
@@ -133,14 +133,14 @@ impl Archiving {
     }
 
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.
-    async fn open(&self, replica: &Replica) -> Result<Keeper, BackupError> {
+    async fn open(&self, replica: &Replica) -> Result<Archiver, BackupError> {
         let was_written = std::fs::read(&self.written_to).is_ok_and(|to| to == self.to.as_bytes());
         let archive = Archive::name(&self.owner.cluster_id, &self.owner.key);
         let place = Place::open(&self.to)?.claimed(&archive, was_written).await?;
         if !was_written {
             write_atomically(&self.written_to, self.to.as_bytes())?;
         }
-        Keeper::open(&place, self.owner.clone(), first_in_log(replica)).await
+        Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await
     }
 }
 
@@ -180,15 +180,15 @@ async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
             replica.metrics.set_background("backup", None);
             return;
         }
-        let before = keeper.as_ref().map(Keeper::newest_ms);
+        let before = keeper.as_ref().map(Archiver::newest_ms);
         let done = step(&replica, archiving, &mut keeper).await;
-        replica.metrics.set_background("backup", keeper.as_ref().and_then(Keeper::writing));
+        replica.metrics.set_background("backup", keeper.as_ref().and_then(Archiver::writing));
         match done {
             Ok(problem) => {
                 if std::mem::take(&mut failing) {
                     tracing::info!("the backup works again");
                 }
-                let is_fresh = before.is_some() && before != keeper.as_ref().map(Keeper::newest_ms);
+                let is_fresh = before.is_some() && before != keeper.as_ref().map(Archiver::newest_ms);
                 archiving.record(problem, is_fresh);
             }
             Err(error) => {
@@ -206,7 +206,7 @@ async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
 async fn step(
     replica: &Arc<Replica>,
     archiving: &Archiving,
-    keeper: &mut Option<Keeper>,
+    keeper: &mut Option<Archiver>,
 ) -> Result<String, BackupError> {
     let keeper = match keeper {
         Some(keeper) => keeper,

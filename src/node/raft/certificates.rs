@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use dancu_proto::cluster::CertificateStatus;
-use dancu_runtime::tls::{Circle, Tls};
+use dancu_runtime::tls::{Tls, TrustDomain};
 
 use crate::raft::node::Node;
 
 impl Node {
     /// The expiry time of each certificate and of its CA.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
-        let shown = [(Circle::Clients, self.client_tls.get()), (Circle::Peers, self.tls.as_ref())];
-        let status = |(circle, tls): (Circle, Option<&Arc<Tls>>)| {
+        let shown = [(TrustDomain::Clients, self.client_tls.get()), (TrustDomain::Peers, self.tls.as_ref())];
+        let status = |(circle, tls): (TrustDomain, Option<&Arc<Tls>>)| {
             let ends = tls?.ends();
             Some(CertificateStatus {
                 listener: circle.name().to_owned(),

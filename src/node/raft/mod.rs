@@ -37,7 +37,7 @@
 //! | `history` | checking that the leader's log is consistent with the entries applied here |
 //! | `readiness` | readiness and liveness probes |
 //! | `presence` | logging when a node stops responding to the leader, and when it is back |
-//! | `room` | disk usage and free space |
+//! | `disk_space` | disk usage and free space |
 //! | `scrub` | a slow background scan for corrupt table files |
 //! | `contact`, `address_change` | how a node learns that it was removed; changing the address of a member |
 //! | `proposer` | the leader's write queue, and deciding writes |
@@ -85,6 +85,7 @@ mod clocks;
 mod contact;
 mod context;
 mod convert;
+mod disk_space;
 mod error;
 mod fault;
 mod fencing;
@@ -111,7 +112,6 @@ pub mod recovery;
 mod replica;
 pub mod restoration;
 mod retention;
-mod room;
 mod scrub;
 mod stall;
 mod state_machine;

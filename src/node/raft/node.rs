@@ -20,7 +20,7 @@ use dancu_proto::store::{Command, Lineage, Reply};
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine::{self, Connection};
 use dancu_runtime::metrics::Metrics;
-use dancu_runtime::tls::{Circle, Principal, Tls, warn_of_plaintext};
+use dancu_runtime::tls::{Principal, Tls, TrustDomain, warn_of_plaintext};
 use futures::Stream;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -30,11 +30,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::server::TcpIncoming;
 
 use crate::audit::Audit;
+use crate::raft::disk_space::DiskMonitor;
 use crate::raft::error::Error;
 use crate::raft::peer::server;
 use crate::raft::read::{ReadMode, Reading};
 use crate::raft::replica::Replica;
-use crate::raft::room::Measured;
 use crate::raft::{audit_sync, leader, restoration};
 use crate::receipt::{KeySet, Keyring};
 use crate::storage::data_dir::{DataDir, Identity};
@@ -95,7 +95,7 @@ pub struct Node {
     /// The TLS identity for clients, set when the node starts serving them.
     pub(super) client_tls: OnceLock<Arc<Tls>>,
     dir: tokio::sync::Mutex<DataDir>,
-    pub(super) room: Arc<Measured>,
+    pub(super) disk_usage: Arc<DiskMonitor>,
     replica: OnceLock<Arc<Replica>>,
     /// Set by `hand_over`: clients must use other nodes from then on.
     pub(super) stopping: OnceLock<()>,
@@ -124,7 +124,7 @@ impl Node {
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
         match tls.map(Arc::new) {
             Some(tls) => {
-                let secured = tls.accept(Circle::Peers, incoming, metrics.clone(), |_| ());
+                let secured = tls.accept(TrustDomain::Peers, incoming, metrics.clone(), |_| ());
                 Self::start_on(config, metrics, dir, bound, secured, Some(tls)).await
             }
             None => {
@@ -159,7 +159,7 @@ impl Node {
             tls,
             client_tls: OnceLock::new(),
             dir: tokio::sync::Mutex::new(dir),
-            room: Arc::default(),
+            disk_usage: Arc::default(),
             replica: OnceLock::new(),
             stopping: OnceLock::new(),
             peers_end: CancellationToken::new(),
@@ -171,9 +171,9 @@ impl Node {
                 tracing::info!(peer_address = %node.member.peer_address, "waiting for a cluster: form one or add this node to one");
             }
         }
-        node.room.start(&node.config, node.metrics.clone(), node.peers_end.clone());
+        node.disk_usage.start(&node.config, node.metrics.clone(), node.peers_end.clone());
         if let Some(tls) = &node.tls {
-            tls.watch(Circle::Peers, node.metrics.clone(), node.peers_end.clone());
+            tls.watch(TrustDomain::Peers, node.metrics.clone(), node.peers_end.clone());
         }
         let serving = tokio::spawn(server::serve(node.clone(), incoming, node.peers_end.clone()));
         *node.peers.lock().await = Some(serving);

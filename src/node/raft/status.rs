@@ -24,12 +24,12 @@ impl Node {
             Ok(replica) => of(replica, &http_address),
             Err(_) => waiting(self.member(), &http_address),
         };
-        let room = self.room.last();
+        let disk_usage = self.disk_usage.last();
         NodeStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            data_bytes: room.data,
-            disk_free_bytes: room.disk.free,
-            disk_size_bytes: room.disk.size,
+            data_bytes: disk_usage.data,
+            disk_free_bytes: disk_usage.disk.free,
+            disk_size_bytes: disk_usage.disk.size,
             low_disk_percent: self.config.storage.low_disk_percent,
             not_ready: self.readiness().err().unwrap_or_default(),
             certificates: self.certificates(),

@@ -86,7 +86,7 @@ use dancu_runtime::config::LimitsConfig;
 use dancu_runtime::load_shed::QueueDelay;
 use dancu_runtime::machine::Connection;
 use dancu_runtime::metrics::Metrics;
-use dancu_runtime::tls::{Circle, Shown, Tls};
+use dancu_runtime::tls::{Shown, Tls, TrustDomain};
 use dispatch::ConnectionContext;
 use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
@@ -179,9 +179,9 @@ pub(crate) async fn serve_on<I: Connection>(
     let mut server: BoxFuture<'_, ()> = match tls {
         Some(tls) => {
             shared.node.serves_clients_with(&tls);
-            tls.watch(Circle::Clients, shared.metrics.clone(), stopping.clone());
+            tls.watch(TrustDomain::Clients, shared.metrics.clone(), stopping.clone());
             let refused = write_audit::handshakes(&shared);
-            let secured = tls.accept(Circle::Clients, incoming.map(Ok), shared.metrics.clone(), refused);
+            let secured = tls.accept(TrustDomain::Clients, incoming.map(Ok), shared.metrics.clone(), refused);
             let known = secured.filter_map(async |accepted: io::Result<_>| {
                 let io = accepted.ok()?;
                 let Shown { holder, connection: unread } = io.connect_info();

@@ -89,7 +89,7 @@ async fn serve_connection<I>(
             }
         });
         async move {
-            // After a broken connection, a plaintext client probes the port with HEAD (`machine::spoken_at`). If it got a
+            // After a broken connection, a plaintext client probes the port with HEAD (`machine::probe_protocol`). If it got a
             // response, it would mistake this port for the node's HTTP listener.
             if request.method() == Method::HEAD {
                 return Err(io::Error::other("HEAD has no answer here"));

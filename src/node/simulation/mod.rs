@@ -53,7 +53,7 @@ use std::{panic, thread};
 use cluster::Cluster;
 use dancu_testkit::check::history::Answer;
 use dancu_testkit::check::judge as judge_record;
-use dancu_testkit::workload::{Told, Workload};
+use dancu_testkit::workload::{Workload, WorkloadResult};
 use distance::Distances;
 use gray::Gray;
 use invariants::Invariants;
@@ -138,7 +138,7 @@ enum Phase {
 }
 
 /// Runs one seed. Returns the summary and the history of the clients.
-fn run(seed: u64) -> Result<(Summary, Told), String> {
+fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     simulated::seed(seed);
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut sim = turmoil::Builder::new()
@@ -211,7 +211,7 @@ async fn clients(
     cluster: Cluster,
     (seed, gray): (u64, Gray),
     phase: Rc<Cell<Phase>>,
-    told: Rc<RefCell<Option<Told>>>,
+    told: Rc<RefCell<Option<WorkloadResult>>>,
     orders: operator::Orders,
 ) -> turmoil::Result {
     operator::form(&cluster).await?;
@@ -236,7 +236,7 @@ async fn clients(
 
 /// Checks the history of the clients, and builds the summary.
 fn check_history(
-    told: &Told,
+    told: &WorkloadResult,
     cluster: &Cluster,
     nemesis: &Nemesis,
     invariants: &Invariants,
@@ -272,7 +272,7 @@ static PANICKED: AtomicBool = AtomicBool::new(false);
 
 /// Like [`run`], but turns a panic in a node into an error. Call it only once per process, because tokio's global counters
 /// influence its scheduling.
-fn run_catching_panics(seed: u64) -> Result<(Summary, Told), String> {
+fn run_catching_panics(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     if let Ok(level) = std::env::var("DANCU_LOG") {
         let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
         let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);

@@ -11,7 +11,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tonic::transport::{Channel, Endpoint, Uri};
 
-use super::{Circle, HANDSHAKE_TIMEOUT, Principal, Refusal, Secured, Tls, files, verifier};
+use super::{HANDSHAKE_TIMEOUT, Principal, Refusal, Secured, Tls, TrustDomain, files, verifier};
 use crate::cork::Corked;
 use crate::machine::{self, DialError};
 
@@ -20,20 +20,20 @@ impl Tls {
     /// reconnects when necessary.
     pub fn connect_to_peer(self: &Arc<Self>, endpoint: &Endpoint, name: Option<&str>) -> Channel {
         let name = files::dns_name(name);
-        self.connect(endpoint, Circle::Peers, move |_| name.clone())
+        self.connect(endpoint, TrustDomain::Peers, move |_| name.clone())
     }
 
     /// Creates a channel to a server whose certificate must be valid for the endpoint's host. Changed files are reloaded
     /// before each connection. If a failure is permanent, the error's source chain includes a [`Refusal`].
     pub fn connect_to_host(self: &Arc<Self>, endpoint: &Endpoint) -> Channel {
         let host = |uri: &Uri| uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-        self.connect(endpoint, Circle::Clients, host)
+        self.connect(endpoint, TrustDomain::Clients, host)
     }
 
     fn connect(
         self: &Arc<Self>,
         endpoint: &Endpoint,
-        circle: Circle,
+        circle: TrustDomain,
         expected: impl Fn(&Uri) -> String + Send + Sync + 'static,
     ) -> Channel {
         let tls = self.clone();
@@ -45,7 +45,7 @@ impl Tls {
                 let secured = tls.secure(stream, circle, name).await?;
                 // Register peer connections, so that their certificates are verified again later, like those of incoming
                 // connections. Connections to API servers are not registered, because those have a different kind of certificate.
-                if circle == Circle::Peers {
+                if circle == TrustDomain::Peers {
                     tls.keep(&secured);
                 }
                 Result::<_, DialError>::Ok(TokioIo::new(Corked::new(secured)))
@@ -58,10 +58,10 @@ impl Tls {
     async fn secure(
         &self,
         stream: TcpStream,
-        circle: Circle,
+        circle: TrustDomain,
         name: String,
     ) -> Result<Secured<TcpStream>, DialError> {
-        if let (Circle::Clients, Principal::Node(_)) = (circle, &self.holder) {
+        if let (TrustDomain::Clients, Principal::Node(_)) = (circle, &self.holder) {
             return Err(Refusal::Server(self.holder.clone()).into());
         }
         let name = ServerName::try_from(name)?;
@@ -71,7 +71,7 @@ impl Tls {
             // In TLS 1.3 the client completes the handshake before the server has verified the client's certificate. Wait for
             // the server's first bytes as proof of acceptance; a node sends its HTTP/2 SETTINGS immediately. A request sent
             // before that could fail with an unknown outcome.
-            if circle == Circle::Clients && stream.fill_buf().await?.is_empty() {
+            if circle == TrustDomain::Clients && stream.fill_buf().await?.is_empty() {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it closed the connection"));
             }
             Ok(stream)

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Circle, Tls, files};
+use super::{Tls, TrustDomain, files};
 use crate::metrics::{ListenerLabels, Metrics};
 
 const DAY: u64 = 86_400;
@@ -54,10 +54,10 @@ impl Ends {
     }
 
     /// The reminders due at the time `now`, in seconds since 1970-01-01T00:00:00Z.
-    pub fn notices(self, circle: Circle, now: u64) -> Vec<Notice> {
+    pub fn notices(self, circle: TrustDomain, now: u64) -> Vec<Notice> {
         let (listener, who) = match circle {
-            Circle::Peers => ("other nodes", "no other node can connect"),
-            Circle::Clients => ("clients", "no client can connect"),
+            TrustDomain::Peers => ("other nodes", "no other node can connect"),
+            TrustDomain::Clients => ("clients", "no client can connect"),
         };
         let renew = "issue a new one with `dancu certs renew` and copy it to the node, which reads it without a restart";
         let replace =
@@ -101,7 +101,7 @@ pub(super) struct Reminder {
 
 impl Reminder {
     /// The reminders due at the time `now`.
-    fn due(&mut self, ends: Ends, circle: Circle, now: u64) -> Vec<Notice> {
+    fn due(&mut self, ends: Ends, circle: TrustDomain, now: u64) -> Vec<Notice> {
         let passed = [ends.certificate, ends.authority].into_iter().filter(|end| *end <= now).count();
         let is_logged = |(at, about, before): (u64, Ends, usize)| {
             about == ends && before == passed && now.saturating_sub(at) < DAY
@@ -121,7 +121,7 @@ impl Tls {
     }
 
     /// Writes reminders to the log and the expiry times to the metrics.
-    pub(super) fn remind(&self, reminder: &mut Reminder, circle: Circle, metrics: &Metrics) {
+    pub(super) fn remind(&self, reminder: &mut Reminder, circle: TrustDomain, metrics: &Metrics) {
         let (current, labels) = (self.current(), ListenerLabels { listener: circle.name() });
         metrics.certificate_expires_seconds.get_or_create(&labels).set(current.ends.certificate);
         metrics.authority_expires_seconds.get_or_create(&labels).set(current.ends.authority);
@@ -148,9 +148,9 @@ mod tests {
     #[test]
     fn expiry_is_announced_weeks_before() {
         let far = ends(CERTIFICATE_NOTICE + 1, CA_NOTICE + 1);
-        assert_eq!(far.notices(Circle::Clients, NOW), []);
+        assert_eq!(far.notices(TrustDomain::Clients, NOW), []);
         let [Notice::Soon(certificate), Notice::Soon(authority)] =
-            &far.notices(Circle::Clients, NOW + DAY)[..]
+            &far.notices(TrustDomain::Clients, NOW + DAY)[..]
         else {
             panic!("both end soon");
         };
@@ -160,7 +160,7 @@ mod tests {
         );
         assert!(authority.contains("authority") && authority.contains("replace-authority"), "{authority}");
         let [Notice::Ended(ended), Notice::Soon(_)] =
-            &far.notices(Circle::Peers, NOW + CERTIFICATE_NOTICE + 1)[..]
+            &far.notices(TrustDomain::Peers, NOW + CERTIFICATE_NOTICE + 1)[..]
         else {
             panic!("the certificate has expired");
         };
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn reminders_come_at_the_start_daily_and_at_expiry() {
         let mut reminder = Reminder::default();
-        let mut due = |ends, now| reminder.due(ends, Circle::Clients, now).len();
+        let mut due = |ends, now| reminder.due(ends, TrustDomain::Clients, now).len();
         let soon = ends(2 * DAY + 100, CA_NOTICE + 9 * DAY);
         assert_eq!(due(soon, NOW), 1);
         assert_eq!(due(soon, NOW + DAY - 1), 0);

@@ -5,8 +5,8 @@
 //!                                           reloaded when they change ---------------^      \-> connect (channels)
 //! ```
 //!
-//! There are two trust domains, each with its own CA and listener. [`Circle::Peers`] covers connections between nodes, and
-//! [`Circle::Clients`] covers connections from agencies and operators to nodes. In names, `circle` means trust domain,
+//! There are two trust domains, each with its own CA and listener. [`TrustDomain::Peers`] covers connections between nodes, and
+//! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. In names, `circle` means trust domain,
 //! `authority` means CA, and `holder` means the subject of a certificate.
 //!
 //! A certificate identifies its [`Principal`] by a URN, which the accepting node compares with the identity claimed in each call.
@@ -56,7 +56,9 @@ use expiry::Reminder;
 pub use expiry::{Ends, Expiring, Notice, left};
 pub use files::date;
 use pending::Pending;
-pub use principal::{Circle, Principal, Right};
+/// Deprecated: use [`TrustDomain`].
+pub use principal::TrustDomain as Circle;
+pub use principal::{Principal, Right, TrustDomain};
 pub use public::PublicTls;
 use reasons::Reasons;
 pub use refusal::Refusal;
@@ -218,7 +220,7 @@ impl Tls {
     }
 
     /// Spawns a task that reloads a listener's files when they change and logs expiry reminders, until `end` is canceled.
-    pub fn watch(self: &Arc<Self>, circle: Circle, metrics: Arc<Metrics>, end: CancellationToken) {
+    pub fn watch(self: &Arc<Self>, circle: TrustDomain, metrics: Arc<Metrics>, end: CancellationToken) {
         let (tls, mut reminder) = (self.clone(), Reminder::default());
         tokio::spawn(end.run_until_cancelled_owned(async move {
             loop {
@@ -236,7 +238,7 @@ impl Tls {
     /// trust domain, is dropped, counted, and reported to `refused`.
     pub fn accept<I, S, F>(
         self: &Arc<Self>,
-        circle: Circle,
+        circle: TrustDomain,
         incoming: S,
         metrics: Arc<Metrics>,
         refused: F,

@@ -16,14 +16,14 @@ const MAX_NAME: usize = 35;
 /// A trust domain: a group of principals that connect to each other. Each has its own CA and listener, so a certificate from one
 /// is useless in the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Circle {
+pub enum TrustDomain {
     /// Connections between nodes.
     Peers,
     /// Connections from agencies and operators to nodes.
     Clients,
 }
 
-impl Circle {
+impl TrustDomain {
     /// Its name in directory paths and metrics.
     pub fn name(self) -> &'static str {
         match self {
@@ -228,8 +228,8 @@ mod tests {
     fn principal_is_not_admitted_to_the_other_circle() {
         let (node, agency) = (Principal::node("a"), Principal::agency("a"));
         let operator = Principal::operator("a", Right::Administer);
-        let admitted = |circle: Circle| [&node, &agency, &operator].map(|holder| circle.admits(holder));
-        assert_eq!(admitted(Circle::Peers), [true, false, false]);
-        assert_eq!(admitted(Circle::Clients), [false, true, true]);
+        let admitted = |circle: TrustDomain| [&node, &agency, &operator].map(|holder| circle.admits(holder));
+        assert_eq!(admitted(TrustDomain::Peers), [true, false, false]);
+        assert_eq!(admitted(TrustDomain::Clients), [false, true, true]);
     }
 }

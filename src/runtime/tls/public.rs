@@ -146,7 +146,7 @@ mod tests {
     use super::*;
     use crate::metrics::Metrics;
     use crate::tls::authority::Authority;
-    use crate::tls::{Circle, Principal};
+    use crate::tls::{Principal, TrustDomain};
 
     /// An X.509 version 1 certificate for localhost. It is embedded because the certificate library cannot generate that version.
     const VERSION_1: &[u8] = b"-----BEGIN CERTIFICATE-----
@@ -162,7 +162,7 @@ YhUfn7iooKQ=
 
     fn authority() -> (tempfile::TempDir, Authority, std::path::PathBuf) {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::init(folder.path(), Circle::Clients, 100).unwrap();
+        let authority = Authority::init(folder.path(), TrustDomain::Clients, 100).unwrap();
         let file = folder.path().join("clients/authority.pem");
         (folder, authority, file)
     }
@@ -215,7 +215,7 @@ YhUfn7iooKQ=
         let address = listener.local_addr().unwrap();
         let incoming = TcpIncoming::from(listener);
         let mut accepted =
-            Box::pin(server.accept(Circle::Clients, incoming, Arc::new(Metrics::new()), |_| ()));
+            Box::pin(server.accept(TrustDomain::Clients, incoming, Arc::new(Metrics::new()), |_| ()));
         for days in [5, 50] {
             issuer.issue(&agency, &[], days).unwrap();
             own.reload().unwrap();

@@ -6,7 +6,7 @@ use dancu_messages::{Message, api};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
 
-use super::{Circle, Principal, files, principal};
+use super::{Principal, TrustDomain, files, principal};
 
 /// Why a connection will keep failing, however often it is retried.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -19,25 +19,25 @@ pub enum Refusal {
     Server(Principal),
     /// A listener without TLS: the HTTP listener of a node, or one configured with plaintext = true.
     #[error("it does not speak TLS: {}", match .0 {
-        Circle::Clients => {
+        TrustDomain::Clients => {
             "use the address for clients (client_listen), not that of the HTTP listener. Nodes with plaintext = true accept \
              clients without a certificate"
         }
-        Circle::Peers => {
+        TrustDomain::Peers => {
             "use the address for other nodes (peer_listen), not that of the HTTP listener. Either all nodes of a cluster have \
              peer_tls, or none"
         }
     })]
-    NoTls(Circle),
+    NoTls(TrustDomain),
     /// The HTTP listener of a node, called by a client without TLS.
     #[error("it is the HTTP listener of a node: use its address for clients (client_listen)")]
     HttpListener,
     /// The listener belongs to the other trust domain.
     #[error("{}", match .0 {
-        Circle::Peers => "it is the address for other nodes (peer_listen): use the one for clients (client_listen)",
-        Circle::Clients => "it is the address for clients (client_listen): use the one for other nodes (peer_listen)",
+        TrustDomain::Peers => "it is the address for other nodes (peer_listen): use the one for clients (client_listen)",
+        TrustDomain::Clients => "it is the address for clients (client_listen): use the one for other nodes (peer_listen)",
     })]
-    OtherCircle(Circle),
+    OtherCircle(TrustDomain),
     /// The listener's certificate was signed by a CA that is not in `authority.pem`.
     #[error(
         "its certificate was signed by an authority that is not in your authority.pem: use a certificate of the same cluster, \
@@ -70,7 +70,7 @@ impl Refusal {
     /// rejected it. Returns `None` for transient failures.
     pub(super) fn of(
         error: &io::Error,
-        (me, circle): (&Principal, Circle),
+        (me, circle): (&Principal, TrustDomain),
         refused: Option<&CertificateDer<'_>>,
     ) -> Option<Self> {
         match error.get_ref()?.downcast_ref()? {
@@ -81,9 +81,9 @@ impl Refusal {
         }
     }
 
-    fn of_listener(why: &CertificateError, circle: Circle, refused: &CertificateDer<'_>) -> Self {
+    fn of_listener(why: &CertificateError, circle: TrustDomain, refused: &CertificateDer<'_>) -> Self {
         use CertificateError as Why;
-        let shown = if files::is_for_peers(refused) { Circle::Peers } else { Circle::Clients };
+        let shown = if files::is_for_peers(refused) { TrustDomain::Peers } else { TrustDomain::Clients };
         match why {
             _ if shown != circle => Self::OtherCircle(shown),
             Why::Expired | Why::ExpiredContext { .. } => Self::ItsCertificate(

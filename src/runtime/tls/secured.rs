@@ -12,7 +12,7 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tonic::transport::server::Connected;
 
-use super::{Circle, Principal, files};
+use super::{Principal, TrustDomain, files};
 
 /// Connection information that is attached to the extensions of each call over TLS.
 #[derive(Debug, Clone)]
@@ -42,7 +42,7 @@ pub(super) struct PeerCertificate {
 
 impl<I> Secured<I> {
     /// Wraps an incoming connection, and checks that the principal in its verified certificate belongs to `circle`.
-    pub(super) fn of(stream: impl Into<TlsStream<I>>, circle: Circle) -> io::Result<Self> {
+    pub(super) fn of(stream: impl Into<TlsStream<I>>, circle: TrustDomain) -> io::Result<Self> {
         let secured = Self::new(stream.into())?;
         let holder = &secured.accepted.holder;
         if !circle.admits(holder) {

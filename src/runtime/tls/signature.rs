@@ -90,14 +90,14 @@ impl Signature {
 mod tests {
     use super::*;
     use crate::machine::now_ms;
-    use crate::tls::Circle;
+    use crate::tls::TrustDomain;
     use crate::tls::authority::Authority;
 
     #[test]
     fn signature_proves_the_signer_and_the_content() {
         let folder = tempfile::tempdir().unwrap();
         let [own, other] = ["own", "other"].map(|name| folder.path().join(name));
-        let authorities = [&own, &other].map(|root| Authority::init(root, Circle::Clients, 10).unwrap());
+        let authorities = [&own, &other].map(|root| Authority::init(root, TrustDomain::Clients, 10).unwrap());
         let [own, other] = [own, other].map(|root| root.join("clients/authority.pem"));
         let agency = Principal::agency("TAX");
         let tls = Tls::load(&authorities[0].issue(&agency, &[], 5).unwrap(), None).unwrap();

@@ -15,7 +15,7 @@ use super::*;
 /// Creates a peer CA in a temporary directory, and issues certificates for these nodes.
 fn certified(nodes: &[&str]) -> (tempfile::TempDir, Authority) {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::init(folder.path(), Circle::Peers, 1000).unwrap();
+    let authority = Authority::init(folder.path(), TrustDomain::Peers, 1000).unwrap();
     for node in nodes {
         issue(&authority, node, 10);
     }
@@ -40,11 +40,11 @@ pub(super) async fn meet(
     client: &Arc<Tls>,
     expected: Option<&str>,
 ) -> Result<Principal, String> {
-    meet_in(Circle::Peers, server, client, &files::dns_name(expected)).await
+    meet_in(TrustDomain::Peers, server, client, &files::dns_name(expected)).await
 }
 
 pub(super) async fn meet_in(
-    circle: Circle,
+    circle: TrustDomain,
     server: &Arc<Tls>,
     client: &Arc<Tls>,
     expected: &str,
@@ -90,7 +90,7 @@ pub(super) async fn meet_in(
     }
 }
 
-fn refused(metrics: &Metrics, circle: Circle) -> u64 {
+fn refused(metrics: &Metrics, circle: TrustDomain) -> u64 {
     metrics.handshakes_refused_total.get_or_create(&ListenerLabels { listener: circle.name() }).get()
 }
 
@@ -135,7 +135,7 @@ async fn client_without_tls_is_refused_and_blocks_no_other() {
     let address = listener.local_addr().unwrap();
     let metrics = Arc::new(Metrics::new());
     let mut secured =
-        Box::pin(one.accept(Circle::Peers, TcpIncoming::from(listener), metrics.clone(), |_| ()));
+        Box::pin(one.accept(TrustDomain::Peers, TcpIncoming::from(listener), metrics.clone(), |_| ()));
     // One client is silent, one speaks HTTP/2 without TLS; meanwhile a third one is accepted.
     let _silent = TcpStream::connect(address).await.unwrap();
     let mut plain = TcpStream::connect(address).await.unwrap();
@@ -146,7 +146,7 @@ async fn client_without_tls_is_refused_and_blocks_no_other() {
     let (third, accepted) = tokio::join!(connector.connect(name, stream), secured.next());
     third.unwrap();
     assert!(accepted.unwrap().is_ok());
-    assert_eq!(refused(&metrics, Circle::Peers), 1);
+    assert_eq!(refused(&metrics, TrustDomain::Peers), 1);
 }
 
 #[tokio::test]
@@ -178,7 +178,7 @@ async fn every_kind_of_write_fails_after_a_revocation() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let metrics = Arc::new(Metrics::new());
-    let mut secured = Box::pin(one.accept(Circle::Peers, TcpIncoming::from(listener), metrics, |_| ()));
+    let mut secured = Box::pin(one.accept(TrustDomain::Peers, TcpIncoming::from(listener), metrics, |_| ()));
     let connector = TlsConnector::from(two.current().client.clone());
     let name = ServerName::try_from(files::dns_name(Some("central-1"))).unwrap();
     let (client, server) = tokio::join!(connector.connect(name, stream), secured.next());
@@ -259,13 +259,13 @@ fn error_names_the_unusable_file_and_the_reason() {
 fn authority_is_created_once_with_a_private_key_file() {
     use std::os::unix::fs::PermissionsExt as _;
     let (folder, authority) = certified(&["central-1"]);
-    let again = Authority::init(folder.path(), Circle::Peers, 1000).err().unwrap().to_string();
+    let again = Authority::init(folder.path(), TrustDomain::Peers, 1000).err().unwrap().to_string();
     assert!(again.contains("already exists"), "{again}");
     for key in [folder.path().join("peers/authority.key"), at(&folder, "central-1").join("holder.key")] {
         let mode = fs::metadata(&key).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{}", key.display());
     }
-    let none = Authority::open(folder.path(), Circle::Clients).err().unwrap().to_string();
+    let none = Authority::open(folder.path(), TrustDomain::Clients).err().unwrap().to_string();
     assert!(none.contains("dancu certs init"), "{none}");
     let unknown = authority.revoke(&Principal::node("nobody")).unwrap_err().to_string();
     assert!(unknown.contains("nothing was revoked"), "{unknown}");
@@ -274,7 +274,7 @@ fn authority_is_created_once_with_a_private_key_file() {
 /// Creates a client CA, and certificates for a node that serves at 127.0.0.1, an agency and an operator.
 fn clients() -> (tempfile::TempDir, Authority, [Arc<Tls>; 3]) {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::init(folder.path(), Circle::Clients, 1000).unwrap();
+    let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
     let holders = [
         (Principal::node("central-1"), vec!["127.0.0.1".to_owned(), "localhost".to_owned()]),
         (Principal::agency("G12"), Vec::new()),
@@ -290,7 +290,7 @@ fn clients() -> (tempfile::TempDir, Authority, [Arc<Tls>; 3]) {
 #[tokio::test]
 async fn clients_are_admitted_by_their_principal() {
     let (_folder, _, [node, agency, operator]) = clients();
-    let meet = async |client, host: &str| meet_in(Circle::Clients, &node, client, host).await;
+    let meet = async |client, host: &str| meet_in(TrustDomain::Clients, &node, client, host).await;
     assert_eq!(meet(&agency, "127.0.0.1").await.unwrap(), Principal::agency("G12"));
     assert_eq!(meet(&operator, "localhost").await.unwrap(), Principal::operator("hoa", Right::Observe));
     let elsewhere = meet(&agency, "127.0.0.2").await.unwrap_err();
@@ -299,7 +299,9 @@ async fn clients_are_admitted_by_their_principal() {
     meet(&node, "127.0.0.1").await.unwrap_err();
     // A client certificate is not accepted by the listener for peers.
     let (peers, _) = certified(&["central-1"]);
-    meet_in(Circle::Peers, &load(&peers, "central-1"), &agency, "central-1.peers.dancu").await.unwrap_err();
+    meet_in(TrustDomain::Peers, &load(&peers, "central-1"), &agency, "central-1.peers.dancu")
+        .await
+        .unwrap_err();
 }
 
 #[tokio::test]
@@ -314,14 +316,14 @@ async fn expiring_certificates_are_renewed_with_all_their_names() {
         assert!(tls.reload().unwrap());
         assert_eq!((tls.expires() - ended) / 86_400, 20);
     }
-    let met = meet_in(Circle::Clients, &node, &operator, "localhost").await.unwrap();
+    let met = meet_in(TrustDomain::Clients, &node, &operator, "localhost").await.unwrap();
     assert_eq!(&met, operator.holder());
     assert_eq!(
-        meet_in(Circle::Clients, &node, &agency, "127.0.0.1").await.unwrap(),
+        meet_in(TrustDomain::Clients, &node, &agency, "127.0.0.1").await.unwrap(),
         Principal::agency("G12")
     );
     // The name that all nodes have in common.
-    meet_in(Circle::Clients, &node, &agency, "nodes.dancu").await.unwrap();
+    meet_in(TrustDomain::Clients, &node, &agency, "nodes.dancu").await.unwrap();
     let path = authority.issue(node.holder(), &["nodes.dancu".to_owned()], 30).unwrap().join("holder.pem");
     let der = super::files::certificates(&fs::read(path).unwrap()).unwrap();
     assert_eq!(super::principal::hosts(&der[0]), ["nodes.dancu"], "it is there once");
@@ -339,7 +341,7 @@ fn files_with_a_byte_order_mark_are_read() {
         fs::write(&path, ["\u{FEFF}".as_bytes(), &fs::read(&path).unwrap()].concat()).unwrap();
     }
     assert_eq!(load(&folder, "a").holder(), &Principal::node("a"));
-    let authority = Authority::open(folder.path(), Circle::Peers).unwrap();
+    let authority = Authority::open(folder.path(), TrustDomain::Peers).unwrap();
     issue(&authority, "b", 10);
     load(&folder, "b");
 }

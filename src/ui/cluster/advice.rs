@@ -6,7 +6,7 @@
 mod tests;
 
 use dancu_proto::cluster::NodeStatus;
-use dancu_runtime::tls::{Circle, Expiring};
+use dancu_runtime::tls::{Expiring, TrustDomain};
 
 use super::diagnosis::{Diagnosis, Finding, Trouble, is_electing, name, trouble};
 use super::upgrade::Upgrade;
@@ -204,13 +204,13 @@ fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
 }
 
 fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
-    let about = move |(circle, what, ends): (Circle, Expiring, u64)| {
+    let about = move |(circle, what, ends): (TrustDomain, Expiring, u64)| {
         let date = local_date(ends);
         let text = match (what, circle) {
-            (Expiring::Certificate, Circle::Clients) => localize(m::AdviceClientCertificate { date }),
-            (Expiring::Certificate, Circle::Peers) => localize(m::AdvicePeerCertificate { date }),
-            (Expiring::Authority, Circle::Clients) => localize(m::AdviceClientAuthority { date }),
-            (Expiring::Authority, Circle::Peers) => localize(m::AdvicePeerAuthority { date }),
+            (Expiring::Certificate, TrustDomain::Clients) => localize(m::AdviceClientCertificate { date }),
+            (Expiring::Certificate, TrustDomain::Peers) => localize(m::AdvicePeerCertificate { date }),
+            (Expiring::Authority, TrustDomain::Clients) => localize(m::AdviceClientAuthority { date }),
+            (Expiring::Authority, TrustDomain::Peers) => localize(m::AdvicePeerAuthority { date }),
         };
         let urgency = match (what, ends.saturating_sub(now_ms)) {
             (_, 0) => Urgency::Now,

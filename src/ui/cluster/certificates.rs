@@ -2,7 +2,7 @@
 
 use dancu_proto::cluster::{CertificateStatus, NodeStatus};
 use dancu_runtime::machine::now_ms;
-use dancu_runtime::tls::{Circle, Ends, Expiring, Notice, date};
+use dancu_runtime::tls::{Ends, Expiring, Notice, TrustDomain, date};
 use serde_json::{Value, json};
 
 /// The certificates of a node, as JSON.
@@ -24,17 +24,18 @@ pub fn notices(node: &NodeStatus) -> Vec<Notice> {
 }
 
 /// Like [`notices`], but returns structured data: the listener, what expires, and when, in milliseconds since the Unix epoch.
-pub fn due(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = (Circle, Expiring, u64)> {
-    let due = move |(circle, ends): (Circle, Ends)| {
+pub fn due(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = (TrustDomain, Expiring, u64)> {
+    let due = move |(circle, ends): (TrustDomain, Ends)| {
         ends.due(now_ms / 1000).map(move |(what, ends)| (circle, what, ends * 1000))
     };
     ends(node).flat_map(due)
 }
 
-pub fn ends(node: &NodeStatus) -> impl Iterator<Item = (Circle, Ends)> {
+pub fn ends(node: &NodeStatus) -> impl Iterator<Item = (TrustDomain, Ends)> {
     node.certificates.iter().map(|one| {
         let ends = Ends { certificate: one.ends_ms / 1000, authority: one.authority_ends_ms / 1000 };
-        let circle = if one.listener == Circle::Peers.name() { Circle::Peers } else { Circle::Clients };
+        let circle =
+            if one.listener == TrustDomain::Peers.name() { TrustDomain::Peers } else { TrustDomain::Clients };
         (circle, ends)
     })
 }

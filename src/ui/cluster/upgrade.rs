@@ -26,7 +26,7 @@ pub struct Upgrade {
     /// it.
     pub rises_at_ms: u64,
     /// The nodes that block the upgrade.
-    pub waits_for: Vec<Keeper>,
+    pub waits_for: Vec<Blocker>,
 }
 
 impl Upgrade {
@@ -53,7 +53,7 @@ impl Upgrade {
         self.level >= self.highest
     }
 
-    fn blocker(&self, node: &NodeStatus) -> Option<Keeper> {
+    fn blocker(&self, node: &NodeStatus) -> Option<Blocker> {
         let member = node.member.clone().unwrap_or_default();
         let name = &member.name;
         let help = match (node.state(), &node.levels) {
@@ -69,7 +69,7 @@ impl Upgrade {
             _ => format!("install version {} on it, and restart it", self.version),
         };
         let version = if node.version.is_empty() { "-".to_owned() } else { node.version.clone() };
-        Some(Keeper { node_id: member.node_id, name: member.name, version, help })
+        Some(Blocker { node_id: member.node_id, name: member.name, version, help })
     }
 
     pub fn json(&self) -> Value {
@@ -105,7 +105,7 @@ impl Upgrade {
             return text;
         }
         let row =
-            |it: &Keeper| vec![it.node_id.to_string(), it.name.clone(), it.version.clone(), it.help.clone()];
+            |it: &Blocker| vec![it.node_id.to_string(), it.name.clone(), it.version.clone(), it.help.clone()];
         let rows = table(
             &["node", tr(m::UPGRADE_COLUMN_NAME), "version", "what to do"],
             self.waits_for.iter().map(row).collect(),
@@ -124,7 +124,7 @@ impl Upgrade {
 
 /// A node that keeps the cluster version from being raised.
 #[derive(Debug, PartialEq, Eq, Serialize)]
-pub struct Keeper {
+pub struct Blocker {
     node_id: u64,
     pub name: String,
     version: String,

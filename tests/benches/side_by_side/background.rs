@@ -18,12 +18,12 @@ use std::time::Instant;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::contest::{Pace, step};
+use super::comparison::{Pace, step};
 use super::dancu::{BASES, Dancu, POLL, RECEIVED, run};
 use super::goals::{Bound, Measurement, Outcome, Row, Unit, paired};
 use super::register::{self, Backup, Loaded, TIMEOUT, check_disk_space, command, empty_node, text};
 use super::sample::{Results, Sample, System, Work, median};
-use super::{statistics, week};
+use super::{restore, statistics};
 
 /// The number of distinct people that the requests refer to.
 const ASKED: u64 = 100_000;
@@ -62,7 +62,7 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome,
     found.add("backup", backup(&mut dancu, &Backup::new(folder).await?, pace).await);
     step("restoring the log of a week");
     let place = empty_node(&mut dancu.fleet, "central-1c")?;
-    found.add("week", week::restore(dancu.fleet.nodes[place].config_file()).await);
+    found.add("week", restore::restore(dancu.fleet.nodes[place].config_file()).await);
     Ok(found)
 }
 

@@ -15,7 +15,7 @@ use dancu::client::{Client, ClientOptions};
 use dancu::config::Role;
 use dancu_harness::distance::{Distance, apart};
 
-use super::contest::{Pace, VALUE, step};
+use super::comparison::{Pace, VALUE, step};
 use super::dancu::Dancu;
 use super::etcd::Etcd;
 use super::gaps;

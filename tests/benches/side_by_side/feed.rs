@@ -30,7 +30,7 @@ use dancu::proto::registry::{
 use futures::future::try_join_all;
 use serde_json::json;
 
-use super::contest::{Pace, step};
+use super::comparison::{Pace, step};
 use super::dancu::{AGENCY, Dancu, run};
 use super::goals::{Bound, Measurement, Outcome, Row, Unit};
 use super::machine;

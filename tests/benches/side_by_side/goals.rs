@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::contest::note;
+use super::comparison::note;
 use super::guards;
 use super::sample::{Results, Sample, System, Work};
 

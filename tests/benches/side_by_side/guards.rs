@@ -10,7 +10,7 @@
 
 use std::path::Path;
 
-use super::contest::{Pace, note, step};
+use super::comparison::{Pace, note, step};
 use super::dancu::Dancu;
 use super::sample::{Results, System, Work};
 

@@ -2,22 +2,22 @@
 //! speed affect them equally. `scripts/bench` builds and runs this program; docs/benchmarks.md has the method and the
 //! results.
 //!
-//! ```text
-//! main      the command line, the order of measurements, the results
-//! contest   sets up all systems; runs rounds of turns: A B C, A B C ...
-//! dancu     three nodes (and learners), loaded by `dancu bench`       grpc     closed loops of bare calls
-//! etcd      three nodes                                               machine  processes and their resource usage
-//! postgres  a primary and two standbys, loaded by pgbench             sample   results and their medians
-//! ceiling   a bare tonic service over one RocksDB                     goals    the table of goals
-//! guards    three nodes with all security features, three without     plot     latency against throughput
-//! distance  nodes with network latency: failover time, call latency
-//! gaps      nodes with network latency: verifications during a failover
-//! feed      change feeds: latency, catch-up, snapshots, impact on other calls
-//! register  sets up one node with many people, using `dancu load`
-//! grown     the costs that grow with the number of people
-//! background, statistics   the impact of a count, a backup or a joining node on callers
-//! week      restores a week of log from a slow object store
-//! ```
+//! | Module | Purpose |
+//! |---|---|
+//! | `comparison` | Starts all systems and measures them in turns: A B C, A B C, and so on. |
+//! | `dancu`, `etcd`, `postgres` | Run one system with three replicas, and generate its load. |
+//! | `baseline` | Runs a minimal tonic service over one RocksDB, as an upper bound for reads. |
+//! | `guards` | Compares a cluster that has all security features with one that has none. |
+//! | `distance` | Measures failover time and request latency with simulated network latency. |
+//! | `gaps` | Measures how long verifications pause during a failover. |
+//! | `feed` | Measures change feeds: latency, catch-up, snapshots, and their effect on other requests. |
+//! | `register` | Populates one node with many people, using `dancu load`. |
+//! | `scaling` | Measures the costs that grow with the number of people. |
+//! | `background`, `statistics` | Measure how a backup, a joining node or a statistics scan affects clients. |
+//! | `restore` | Restores a week of log from a slow object store. |
+//! | `grpc` | Generates closed-loop load with raw gRPC requests. |
+//! | `machine` | Starts processes and measures their resource usage. |
+//! | `sample`, `goals`, `plot` | Summarize the results, compare them with the goals, and plot them. |
 //!
 //! All systems use the same disk, the same number of keys, 600-byte values, and their default durability. Exit code 0 means that
 //! the measurements succeeded, not that the goals were met.
@@ -25,29 +25,24 @@
 #![allow(clippy::unwrap_used)]
 
 mod background;
-mod ceiling;
-mod contest;
+mod baseline;
+mod comparison;
 mod dancu;
 mod distance;
 mod etcd;
 mod feed;
 mod gaps;
 mod goals;
-mod grown;
 mod grpc;
 mod guards;
 mod machine;
 mod plot;
 mod postgres;
 mod register;
-/// The same allocator as in the `dancu` binary.
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
-
-#[allow(dead_code, reason = "only the unit tests look at uploads")]
+mod restore;
 mod sample;
+mod scaling;
 mod statistics;
-mod week;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -59,10 +54,14 @@ use comfy_table::{Table, presets};
 use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::contest::{Contest, Pace, step};
+use self::comparison::{Contest, Pace, step};
 use self::dancu::Dancu;
 use self::goals::{Outcome, Row};
 use self::sample::{Results, System, Work};
+
+/// The same allocator as in the `dancu` binary.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// Compares dancu with other systems.
 #[derive(Parser)]
@@ -139,7 +138,7 @@ enum Part {
 async fn main() -> ExitCode {
     let args = Args::parse();
     let outcome = match &args.part {
-        Some(Part::ServeCeiling { folder, keys, size }) => ceiling::serve(folder, *keys, *size).await,
+        Some(Part::ServeCeiling { folder, keys, size }) => baseline::serve(folder, *keys, *size).await,
         // `cargo test --benches` starts this program too, but without the flag.
         None if !args.bench => {
             println!("nothing to test here; scripts/bench measures");
@@ -188,7 +187,7 @@ async fn measure(args: &Args) -> Result<(), String> {
         return keep(args, "distance.md", &text);
     }
     if let Some(people) = args.grown {
-        let outcome = grown::measure(folder, people, &pace).await?;
+        let outcome = scaling::measure(folder, people, &pace).await?;
         return report_outcome(args, (&pace, begun), people, outcome, "grown.json");
     }
     if args.feed {
@@ -203,7 +202,7 @@ async fn measure(args: &Args) -> Result<(), String> {
     if args.guards {
         let results = guards::measure(folder, args.people, &pace).await?;
         let found = Findings {
-            systems: &[contest::version()],
+            systems: &[comparison::version()],
             keys: args.people,
             rows: &goals::guards(&results),
             figures: results.json().into(),
@@ -263,7 +262,7 @@ fn report_outcome(
     file: &str,
 ) -> Result<(), String> {
     let Outcome { rows, figures, troubles } = outcome;
-    let systems = &[contest::version()];
+    let systems = &[comparison::version()];
     let found = Findings { systems, keys, rows: &rows, figures: figures.into(), troubles: &troubles };
     report(args, how, &found, file)
 }
@@ -296,7 +295,7 @@ fn report(
         "rounds": rounds,
         "seconds_a_turn": pace.measure.as_secs_f64(),
         "keys": found.keys,
-        "value_bytes": contest::VALUE,
+        "value_bytes": comparison::VALUE,
         "goals": found.rows.iter().map(Row::json).collect::<Vec<_>>(),
         "figures": found.figures,
         "troubles": found.troubles,

@@ -9,7 +9,7 @@ use dancu::proto::registry::{CountPopulationRequest, StatisticsGroup};
 use futures::future::{Either, select};
 use serde_json::json;
 
-use super::contest::Pace;
+use super::comparison::Pace;
 use super::dancu::{AGENCY, Dancu};
 use super::goals::{Bound, Measurement, Row, Unit, paired};
 use super::register;

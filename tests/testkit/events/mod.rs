@@ -25,7 +25,7 @@ use dancu_proto::registry::{Doubt, Write};
 
 /// An event and its expected outcome.
 #[derive(Clone, Debug)]
-pub struct Foreseen {
+pub struct PredictedEvent {
     /// The write.
     pub write: Write,
     /// The expected outcome; `None` if it must be rejected.
@@ -73,11 +73,11 @@ impl Events {
 }
 
 impl Iterator for Events {
-    type Item = Foreseen;
+    type Item = PredictedEvent;
 
-    fn next(&mut self) -> Option<Foreseen> {
+    fn next(&mut self) -> Option<PredictedEvent> {
         let write = self.choose();
         let outcome = self.world.apply(&write);
-        Some(Foreseen { write, outcome })
+        Some(PredictedEvent { write, outcome })
     }
 }

@@ -81,7 +81,7 @@ struct Shared {
 }
 
 /// The recorded results of a run.
-pub struct Told {
+pub struct WorkloadResult {
     /// For each record, the calls not yet checked and those retained after a check.
     pub history: Vec<Vec<Operation>>,
     /// The results of checks during the run.
@@ -163,7 +163,7 @@ impl Workload {
     }
 
     /// Lets each client finish its call, then reads every record at every node, if all nodes are running.
-    pub async fn stop(mut self, all_there: bool) -> Told {
+    pub async fn stop(mut self, all_there: bool) -> WorkloadResult {
         self.shared.over.store(true, Ordering::Relaxed);
         let _ = self.shared.closed.send(None);
         while let Some(ended) = self.clients.join_next().await {
@@ -177,7 +177,7 @@ impl Workload {
             ended.unwrap();
         }
         let history = std::mem::take(&mut *lock(&self.shared.history));
-        Told {
+        WorkloadResult {
             history: history.into_iter().map(|record| record.operations).collect(),
             judged: std::mem::take(&mut *lock(&self.shared.judged)),
             pace: lock(&self.shared.tally.pace).clone(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::authority::Authority;
-use dancu_runtime::tls::{Circle, Principal, Tls};
+use dancu_runtime::tls::{Principal, Tls, TrustDomain};
 use futures::StreamExt as _;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
@@ -59,7 +59,7 @@ pub struct Certificates {
 impl Certificates {
     pub fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::init(folder.path(), Circle::Clients, 10).unwrap();
+        let authority = Authority::init(folder.path(), TrustDomain::Clients, 10).unwrap();
         Self { folder, authority }
     }
 
@@ -87,7 +87,7 @@ impl Certificates {
         tokio::spawn(async move {
             let incoming = TcpIncoming::from(listener);
             let mut incoming =
-                Box::pin(tls.accept(Circle::Clients, incoming, Arc::new(Metrics::new()), |_| ()));
+                Box::pin(tls.accept(TrustDomain::Clients, incoming, Arc::new(Metrics::new()), |_| ()));
             while let Some(Ok(stream)) = incoming.next().await {
                 let answer = answer.clone();
                 let service = service_fn(move |request: Request<Incoming>| {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use dancu_client::Certificates;
 use dancu_runtime::tls::authority::{Authority, AuthorityError};
-use dancu_runtime::tls::{Circle, Principal, Right, TlsError};
+use dancu_runtime::tls::{Principal, Right, TlsError, TrustDomain};
 use parking_lot::Mutex;
 
 /// Validity of the certificates in days.
@@ -47,12 +47,12 @@ impl Issuer {
     /// # Errors
     /// If an existing file is unusable, or the directory is not writable.
     pub fn of(root: &Path, agency: &str) -> Result<Self, IssuerError> {
-        let authority = |circle: Circle| match Authority::open(root, circle) {
+        let authority = |circle: TrustDomain| match Authority::open(root, circle) {
             Ok(authority) => authority.renew(RENEW_WITHIN, DAYS).map(|_| authority),
             Err(_) if !root.join(circle.name()).exists() => Authority::init(root, circle, 10 * DAYS),
             Err(error) => Err(error),
         };
-        let (peers, clients) = (authority(Circle::Peers)?, authority(Circle::Clients)?);
+        let (peers, clients) = (authority(TrustDomain::Peers)?, authority(TrustDomain::Clients)?);
         let issue = |holder: &Principal| clients.ensure(holder, &[], DAYS);
         let agency_folder = issue(&Principal::agency(agency))?;
         let operator_folder = issue(&Principal::operator(OPERATOR, Right::Administer))?;

@@ -46,7 +46,7 @@ async fn wrong_hash_stops_a_restore_only_if_a_majority_confirmed_it() {
         register.archive_base(&Archive::of(&place, CLUSTER, &key.public()), &key.public()).await;
         (0..10).for_each(|_| register.grow());
         let wrong = Applied { chain_hash: vec![7; 32].into(), ..register.state.applied() };
-        let mut keeper = Keeper::open(&place, owner(&key, 0), 0).await.unwrap();
+        let mut keeper = Archiver::open(&place, owner(&key, 0), 0).await.unwrap();
         keeper.archive_log(&register.log, 0, &wrong, confirmed).await.unwrap();
         let restored = restored(&Source::find(&place, key, None).await.unwrap()).await;
         assert_eq!(restored.ok(), confirmed.is_none().then(|| fingerprint(&register.state)));
@@ -69,7 +69,7 @@ async fn failing_backup_deletes_what_is_outdated() {
     let (_folder, states) = archived(11, &place, &key.public()).await;
     let archive = Archive::of(&place, CLUSTER, &key.public());
     let files = archive.place().list("files").await.unwrap().len();
-    let mut keeper = Keeper::open(&place, owner(&key, 1000), 0).await.unwrap();
+    let mut keeper = Archiver::open(&place, owner(&key, 1000), 0).await.unwrap();
     let end = Applied {
         log_id: Some(LogId { index: 200, ..LogId::default() }),
         time_ms: 1 << 30,
@@ -93,7 +93,7 @@ async fn failed_drill_is_reported_and_makes_a_base_due() {
         ..Applied::default()
     };
     let seen = async || {
-        let keeper = Keeper::open(&place, owner.clone(), 0).await.unwrap();
+        let keeper = Archiver::open(&place, owner.clone(), 0).await.unwrap();
         (keeper.problem().contains("drill failed"), keeper.is_base_due(&end))
     };
     assert_eq!(seen().await, (false, false));

@@ -158,7 +158,7 @@ async fn error_has_an_http_status_and_says_what_is_wrong() {
 /// Otherwise, after a broken connection, a plaintext client would mistake the port for the HTTP listener and give up on the node.
 #[tokio::test]
 async fn listener_for_clients_is_not_taken_for_the_http_listener() {
-    assert_eq!(machine::spoken_at(&health().await.to_string()).await, None);
+    assert_eq!(machine::probe_protocol(&health().await.to_string()).await, None);
 }
 
 /// A gRPC response ends with trailers, which many HTTP/1.1 implementations drop.

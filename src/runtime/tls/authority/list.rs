@@ -11,7 +11,7 @@ use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate
 use super::store::{certificate, holders, read, unusable};
 use super::{CERTIFICATE, Result};
 use crate::tls::files::{self, AUTHORITY, REVOKED};
-use crate::tls::{Circle, Principal};
+use crate::tls::{Principal, TrustDomain};
 
 /// A certificate found by [`list`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Listed {
 /// # Errors
 /// When there are no certificates, or one is unreadable.
 pub fn list(root: &Path) -> Result<Vec<Listed>> {
-    let circles = [Circle::Peers, Circle::Clients].map(|circle| root.join(circle.name()));
+    let circles = [TrustDomain::Peers, TrustDomain::Clients].map(|circle| root.join(circle.name()));
     let mut folders: Vec<_> = circles.into_iter().filter(|folder| folder.exists()).collect();
     if folders.is_empty() {
         folders.push(root.to_owned());

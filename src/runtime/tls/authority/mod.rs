@@ -1,6 +1,6 @@
 //! The certificate authorities (CAs) behind `dancu certs`, stored as files in an operator's directory.
 //!
-//! Each trust domain ([`Circle`]) has its own CA. In names, `authority` means CA and `holder` means the subject of a certificate.
+//! Each trust domain ([`TrustDomain`]) has its own CA. In names, `authority` means CA and `holder` means the subject of a certificate.
 //!
 //! ```text
 //! peers/authority.pem, authority.key     the CA; its private key never leaves this directory
@@ -41,7 +41,7 @@ use x509_parser::public_key::PublicKey;
 
 use super::files::{self, AUTHORITY, CERTIFICATE, KEY};
 use super::principal::hosts;
-use super::{Circle, Principal};
+use super::{Principal, TrustDomain};
 pub use list::{Listed, list};
 pub use replace::Step;
 use signer::Signer;
@@ -111,7 +111,7 @@ type Result<T> = std::result::Result<T, AuthorityError>;
 
 /// The CA of one trust domain.
 pub struct Authority {
-    circle: Circle,
+    circle: TrustDomain,
     folder: PathBuf,
     /// The CA bundle that subjects trust, as PEM: the current CA and, during a rotation, the other one.
     trusted_bundle: String,
@@ -134,7 +134,7 @@ impl Authority {
     ///
     /// # Errors
     /// When the CA already exists, or the directory cannot be written.
-    pub fn init(root: &Path, circle: Circle, days: u32) -> Result<Self> {
+    pub fn init(root: &Path, circle: TrustDomain, days: u32) -> Result<Self> {
         let folder = &root.join(circle.name());
         let path = folder.join(AUTHORITY_KEY);
         if path.exists() || folder.join(AUTHORITY).exists() {
@@ -152,7 +152,7 @@ impl Authority {
     ///
     /// # Errors
     /// When it does not exist or is unusable.
-    pub fn open(root: &Path, circle: Circle) -> Result<Self> {
+    pub fn open(root: &Path, circle: TrustDomain) -> Result<Self> {
         let folder = root.join(circle.name());
         let key = read(&folder.join(AUTHORITY_KEY))?;
         let path = folder.join(AUTHORITY);

@@ -16,7 +16,7 @@ use super::signer::Signer;
 use super::store::{Visibility, at, certificate, read, remove, unusable, write};
 use super::{AUTHORITY_KEY, Authority, AuthorityError, CERTIFICATE, Result};
 use crate::tls::files::{AUTHORITY, REVOKED};
-use crate::tls::{Circle, Principal};
+use crate::tls::{Principal, TrustDomain};
 
 /// The new CA's key, from `announce` until `switch`.
 const NEXT_KEY: &str = "next.key";
@@ -48,7 +48,7 @@ impl Authority {
     /// When the step is out of order, or a file is unusable.
     pub fn replace(
         root: &Path,
-        circle: Circle,
+        circle: TrustDomain,
         step: Step,
         (authority_days, days): (u32, u32),
     ) -> Result<Option<Vec<Principal>>> {

@@ -14,7 +14,7 @@ use x509_parser::parse_x509_certificate;
 
 use super::DAY;
 use crate::tls::files::{self, ANY_NODE, dns_name};
-use crate::tls::{Circle, Principal};
+use crate::tls::{Principal, TrustDomain};
 
 /// Certificates are backdated by an hour to allow for clock skew between nodes.
 const BACKDATE_SECONDS: u64 = 3600;
@@ -38,7 +38,7 @@ pub(super) struct Signer {
 impl Signer {
     /// Creates a CA and returns its key and certificate as PEM. The CA's name contains its key id, because clients find a
     /// certificate's CA and revocation list by that name.
-    pub fn make(circle: Circle, days: u32) -> Result<(String, String), String> {
+    pub fn make(circle: TrustDomain, days: u32) -> Result<(String, String), String> {
         let key = KeyPair::generate().map_err(|error| error.to_string())?;
         let until = files::now() + DAY * u64::from(days);
         let id = Sha256::digest(key.subject_public_key_info());
@@ -93,7 +93,7 @@ impl Signer {
 
 /// Builds the contents of a subject's certificate.
 pub(super) fn leaf(
-    circle: Circle,
+    circle: TrustDomain,
     holder: &Principal,
     hosts: &[String],
     until: u64,
@@ -102,11 +102,11 @@ pub(super) fn leaf(
     let mut names = vec![SanType::URI(urn)];
     // A node is both client and server to its peers, but only a server to API clients.
     let usages = match (circle, holder) {
-        (Circle::Peers, Principal::Node(name)) => {
+        (TrustDomain::Peers, Principal::Node(name)) => {
             names.extend([san(&dns_name(Some(name)))?, san(&dns_name(None))?]);
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth]
         }
-        (Circle::Clients, Principal::Node(_)) => {
+        (TrustDomain::Clients, Principal::Node(_)) => {
             // When a certificate is renewed, `hosts` already includes the name that all nodes share.
             let own = hosts.iter().map(String::as_str).filter(|host| *host != ANY_NODE);
             for host in own.chain([ANY_NODE]) {

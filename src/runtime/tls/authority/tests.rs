@@ -17,11 +17,11 @@ fn old_style(root: &Path) -> Authority {
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(AUTHORITY_KEY), key.serialize_pem()).unwrap();
     fs::write(folder.join(AUTHORITY), params.self_signed(&key).unwrap().pem()).unwrap();
-    Authority::open(root, Circle::Peers).unwrap()
+    Authority::open(root, TrustDomain::Peers).unwrap()
 }
 
 fn new_style(root: &Path) -> Authority {
-    Authority::init(root, Circle::Peers, 1000).unwrap()
+    Authority::init(root, TrustDomain::Peers, 1000).unwrap()
 }
 
 /// One CA's revocation list must not affect the other's certificates, although both CAs have the same name.
@@ -67,11 +67,14 @@ async fn replaced_without_downtime(make: fn(&Path) -> Authority) {
     for (number, step) in [Step::Announce, Step::Switch, Step::Finish].into_iter().enumerate() {
         // Twice, as after an interrupted step.
         for _again in 0..2 {
-            Authority::replace(folder.path(), Circle::Peers, step, (1000, 10)).unwrap();
+            Authority::replace(folder.path(), TrustDomain::Peers, step, (1000, 10)).unwrap();
         }
         if step == Step::Switch {
             // The certificate in use was signed by the old CA, and the one in the directory by the new CA.
-            Authority::open(folder.path(), Circle::Peers).unwrap().revoke(&Principal::node("later")).unwrap();
+            Authority::open(folder.path(), TrustDomain::Peers)
+                .unwrap()
+                .revoke(&Principal::node("later"))
+                .unwrap();
         }
         let nodes = if number % 2 == 0 { [&one, &two] } else { [&two, &one] };
         for node in nodes {
@@ -98,7 +101,7 @@ async fn authority_of_an_earlier_version_is_replaced_without_downtime() {
 fn replacement_steps_must_be_in_order() {
     let folder = tempfile::tempdir().unwrap();
     new_style(folder.path()).issue(&Principal::node("central-1"), &[], 10).unwrap();
-    let step = |step| Authority::replace(folder.path(), Circle::Peers, step, (1000, 10));
+    let step = |step| Authority::replace(folder.path(), TrustDomain::Peers, step, (1000, 10));
     assert!(step(Step::Switch).unwrap_err().to_string().contains("the first step is announce"));
     assert_eq!(step(Step::Finish).unwrap(), None);
     step(Step::Announce).unwrap();
@@ -111,7 +114,7 @@ fn replacement_steps_must_be_in_order() {
 #[test]
 fn certificate_never_outlives_its_authority() {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::init(folder.path(), Circle::Peers, 100).unwrap();
+    let authority = Authority::init(folder.path(), TrustDomain::Peers, 100).unwrap();
     let holder = Principal::node("central-1");
     let issued = authority.issue(&holder, &[], 397).unwrap();
     let ends = Tls::load(&issued, None).unwrap().ends();
@@ -120,7 +123,7 @@ fn certificate_never_outlives_its_authority() {
     assert_eq!((renewed.holders, renewed.bound), (Vec::new(), vec![holder.clone()]));
 
     let folder = tempfile::tempdir().unwrap();
-    let ended = Authority::init(folder.path(), Circle::Peers, 0).unwrap();
+    let ended = Authority::init(folder.path(), TrustDomain::Peers, 0).unwrap();
     let refused = ended.issue(&holder, &[], 10).unwrap_err().to_string();
     assert!(refused.contains("expired on 20") && refused.contains("replace-authority"), "{refused}");
 }
@@ -143,7 +146,7 @@ fn certificates_are_listed_with_their_expiry() {
     let issued =
         ["central-1", "central-2"].map(|name| authority.issue(&Principal::node(name), &[], 10).unwrap());
     authority.revoke(&Principal::node("central-2")).unwrap();
-    Authority::init(folder.path(), Circle::Clients, 10).unwrap();
+    Authority::init(folder.path(), TrustDomain::Clients, 10).unwrap();
     let all = list(folder.path()).unwrap();
     let shown: Vec<_> = all.iter().map(|one| (one.holder.clone(), one.revoked)).collect();
     let [first, second] = ["central-1", "central-2"].map(|name| Some(Principal::node(name)));
@@ -190,7 +193,7 @@ BNXOkEKYhcm7+48oJKQh0ePGw5o2kf8981I53s2qmBiJAz8goNTkGYNw8vhQrSpT
 #[tokio::test]
 async fn agency_keeps_the_key_of_its_request() {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::init(folder.path(), Circle::Clients, 1000).unwrap();
+    let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
     let (bank, request) = (Principal::agency("bank"), folder.path().join("bank.csr"));
     let key = KeyPair::generate().unwrap();
     let mut asked = CertificateParams::new(vec!["anything.example".to_owned()]).unwrap();
@@ -214,7 +217,7 @@ async fn agency_keeps_the_key_of_its_request() {
         }
         fs::copy(folder.path().join("bank.key"), own.path().join(KEY)).unwrap();
         let client = std::sync::Arc::new(Tls::load(own.path(), None).unwrap());
-        assert_eq!(meet_in(Circle::Clients, &server, &client, "localhost").await.unwrap(), bank);
+        assert_eq!(meet_in(TrustDomain::Clients, &server, &client, "localhost").await.unwrap(), bank);
         // The renewed certificate uses the same key.
         assert_eq!(authority.renew(40, 30).unwrap().holders.len(), 1);
     }
@@ -223,7 +226,7 @@ async fn agency_keeps_the_key_of_its_request() {
 #[test]
 fn invalid_request_is_refused_with_the_reason() {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::init(folder.path(), Circle::Clients, 1000).unwrap();
+    let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
     let request = folder.path().join("request");
     let holder = Principal::operator("hoa", Right::Observe);
     let sign = |text: &str| {

@@ -13,10 +13,10 @@
 //! 3. The archive has every acknowledged write up to the time that the status reports as the newest.
 //!
 //! After weeks without faults, the only problems that may remain are old gaps and old base backups that lost files. The nodes run
-//! the production code from [`Keeper`] down. Restores are checked here by reading the objects, without a database. The parent
+//! the production code from [`Archiver`] down. Restores are checked here by reading the objects, without a database. The parent
 //! module has tests that restore into one.
 //!
-//! [`Keeper`]: crate::backup::Keeper
+//! [`Archiver`]: crate::backup::Archiver
 
 mod cases;
 mod node;

@@ -1,5 +1,5 @@
 //! A simulated cluster, and a simulated node that archives its log. The node does what `raft::archiving` does, with the real
-//! [`Keeper`], but on an in-memory log.
+//! [`Archiver`], but on an in-memory log.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::InjectedBug;
 use super::store::Store;
 use crate::backup::archive::{Entries, Frozen};
-use crate::backup::{Archive, BackupError, Confirmed, Keeper, Owner, Place};
+use crate::backup::{Archive, Archiver, BackupError, Confirmed, Owner, Place};
 use crate::storage::error::StorageError;
 use crate::storage::log::LogEntry;
 
@@ -131,7 +131,7 @@ pub struct Node {
     /// The last time at which the voters confirmed this node, if they have done so since it started.
     confirmed_ms: Option<u64>,
     was_written: bool,
-    keeper: Option<Keeper>,
+    keeper: Option<Archiver>,
     rng: ChaCha8Rng,
     /// True if the node cannot reach any voter.
     pub is_cut_off: bool,
@@ -164,7 +164,7 @@ impl Node {
 
     /// Describes what is wrong with the archive.
     pub fn problem(&self) -> String {
-        self.keeper.as_ref().map(Keeper::problem).unwrap_or_default()
+        self.keeper.as_ref().map(Archiver::problem).unwrap_or_default()
     }
 
     /// Kills the node, aborting any upload, and restarts it.
@@ -209,7 +209,7 @@ impl Node {
             };
             self.was_written = true;
             let owner = Owner { node: self.name.clone(), ..owner.clone() };
-            self.keeper = Some(Keeper::open(&place, owner, first).await?);
+            self.keeper = Some(Archiver::open(&place, owner, first).await?);
         }
         let Some(keeper) = &mut self.keeper else { return Ok(()) };
         let end = self.log.cluster.applied(self.applied);

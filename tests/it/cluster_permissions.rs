@@ -26,7 +26,7 @@ use dancu::proto::registry::{
     VerifyRequest, VerifyStreamRequest, WithdrawConsentRequest, Write,
 };
 use dancu::tls::authority::Authority;
-use dancu::tls::{Circle, Principal};
+use dancu::tls::{Principal, TrustDomain};
 use dancu_harness::people::{NAMES, citizen, personal_id};
 use dancu_harness::{AGENCY, Cluster, api, http_get, options};
 use prost::Message;
@@ -50,7 +50,7 @@ const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
 /// The certificate of an agency.
 pub fn certificate(cluster: &Cluster, agency: &str) -> Certificates {
-    let clients = Authority::open(cluster.certified.root(), Circle::Clients).unwrap();
+    let clients = Authority::open(cluster.certified.root(), TrustDomain::Clients).unwrap();
     let folder = clients.ensure(&Principal::agency(agency), &[], 10).unwrap();
     Certificates { agency: Some(Certificates::load(&folder).unwrap()), ..Certificates::default() }
 }
@@ -227,7 +227,7 @@ async fn people(cluster: &Cluster, count: u32) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_licences_are_required_by_every_method() {
+async fn cluster_permissions_are_required_by_every_method() {
     let cluster = Cluster::start(1, 0).await;
     let uid = people(&cluster, 3).await;
     let operator = cluster.only(0);
@@ -300,7 +300,7 @@ fn short(context: RequestContext) -> RequestContext {
 /// Personal data reaches only authorized callers. No log, metric, status or error may contain a name, an id or an address, for
 /// any request or caller.
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_licences_no_personal_data_leaks_into_logs_or_errors() {
+async fn cluster_permissions_no_personal_data_leaks_into_logs_or_errors() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.log.level = "trace".to_owned()).await;
     let uid = people(&cluster, 3).await;
     let all = methods();
@@ -372,7 +372,7 @@ fn channel(cluster: &Cluster, agency: &str) -> Channel {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_licences_limit_the_content_of_answers() {
+async fn cluster_permissions_limit_the_content_of_answers() {
     let cluster = Cluster::start(1, 0).await;
     let uid = people(&cluster, 2).await;
     let operator = cluster.only(0);

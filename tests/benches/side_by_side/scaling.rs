@@ -16,7 +16,7 @@ use dancu::proto::registry::person_key::Key;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::contest::{Pace, step};
+use super::comparison::{Pace, step};
 use super::dancu::{AGENCY, BASES, Dancu, POLL, RECEIVED};
 use super::feed::{living, moves};
 use super::goals::{Bound, Measurement, Outcome, Row, Unit};

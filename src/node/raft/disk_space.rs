@@ -18,14 +18,14 @@ const PERIODS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_se
 
 /// A measurement.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Room {
+pub struct DiskUsage {
     /// Bytes that the data directory occupies on the disk.
     pub data: u64,
     /// The disk's size and free space.
     pub disk: DiskSpace,
 }
 
-impl Room {
+impl DiskUsage {
     fn of(dir: &Path) -> io::Result<Self> {
         Ok(Self { data: taken(dir)?, disk: disk_space(dir)? })
     }
@@ -47,11 +47,11 @@ fn taken(dir: &Path) -> io::Result<u64> {
 
 /// The last measurement of a node's data directory.
 #[derive(Default)]
-pub struct Measured(Mutex<Room>);
+pub struct DiskMonitor(Mutex<DiskUsage>);
 
-impl Measured {
+impl DiskMonitor {
     /// The last measurement; zeros before the first one.
-    pub fn last(&self) -> Room {
+    pub fn last(&self) -> DiskUsage {
         *self.0.lock()
     }
 
@@ -63,14 +63,14 @@ impl Measured {
             let (mut was_low, mut pause) = (None, PERIODS.0);
             loop {
                 let looked_at = dir.clone();
-                if let Ok(Ok(room)) = machine::blocking(move || Room::of(&looked_at)).await {
-                    *measured.0.lock() = room;
-                    metrics.data_bytes.set(room.data);
-                    metrics.disk_free_bytes.set(room.disk.free);
-                    metrics.disk_size_bytes.set(room.disk.size);
-                    let is_low = room.disk.is_below(low_percent);
+                if let Ok(Ok(disk_usage)) = machine::blocking(move || DiskUsage::of(&looked_at)).await {
+                    *measured.0.lock() = disk_usage;
+                    metrics.data_bytes.set(disk_usage.data);
+                    metrics.disk_free_bytes.set(disk_usage.disk.free);
+                    metrics.disk_size_bytes.set(disk_usage.disk.size);
+                    let is_low = disk_usage.disk.is_below(low_percent);
                     if was_low.replace(is_low) != Some(is_low) {
-                        log_room(&room, low_percent);
+                        log_room(&disk_usage, low_percent);
                     }
                 }
                 tokio::time::sleep(pause).await;
@@ -81,10 +81,11 @@ impl Measured {
 }
 
 /// Logs the measurement at the start, and whenever free space becomes scarce or sufficient.
-fn log_room(room: &Room, low_percent: u32) {
+fn log_room(disk_usage: &DiskUsage, low_percent: u32) {
     let mib = |bytes: u64| bytes >> 20;
-    let (data_mib, free_mib, disk_mib) = (mib(room.data), mib(room.disk.free), mib(room.disk.size));
-    if room.disk.is_below(low_percent) {
+    let (data_mib, free_mib, disk_mib) =
+        (mib(disk_usage.data), mib(disk_usage.disk.free), mib(disk_usage.disk.size));
+    if disk_usage.disk.is_below(low_percent) {
         tracing::warn!(
             data_mib,
             free_mib,
@@ -106,9 +107,9 @@ mod tests {
         fs::create_dir(dir.path().join("deep")).unwrap();
         let before = taken(dir.path()).unwrap();
         fs::write(dir.path().join("deep/file"), vec![1; 100_000]).unwrap();
-        let room = Room::of(dir.path()).unwrap();
-        assert!(room.data >= before + 100_000, "{room:?}");
-        assert!(room.disk.size >= room.disk.free && room.disk.size > 0, "{room:?}");
-        assert!(Room::of(&dir.path().join("absent")).is_err());
+        let disk_usage = DiskUsage::of(dir.path()).unwrap();
+        assert!(disk_usage.data >= before + 100_000, "{disk_usage:?}");
+        assert!(disk_usage.disk.size >= disk_usage.disk.free && disk_usage.disk.size > 0, "{disk_usage:?}");
+        assert!(DiskUsage::of(&dir.path().join("absent")).is_err());
     }
 }

@@ -12,7 +12,7 @@ use std::io;
 use std::time::Duration;
 
 use dancu_messages::{Message, api};
-use dancu_runtime::machine::{self, Spoken, UnknownHost};
+use dancu_runtime::machine::{self, Protocol, UnknownHost};
 use dancu_runtime::tls::Refusal;
 use tonic::Status;
 
@@ -66,9 +66,9 @@ impl Client {
         if found.is_some() || !broke || !self.options.certificates.is_empty() {
             return found;
         }
-        let refusal = match machine::spoken_at(&target.address).await? {
-            Spoken::Tls => Refusal::NoCertificate,
-            Spoken::Http1 => Refusal::HttpListener,
+        let refusal = match machine::probe_protocol(&target.address).await? {
+            Protocol::Tls => Refusal::NoCertificate,
+            Protocol::Http1 => Refusal::HttpListener,
         };
         Some(ConnectFailure::lasting(&refusal))
     }

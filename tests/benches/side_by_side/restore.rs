@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use dancu::backup::{Confirmed, Keeper, Owner, Place, PrivateKey};
+use dancu::backup::{Archiver, Confirmed, Owner, Place, PrivateKey};
 use dancu::domain::population::Population;
 use dancu::proto::cluster::Member;
 use dancu::proto::registry::write::Write as Kind;
@@ -87,7 +87,7 @@ async fn archive(folder: &Path, objects: &Arc<InMemory>, key: &PrivateKey) -> Re
         base_every_ms: u64::MAX,
         keep_ms: 0,
     };
-    let mut keeper = Keeper::open(&Place::new(objects.clone(), "memory"), owner, 0).await?;
+    let mut keeper = Archiver::open(&Place::new(objects.clone(), "memory"), owner, 0).await?;
     let population = Population::new(1);
     for interval in 0..=INTERVALS {
         let payload = if interval == 0 { members() } else { creations(&population, interval) };

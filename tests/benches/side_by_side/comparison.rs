@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::ceiling::Ceiling;
+use super::baseline::Ceiling;
 use super::dancu::Dancu;
 use super::etcd::Etcd;
 use super::grpc::Loop;

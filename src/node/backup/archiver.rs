@@ -1,4 +1,4 @@
-//! The archiver ([`Keeper`]), which a node runs every few seconds to keep its archive up to date. It uploads log segments and
+//! The archiver ([`Archiver`]), which a node runs every few seconds to keep its archive up to date. It uploads log segments and
 //! base backups, merges small segments, and deletes outdated objects.
 //!
 //! It never reads this machine's wall clock, because a wrong clock would make it report a stale backup as fresh, or delete a good
@@ -97,7 +97,7 @@ struct BaseFailures {
 }
 
 /// The archiver: writes one archive and tracks its state.
-pub struct Keeper {
+pub struct Archiver {
     archive: Archive,
     owner: Owner,
     tail: Tail,
@@ -122,7 +122,7 @@ pub struct Keeper {
     freed_ms: u64,
 }
 
-impl Keeper {
+impl Archiver {
     /// Opens the archive in a backup location, for a node whose log begins at index `first`.
     ///
     /// # Errors
