@@ -1,4 +1,5 @@
-//! `dancu backup`: generates backup keys, shows the status of a backup, and runs restore drills.
+//! `dancu backup`: generates backup keys, shows the status of a backup, and runs restore drills. A drill is a test restore whose
+//! result is compared with the running cluster.
 //!
 //! The nodes themselves write the backup, as configured in the `[backup]` section of their configuration.
 

@@ -1,11 +1,10 @@
 //! `dancu cluster`: bootstraps a cluster, changes its membership, and shows its status.
 //!
-//! ```text
-//! members    fetches the cluster status from any node, and resolves node names
-//! upgrade    shows, raises or holds the cluster version
-//! ```
+//! The submodule `members` fetches the cluster status from any node, and resolves node names. The submodule `upgrade` shows or
+//! raises the cluster version, or holds it at its current value.
 //!
-//! The diagnosis, the advice and the status table are in `dancu_ui::cluster`, because the console uses them too.
+//! The code that finds problems in a cluster, suggests remedies and formats the status table is in `dancu_ui::cluster`, because
+//! the web console uses it too.
 
 mod members;
 mod upgrade;

@@ -1,5 +1,5 @@
-//! Value parsers for dates and times. Besides the API's form `1990-05-17`, they accept everything that `dancu event` does, such as
-//! `17/05/1990`, because they use the same parser.
+//! Parsers for the dates and times in command-line options. They accept the API's format, `1990-05-17`, and formats that clerks
+//! use, such as `17/05/1990`. `dancu event` uses the same underlying parser, so it accepts the same formats.
 
 use clap::Arg;
 use dancu_lists::import::typed;

@@ -1,10 +1,11 @@
 //! Customizes clap's help and error output.
 //!
-//! The help lists the commands in groups, and a command's own options before the shared ones. `examples` adds examples to it, and
-//! `connection` folds the connection options away.
+//! The help lists the commands in groups, and lists a command's own options before the shared ones. The submodule `examples` adds
+//! examples to the help. The submodule `connection` replaces the descriptions of the connection options with a single line.
 //!
-//! Clap only has English messages, so for Vietnamese this module supplies all headings and annotations, and rebuilds usage errors from
-//! their kind and context. The help texts themselves, and the errors of value parsers, are already in the reader's language.
+//! Clap's built-in messages exist only in English. For Vietnamese, this module therefore supplies all headings and annotations
+//! (such as "default"), and rebuilds each usage error from the error kind and details that clap reports. The descriptions of
+//! commands and options, and the errors of value parsers, are already translated when they get here.
 
 mod connection;
 mod examples;

@@ -4,46 +4,48 @@
 //! needs, which belongs in `dancu-ui`. The commands `import` and `check` come from `dancu-lists`, and `console` comes from
 //! `dancu-console`.
 //!
-//! ```text
-//! node       runs a node
-//! cluster    bootstraps a cluster, changes its membership, shows its status
-//! recover    recovers from the permanent loss of a quorum
-//! backup     shows the status of a backup, runs restore drills
-//! restore    starts a new cluster from a backup
-//! load       builds the first node of a new cluster from files, offline
-//! certs      manages CAs and certificates
-//! register   reads and writes people, life events, ids and credentials
-//! verify     verifies claims about one person
-//! receipt    verifies signed receipts, also offline
-//! policy     manages access control
-//! consent    manages people's consents
-//! feed       manages and consumes change feeds
-//! audit      queries the audit trail and verifies its proofs
-//! stats      counts people and events
-//! unit       looks up administrative units
-//! lab/       local test clusters, benchmarks and synthetic data
+//! These modules implement commands:
 //!
-//! help             arranges `dancu --help`, and translates what clap adds to it
-//! man              generates man pages and shell completions
-//! dates            parses the dates and times in options
-//! person_argument  accepts a person as an argument instead of `--id`
-//! serving          runs one node in this process
-//! service_manager  reports the node's state to systemd
-//! fetch            sends HTTP requests to a node
-//! ```
+//! * `node` runs a node.
+//! * `cluster` bootstraps a cluster, changes its membership, and shows its status.
+//! * `recover` recovers from the permanent loss of a quorum.
+//! * `backup` shows the status of a backup, and runs test restores.
+//! * `restore` starts a new cluster from a backup.
+//! * `load` builds the first node of a new cluster from files, offline.
+//! * `certs` manages CAs and certificates.
+//! * `register` reads and writes people, life events, personal ids and documents.
+//! * `verify` checks whether statements about one person match the record.
+//! * `receipt` checks the signed result of such a verification, online or offline.
+//! * `policy` manages access control.
+//! * `consent` manages the consents that people give to agencies.
+//! * `feed` manages and consumes change feeds.
+//! * `audit` queries the audit trail and verifies its integrity.
+//! * `stats` counts people and events.
+//! * `unit` looks up administrative units (provinces, districts and communes).
+//! * `lab` provides local test clusters, benchmarks and synthetic data.
+//!
+//! These modules support the commands:
+//!
+//! * `help` arranges `dancu --help`, and translates the text that clap adds to it.
+//! * `man` generates man pages and shell completions.
+//! * `dates` parses the dates and times in options.
+//! * `person_argument` lets users identify a person by a positional argument instead of `--id`.
+//! * `serving` runs one node in this process.
+//! * `service_manager` reports the node's state to systemd.
+//! * `fetch` sends HTTP requests to a node.
 //!
 //! Results go to standard output and everything else (progress, logs, errors) to standard error, so that the output can be piped.
 //!
 //! | exit code | meaning |
 //! |---|---|
 //! | 0 | success |
-//! | 1 | a negative answer |
+//! | 1 | the command worked, and its answer is negative |
 //! | 2 | an invalid command line, configuration or input |
 //! | 3 | no node could be reached |
 //! | 4 | a node fault |
 //!
-//! Commands that answer a yes/no question reserve 1 for "no", so they exit with 2 for an unknown person. `verify` uses only three
-//! codes: 0 for yes, 1 for no, and 2 for no answer.
+//! Commands that answer a yes/no question reserve 1 for "no", so they exit with 2 if the person is not found. `verify` uses only
+//! three codes: 0 for yes, 1 for no, and 2 if it could not get an answer for any reason.
 
 mod audit;
 mod backup;

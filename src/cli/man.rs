@@ -1,5 +1,5 @@
 //! Generates man pages and shell completions from the clap definition. `dancu completion` prints the completions for one shell.
-//! `dancu man` writes all files for the packages, and is hidden.
+//! `dancu man`, a hidden command, writes all the man pages and completions that go into the release packages.
 
 use std::fs;
 use std::io::{self, Write as _};

@@ -1,8 +1,13 @@
-//! Lets every command that takes a person by `--id` also take the person as an argument: `dancu person get 001190987654`.
+//! Lets users identify a person by a positional argument instead of `--id`, in every command that has that option. For example,
+//! `dancu person get 001190987654` means `dancu person get --id 001190987654`.
 //!
-//! Clap cannot parse an optional argument before a required one, as in `dancu person status [PERSON] inactive`. There are therefore
-//! two definitions of the command line. The commands declare the one with options, which is used if the command line has one of
-//! these options. In the other one, `--id` becomes a required argument with the same id, so the commands read both alike.
+//! Clap cannot parse an optional argument before a required one, as in `dancu person status [PERSON] inactive`. There are
+//! therefore two clap definitions of the command line:
+//!
+//! * The definition that the commands declare has only options for the person. It is used if the user typed `--id`, `--old-id`,
+//!   `--uid` or `--credential`.
+//! * Otherwise, this module derives a second definition, in which `--id` is a required positional argument. The argument keeps
+//!   the option's clap id, so a command reads the value in the same way in both cases.
 
 use std::ffi::OsString;
 

@@ -1,5 +1,5 @@
-//! `dancu receipt`: verifies a receipt, which is the signed result of a verification, and shows its content. Given the cluster's
-//! public keys, it works offline.
+//! `dancu receipt`: checks the signature of a receipt and shows its content. A receipt is the cluster's signed statement of
+//! whether an agency's claims about a person matched the record. Given the cluster's public keys, the command works offline.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! `dancu recover`: recovers a cluster that has permanently lost a quorum of its central nodes. All subcommands except `confirm`
-//! operate on stopped nodes.
+//! `dancu recover`: recovers a cluster that has permanently lost its quorum of central (voting) nodes. All subcommands except
+//! `confirm` operate on stopped nodes. `confirm` lets agencies use the recovered cluster again.
 
 mod nodes;
 mod plan;

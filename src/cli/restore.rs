@@ -1,4 +1,5 @@
-//! `dancu restore`: creates the first node of a new cluster from a backup, at the latest state or at a point in time.
+//! `dancu restore`: creates the first node of a new cluster from a backup. It restores either the latest state or the state at a
+//! chosen point in time.
 
 use std::cmp::Reverse;
 use std::path::PathBuf;

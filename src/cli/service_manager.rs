@@ -1,16 +1,20 @@
 //! Reports the state of a node to systemd, for units with `Type=notify`.
 //!
-//! Startup is reported as complete when the node is ready in the sense of `/readyz`. A rolling restart, in which each
-//! `systemctl restart` begins after the previous one has returned, therefore interrupts no client.
+//! Startup is reported as complete when the node is ready, as defined by its `/readyz` endpoint. `systemctl restart` returns only
+//! then, so restarting the nodes one after another does not interrupt clients.
 //!
-//! Startup is also reported as complete when the node cannot make progress on its own. That is the case if it is waiting to join
-//! a cluster, or if neither its applied index nor an incoming snapshot has advanced for [`STALL_TIMEOUT`], for example because
-//! there is no leader. Otherwise the first node of a stopped cluster would wait for nodes that are only started after it.
+//! Startup is also reported as complete when the node cannot make progress on its own. Otherwise, when a stopped cluster is
+//! started node by node, the first node would wait for nodes that are only started after it. There are two such cases:
+//!
+//! * The node is waiting to be added to a cluster.
+//! * For [`STALL_TIMEOUT`], the node has neither applied a log entry nor received more of a snapshot, for example because there
+//!   is no leader.
 //!
 //! Until startup is complete, the node keeps extending the start timeout (`TimeoutStartSec=`), because it may have to apply hours
 //! of log entries. Afterwards, `systemctl status` shows whether the node is ready, and if not, why.
 //!
-//! Deliberately absent: a watchdog. It would kill a node whose disk hangs, and that node would not come back any sooner.
+//! Deliberately absent: systemd's watchdog. It would kill a node whose disk hangs, but a restart would not make that node
+//! available any sooner.
 
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};

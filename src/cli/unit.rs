@@ -1,7 +1,7 @@
 //! `dancu unit`: looks up administrative units (provinces, districts and communes) by code, name or address.
 //!
-//! Codes exist in two editions, for the units before and after July 2025. A lookup by code can also list the matching units of
-//! the other edition.
+//! Viet Nam reorganized its units in July 2025, so there are two sets of codes, called editions: one for the units before that
+//! date, and one for those after it. A lookup by code can also list the corresponding units of the other edition.
 
 use std::process::ExitCode;
 

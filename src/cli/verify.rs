@@ -1,4 +1,5 @@
-//! `dancu verify`: verifies claims about one person, without showing the record.
+//! `dancu verify`: checks whether claims about one person, such as a name or a birth date, match the record. It does not show the
+//! record.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,17 +1,19 @@
 //! Session authentication: only a browser that has opened the one-time link printed in the terminal may use the console.
 //!
-//! | request | response |
-//! |---|---|
-//! | `Host` is not 127.0.0.1 or localhost with this port (DNS rebinding) | 421 |
-//! | has the link's one-time token | sets the session cookie; a new link is printed |
-//! | has no session cookie | 403, with instructions for getting a link |
-//! | is for a URL under the session path | the page, with its links rewritten to that path |
-//! | changes something and comes from another site's page (CSRF) | 403 |
+//! Each request goes through these checks, in order:
 //!
-//! Browsers send a cookie to every port of a host, and so also to a server run by another user of this machine. They do not send
-//! it to other paths, however, so the cookie is scoped to a random session path. The path alone does not grant access.
+//! * If `Host` is not 127.0.0.1 or localhost with the console's port, the response is 421. This prevents DNS rebinding.
+//! * If the request has the link's one-time token, the response sets the session cookie, and the console prints a new link.
+//! * If the request has no valid session cookie, the response is 403, with instructions for getting a link.
+//! * If the request changes something and does not come from one of the console's own pages, the response is 403. This prevents
+//!   cross-site request forgery (CSRF).
 //!
-//! Every response has headers that forbid caching, framing, and scripts, styles and images from other origins.
+//! Browsers send a cookie to every port of a host, so the cookie could reach a server that another user runs on this machine.
+//! However, a cookie can be restricted to a URL path. The console therefore serves its pages under a random path prefix, the
+//! *session path*, adds that prefix to all links, and restricts the cookie to it. Knowing the path without the cookie does not
+//! grant access.
+//!
+//! Every response has headers that forbid caching and framing, and that block scripts, styles and images from other origins.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

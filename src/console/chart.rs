@@ -1,10 +1,11 @@
 //! Server-rendered charts, as SVG and HTML. They are styled through classes in `assets/style.css`, because pages have no inline
 //! styles. Widths are percentages, so that text keeps its size on every screen.
 //!
-//! * Bar charts: [`columns`] over time, the age [`pyramid`], and a [`ranking`].
-//! * [`lines`]: a line chart of the last ten minutes.
-//! * [`map`]: a tile map of the provinces. Each tile is roughly at its province's position, and all tiles have the same size, so
-//!   that small provinces are as visible as large ones.
+//! * There are three bar charts: [`columns`] shows values over time, [`pyramid`] shows the population by age and gender, and
+//!   [`ranking`] compares items by size.
+//! * [`lines`] is a line chart of the last ten minutes.
+//! * [`map`] is a tile map of the provinces. Each tile is roughly at its province's position, and all tiles have the same size,
+//!   so that small provinces are as visible as large ones.
 
 use std::fmt::Write as _;
 

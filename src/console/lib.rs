@@ -1,10 +1,7 @@
 //! `dancu console`: a local web application that shows the cluster, statistics, agencies and the registry in the user's browser.
 //!
-//! This crate owns the web application. It reaches a cluster only through the client, and must not depend on a node's internals.
-//!
-//! ```text
-//! browser -- HTTP on loopback -- this process -- gRPC with the user's certificates -- nodes
-//! ```
+//! The browser connects to this process over HTTP on loopback. This process calls the nodes over gRPC, with the user's
+//! certificates. The crate reaches a cluster only through the client library, and must not depend on a node's internals.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -16,8 +13,8 @@
 //! | locales/ | the messages in English and Vietnamese |
 //! | pages/ | one file or directory per page |
 //!
-//! Nodes have no port, password or session for the console. A page can do exactly what the process's certificates allow on the
-//! command line, and the audit trail records the same identity.
+//! Nodes need no extra port, password or session for the console. A page can do exactly what the same certificates allow on the
+//! command line, and the audit trail records the same identity in both cases.
 //!
 //! Deliberately absent: access from other machines. Each user runs their own console with their own certificate.
 

@@ -1,7 +1,7 @@
 //! Polls the status of all nodes every two seconds and keeps the latest view of the cluster.
 //!
 //! Each node reports its own state from memory, so polling works without a quorum, and a hung node delays only its own response.
-//! `history.rs` keeps the rates, lags and events of the last ten minutes.
+//! `history.rs` keeps the call rates, replication lags and events (such as leader changes) of the last ten minutes.
 
 pub mod history;
 #[cfg(test)]

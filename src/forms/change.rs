@@ -1,5 +1,5 @@
-//! The write that a form or a `dancu event` subcommand produces: a life event, or another change of records that the same clerks
-//! make.
+//! The write that a console form or a `dancu event` subcommand produces. It is either a life event, such as a birth, or another
+//! change that clerks make: merging two records, issuing a personal id, or replacing contact details.
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::event::Event as Life;

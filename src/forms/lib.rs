@@ -1,4 +1,5 @@
-//! Life events as a clerk enters them. One table, [`kinds`], defines both the options of `dancu event` and the forms of the console.
+//! Defines what a clerk enters to record a life event, such as a birth or a marriage. One table, [`kinds`], defines both the
+//! options of `dancu event` and the forms of the web console.
 //!
 //! This crate must not depend on how a form is rendered, or on the internals of a node.
 

@@ -1,4 +1,5 @@
-//! Combines messages, and recovers them from rejections and from their stored form.
+//! Helpers for translatable error messages. They prefix a message with the name of a file or column, extract the message from a
+//! rejection, and convert a message to and from a form that can be stored in a file.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

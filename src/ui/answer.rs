@@ -1,5 +1,9 @@
-//! Prints the parts that many responses share: their metadata (freshness, serving node, how the person's key was resolved), the
-//! remaining guess budget, and the results of writes.
+//! Prints the parts that many responses share:
+//!
+//! * the metadata: how fresh the data is, and which node served it;
+//! * a note if the request identified the person by a canceled number, or by a record that has been merged into another;
+//! * the guess budget: how many more failed verification attempts the agency may make about the person;
+//! * the result of a write.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! The command-line options shared by commands that contact a cluster (connection, read consistency, choice of person), and the
-//! conversion of client errors to messages and exit codes.
+//! The options that are shared by commands that contact a cluster: how to connect, which read consistency to use, and which
+//! person the command is about. This module also converts client errors to messages and exit codes.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;

@@ -1,4 +1,5 @@
-//! Describes the differences between two JSON values: `birth name.given: Thúy → Thùy`.
+//! Describes the differences between two JSON values. Each field that differs is listed with its old and new value, as in
+//! `birth name.given: Thúy → Thùy`.
 
 use std::collections::BTreeSet;
 

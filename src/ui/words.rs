@@ -1,5 +1,5 @@
-//! Formats the values of a record for people, in the user's language. Codes are replaced with names, and dates follow the
-//! convention of the language.
+//! Formats the values of a record in human-readable form, in the user's language. Codes are replaced with names, and dates follow
+//! the convention of the language.
 //!
 //! The functions work on the JSON form of a record, and use the field name to decide what a value means.
 

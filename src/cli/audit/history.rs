@@ -1,7 +1,7 @@
-//! `dancu audit history`, `find` and `disclose`: queries of the audit trail.
+//! `dancu audit history`, `find` and `disclose`: commands that query the audit trail.
 //!
-//! `history` and `find` list accesses from a central node, newest first. `disclose` lets an agency tell a person who has accessed
-//! their data.
+//! `history` and `find` ask a central node for recorded accesses, and list them newest first. `disclose` lets an agency tell a
+//! person who has accessed that person's data.
 
 use std::process::ExitCode;
 

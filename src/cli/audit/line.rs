@@ -1,15 +1,15 @@
 //! The line format of an exported audit log, and the JSON form of an access record.
 //!
-//! Each record line contains the bytes that were hashed and a readable form rendered from those bytes. A verifier detects an
-//! edited line by rendering the bytes again and comparing the result.
+//! An export has three kinds of lines, each of which is a JSON object:
 //!
-//! ```text
-//! {"dancu_audit":1, "cluster_id", "node_id", "first", "size", "frontier": [..]}     the header
-//! {"position", "hash", "record", "access": {..}}                                    a record: bytes and hash as hex
-//! {"checkpoint": {..}}                                                              after the records that it covers
-//! ```
+//! * The header comes first. It has the format version (`dancu_audit`), `cluster_id`, `node_id`, `first`, `size` and `frontier`.
+//!   The frontier is a list of Merkle tree hashes that stand in for the records before the first exported one.
+//! * A record line has the record's `position` in the log, its `hash` and its bytes (`record`), both in hex, and a readable
+//!   rendering of those bytes (`access`).
+//! * A `checkpoint` line has the log's size and root hash, signed by the node. It follows the records that it covers.
 //!
-//! The version number in the header (`dancu_audit`) changes whenever the rendering of the same bytes changes.
+//! A verifier detects an edited record line by rendering the bytes again and comparing the result with the line. The format
+//! version must therefore change whenever the same bytes are rendered differently.
 
 use dancu_node::audit::merkle;
 use dancu_proto::registry::{

@@ -1,14 +1,15 @@
-//! `dancu audit`: reads the audit trail and verifies its integrity.
+//! `dancu audit`: reads the audit trail and verifies its integrity. Each node records accesses in its own audit log, which is a
+//! Merkle tree. The subcommands are:
 //!
 //! ```text
-//! history     lists the accesses to one person
+//! history     lists the accesses to one person's data
 //! find        lists accesses by caller, method and time
 //! usage       counts accesses by agency
 //! disclose    lists the accesses that may be disclosed to a person
 //! export      writes a node's audit log as NDJSON
-//! checkpoint  shows the latest signed checkpoint of a log
-//! prove       fetches and verifies the inclusion proof of a record
-//! verify      verifies an export, a proof, a signed note or a log directory offline
+//! checkpoint  shows a log's latest checkpoint: its size and root hash, signed by the node
+//! prove       fetches and verifies the proof that a record is included in a log
+//! verify      verifies an export, a proof, a checkpoint or a log directory offline
 //! ```
 
 mod export;

@@ -1,10 +1,10 @@
 //! `dancu audit checkpoint`, `prove` and `verify`: integrity checks of an audit log.
 //!
-//! `checkpoint` fetches a node's latest signed checkpoint, and `prove` fetches the Merkle inclusion proof of a record. The
-//! command verifies both locally and does not trust the node that returned them.
+//! `checkpoint` fetches a node's latest checkpoint, which is the signed size and root hash of its audit log. `prove` fetches the
+//! Merkle inclusion proof of a record. Both commands verify what they fetch, and do not trust the node that returned it.
 //!
-//! `verify` works offline. It accepts a proof in JSON, a checkpoint in signed note format, the output of `dancu audit export`, or
-//! the directory of a log.
+//! `verify` works offline. It accepts a proof in JSON, a checkpoint as a "signed note" (the text format that transparency logs
+//! use), the output of `dancu audit export`, or the directory of a log.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};

@@ -1,4 +1,5 @@
-//! `dancu audit usage`: reports how often each agency used the registry, by procedure and method, and on which days.
+//! `dancu audit usage`: reports how often each agency called the registry, by API method, by day, and by the administrative
+//! procedure for which the calls were made.
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! `dancu cluster upgrade`: shows the current and the next cluster version (`level` in the code), and the nodes that block the
-//! upgrade.
+//! `dancu cluster upgrade`: shows the current and the next cluster version, and the nodes that block the upgrade. The cluster
+//! version (`level` in the code) determines what the Raft log may contain.
 
 use std::process::ExitCode;
 

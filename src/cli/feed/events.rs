@@ -1,30 +1,34 @@
-//! Converts the messages of a change feed to CloudEvents 1.0.
+//! Converts the messages of a change feed to events in the CloudEvents 1.0 format.
 //!
-//! | type | data |
+//! A feed starts with a snapshot of all the people that it covers, and then sends changes. The receiver applies the events to its
+//! own copy of the data:
+//!
+//! | event type | what it tells the receiver |
 //! |---|---|
-//! | `dancu.feed.snapshot` | A snapshot begins. After the next `complete`, delete the people that the snapshot did not contain. |
+//! | `dancu.feed.snapshot` | A snapshot begins. After the next `complete` event, delete everyone who was not in the snapshot. |
 //! | `dancu.person.changed` | Store this person. |
 //! | `dancu.person.left` | Delete this person. |
-//! | `dancu.feed.complete` | The events so far add up to the registry as of this revision. |
+//! | `dancu.feed.complete` | With all events so far applied, the copy matches the registry as of the given revision. |
 //!
-//! The `data` of an event has the same form as a line of `dancu feed follow`.
+//! The `data` of an event has the same form as a line that `dancu feed follow` prints.
 //!
 //! # Ids
 //!
 //! A receiver may deduplicate events by `source` and `id`. An id must therefore identify both the content of an event and its
 //! position in the feed:
 //!
-//! ```text
-//! 9/7/5f0c2f9e81d3a6b4           revision 9, person 7, and the random id of the preceding snapshot
-//! 9/7/5f0c2f9e81d3a6b4/1c2d..    in a consent-based feed: also a digest of the cursor after the message
-//! 9/7/5f0c2f9e81d3a6b4/released  an event that was held back and then released: see `parked.rs`
-//! ```
+//! * The id of a change is `REVISION/UID/SNAPSHOT`. `UID` identifies the person, and `SNAPSHOT` is a random id that is generated
+//!   for each snapshot.
+//! * If a feed is limited to people who have given their consent, the id also has a hash of the feed's cursor (its resume
+//!   position) after the message.
+//! * If an event was held back and later released (see `parked.rs`), its id ends in `/released`.
 //!
-//! The revision and the person are not enough. A new snapshot sends the same revisions again, either with different fields or to
-//! a receiver that lost its data. A change of consent can alter a person's fields, or bring the person back into the feed,
-//! without a new revision.
+//! The revision and the uid alone would not be enough, for two reasons. First, a new snapshot sends the same revisions again,
+//! either with different fields or to a receiver that lost its data. Second, a change of consent can alter which of a person's
+//! fields are sent, or bring the person back into the feed, although the person's record has no new revision.
 //!
-//! An event that is resent after an interruption keeps its id, except in a consent-based feed if the message has changed since.
+//! An event that is resent after an interruption keeps its id. The exception is a feed that depends on consent: there the id
+//! changes if the message has changed since the first attempt.
 
 use dancu_proto::registry::{FeedCursor, FollowResponse};
 use dancu_sha256::{Sha256, hex};

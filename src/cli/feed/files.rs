@@ -1,7 +1,7 @@
 //! File helpers for the feed commands.
 //!
-//! These commands run at an agency, not on a node. Their errors therefore give the file and the remedy, and do not mention a
-//! node.
+//! These commands run on an agency's machine, not on a node. Their error messages therefore name the file and say what to do, and
+//! do not mention a node.
 
 use std::fs::{File, TryLockError};
 use std::io::ErrorKind;

@@ -1,23 +1,26 @@
 //! Stores a change feed as files in a directory, for offices behind a firewall and for transport on removable media.
 //!
+//! The feed is split into numbered data files. This directory has two complete data files, and a third in progress:
+//!
 //! ```text
-//! 00000000.json     the number of complete files
-//! 00000001.ndjson   lines of the feed
-//! 00000001.json     its manifest: SHA-256 of the file, and the cursor after it
-//! 00000001.sig      the agency's signature of the manifest
-//! 00000002.ndjson
-//! 00000002.json     the same, with the SHA-256 of manifest 1
-//! 00000002.sig
-//! 00000003.ndjson   being written: no manifest yet
-//! LOCK              locked by the command that writes
+//! 00000000.json     the number of complete data files
+//! 00000001.ndjson   data file 1: lines of the feed
+//! 00000001.json     manifest 1: the SHA-256 of data file 1, and the cursor from which the feed continues after that file
+//! 00000001.sig      the agency's signature of manifest 1
+//! 00000002.ndjson   data file 2
+//! 00000002.json     manifest 2: like manifest 1, but it also has the SHA-256 of the previous manifest
+//! 00000002.sig      the agency's signature of manifest 2
+//! 00000003.ndjson   data file 3, which is still being written and has no manifest yet
+//! LOCK              locked by the command that writes the directory
 //! ```
 //!
-//! A file is complete once its manifest exists. The last manifest holds the cursor, so after a crash the file without a manifest
-//! is rewritten, and no line appears in two files.
+//! A data file is complete once its manifest exists. After a crash, the command resumes from the cursor in the last manifest and
+//! rewrites the incomplete data file, so no line appears in two files.
 //!
-//! The manifests form a hash chain, which reveals missing and modified files. The chain cannot reveal that files are missing at
-//! its end. The count in `00000000.json` does, because that file is copied first. Each manifest is signed with the key of the
-//! agency's certificate, so that others can verify who wrote the files.
+//! The manifests form a hash chain, which reveals missing and modified files. The chain cannot reveal that the newest files are
+//! missing, for example after an interrupted copy of the directory. The count in `00000000.json` reveals that: this file's name
+//! sorts first, so it is copied before the others. Each manifest is signed with the key of the agency's certificate, so that
+//! others can verify who wrote the files.
 //!
 //! `dancu feed follow --to` writes such a directory, and `dancu feed check` verifies it.
 

@@ -1,11 +1,13 @@
 //! `dancu feed follow`: writes a change feed as JSON lines, to standard output or to files in a directory.
 //!
-//! | line | meaning |
+//! The lines tell a consumer how to update its own copy of the data. A `uid` is the registry's internal identifier for a person.
+//!
+//! | example line | what it tells the consumer |
 //! |---|---|
-//! | `{"snapshot": "first"}` | A snapshot begins. After the next `complete`, delete the people that it did not contain. |
+//! | `{"snapshot": "first"}` | A snapshot begins. After the next `complete` line, delete everyone who was not in the snapshot. |
 //! | `{"uid": 7, "revision": 9, "written_at": "..", "person": {..}, "changed": [..]}` | Store this person. |
 //! | `{"uid": 7, "revision": 9, "written_at": "..", "left": true, "merged_into": 8}` | Delete this person. |
-//! | `{"complete": 9}` | The lines so far add up to the registry as of this revision. |
+//! | `{"complete": 9}` | With all lines so far applied, the copy matches the registry as of revision 9. |
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;

@@ -9,7 +9,7 @@
 //!   check   verifies such a directory
 //!   serve   serves a feed over HTTP to programs on the same machine
 //!   post    delivers a feed to the agency's HTTPS endpoint as webhooks
-//!   park    holds back the events of a person that the webhook receiver cannot process
+//!   park    holds back one person's events, if the webhook receiver cannot process them
 //! ```
 
 mod events;

@@ -1,14 +1,16 @@
-//! Holds back ("parks") the events of individual people, so that an event that the webhook receiver cannot process does not block
-//! the rest of the feed.
+//! Holds back ("parks") the change feed events of individual people. Otherwise, one event that the webhook receiver cannot
+//! process would block the rest of the feed.
+//!
+//! The state is kept in files that are named after the person's uid (the registry's internal identifier):
 //!
 //! ```text
-//! parked/7.json        person 7 is parked; contains their latest event, or null if there has been none
-//! parked/7.released    person 7 was released; the event is sent with the next message
+//! parked/UID.json      the person is parked; contains the latest event that was held back, or null if there is none
+//! parked/UID.released  the person is no longer parked; the stored event will be sent with the next message
 //! parked/LOCK          locked while one of these files changes
 //! ```
 //!
-//! `dancu feed park` creates these files while `dancu feed post` is running. Only a person's latest event is kept, because every
-//! event contains all fields of the feed.
+//! `dancu feed park` creates these files while `dancu feed post`, which sends the webhooks, is running. Only a person's latest
+//! event is kept, because each event contains all of the person's fields that the feed covers.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,21 +1,22 @@
 //! `dancu feed post`: delivers a change feed to the agency's HTTPS endpoint (the receiver) as webhooks.
 //!
-//! ```text
-//! a node ─ gRPC ─> dancu feed post ─ POST, one at a time ─> the receiver
-//!                    │
-//!                    └ state directory (`state.rs`): the cursor after the last accepted message, the signing key,
-//!                      and the events that are held back (`parked.rs`)
-//! ```
+//! The command reads the feed from a node over gRPC, and sends it to the receiver in POST requests, one message at a time. Its
+//! state directory (`state.rs`) holds the signing key, the events that are held back (`parked.rs`), and the cursor from which the
+//! feed resumes after the last accepted message.
 //!
 //! The command runs separately from the nodes, with the agency's certificate. As a result, nodes open no connections to external
 //! hosts, and the receiver's URL cannot be set through the API.
 //!
 //! Before the first message, the receiver must pass the validation handshake of the CloudEvents webhook specification. Each
-//! message is a JSON batch of CloudEvents 1.0, signed according to Standard Webhooks 1.0 with a dedicated Ed25519 key (`v1a`).
+//! message is a JSON batch of events in the CloudEvents 1.0 format. It is signed with a dedicated Ed25519 key, according to the
+//! signature scheme `v1a` of Standard Webhooks 1.0.
 //!
-//! To preserve order, the command retries a message until the receiver accepts it, and only then sends the next one.
-//! `Retry-After` sets the time of the next attempt. Status 413 halves the message size. Status 410 stops the command until it is
-//! run with `--again`.
+//! To preserve order, the command retries a message until the receiver accepts it, and only then sends the next one. The receiver
+//! can control this through its response:
+//!
+//! * A `Retry-After` header sets the time of the next attempt.
+//! * Status 413 (too large) halves the maximum message size.
+//! * Status 410 (gone) stops the command, which then refuses to start unless it is given `--again`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,17 +1,25 @@
-//! The webhook client of `dancu feed post`. It performs the validation handshake with the receiver, then sends one message at a
-//! time and retries each until the receiver accepts it.
+//! The HTTP client with which `dancu feed post` delivers webhooks to an agency's endpoint (the receiver). It first checks that
+//! the receiver wants the webhooks (the validation handshake). It then sends one message at a time, and retries each until the
+//! receiver accepts it.
 //!
-//! Messages follow three specifications: CloudEvents 1.0, its webhook specification, and Standard Webhooks 1.0. The table lists
-//! where dancu departs from their recommendations or makes a choice that they leave open.
+//! Messages follow three specifications: CloudEvents 1.0, its webhook specification, and Standard Webhooks 1.0. In these points,
+//! dancu departs from their recommendations or makes a choice that they leave open:
 //!
-//! | recommendation | what dancu does, and why |
-//! |---|---|
-//! | Batch only on request, with a size that the receiver chooses. | Always batches. The agency runs the command for its own receiver and sets `--max-bytes`. The receiver can also respond with 413. |
-//! | Back off for up to a day, with jitter, and eventually give up. | Retries at least once a minute, indefinitely. Later events wait for the failed one, and a receiver has only one sender. |
-//! | Send a token with each request. | Sends a token only if one is configured. The signature and the agency's certificate authenticate the sender. |
-//! | Use an absolute URI as `source` and a domain in `type`. | Uses neither. The cluster id is unique, and a registry has no domain of its own. Receivers depend on both formats. |
-//! | Use a DNS name as `WebHook-Request-Origin`. | Uses the agency id, which has the characters of a DNS name. The agency's receiver allows its own id. |
-//! | Keep the body below 20 KB. | Sends larger bodies, because the initial snapshot has millions of people. `--max-bytes` lowers the limit. |
+//! * **Batches.** The recommendation is to batch events only if the receiver asks for it, and to let the receiver choose the
+//!   size. dancu always batches, because the agency runs both the command and the receiver. The agency sets the size with
+//!   `--max-bytes`, and the receiver can reduce it by responding with status 413.
+//! * **Retries.** The recommendation is to back off for up to a day, with jitter, and eventually give up. dancu retries at least
+//!   once a minute, indefinitely, because all later events wait for the failed one. Jitter is unnecessary, because a receiver has
+//!   only one sender.
+//! * **Tokens.** The recommendation is to send an access token with each request. dancu sends a token only if one is configured,
+//!   because the signature and the agency's certificate already authenticate the sender.
+//! * **Event attributes.** The recommendation is an absolute URI as `source`, and a domain name as the prefix of `type`. dancu
+//!   uses neither: the cluster id already makes `source` unique, and a registry has no domain of its own. Receivers depend on the
+//!   current format of both attributes.
+//! * **Origin.** The header `WebHook-Request-Origin` should be a DNS name. dancu sends the agency id, which consists of
+//!   characters that are valid in a DNS name. The receiver is expected to allow its own agency's id.
+//! * **Size.** The recommendation is a body below 20 KB. dancu sends larger bodies, because a feed starts with a snapshot of
+//!   millions of people. `--max-bytes` lowers the limit.
 
 use std::collections::BTreeSet;
 use std::error::Error;

@@ -1,19 +1,21 @@
 //! `dancu feed serve`: serves a change feed over HTTP to programs on the same machine, for consumers that cannot use gRPC.
 //!
-//! ```text
-//! GET /                   starts a new snapshot
-//! GET /?after=CURSOR      long poll: returns the events after the cursor as soon as there are any, or after 25 s
+//! * `GET /` starts the feed from the beginning, with a new snapshot of all the people that it covers.
+//! * `GET /?after=CURSOR` is a long poll. It returns as soon as there are events after the cursor, or after 25 s.
 //!
-//! 200, Link: </?after=CURSOR>; rel="next"       CloudEvents, the same as those of `dancu feed post`
-//! ```
+//! The body of a response is a batch of CloudEvents, the same that `dancu feed post` sends as webhooks. The header
+//! `Link: </?after=CURSOR>; rel="next"` gives the URL to request next.
 //!
-//! A consumer stores the `next` link in the same transaction as the data, and then fetches it. The server is stateless, so any
-//! request can be retried, even after a restart. The cursor in the link includes the random id of the last snapshot
-//! (`events.rs`).
+//! A consumer stores that link in the same transaction as the data, and then fetches it. The server is stateless, so any request
+//! can be retried, even after a restart. Event ids contain the random id of the last snapshot (see `events.rs`), so the cursor in
+//! the link carries that id too.
 //!
-//! Only this command needs the agency's certificate. It serves plaintext HTTP, so it listens on loopback addresses only, and each
-//! request must present a bearer secret from a file that only its owner can read. A reverse proxy can add TLS for other machines,
-//! under any path: the link uses the path of the request, preceded by `X-Forwarded-Prefix` if the proxy strips a prefix.
+//! This command holds the agency's certificate, so the consumers do not need it. The command serves plaintext HTTP, and therefore
+//! listens on loopback addresses only. Each request must present a bearer token, which the command reads from a file that only
+//! its owner can read.
+//!
+//! A reverse proxy can add TLS for other machines, and can serve the feed under any path. The `next` link repeats the path of the
+//! request. If the proxy strips a prefix from the path, it passes the prefix in `X-Forwarded-Prefix`, and the link includes it.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

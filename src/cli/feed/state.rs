@@ -1,9 +1,10 @@
-//! The state directory of `dancu feed post`. Only one command can use it at a time.
+//! The state directory of `dancu feed post`, which delivers a change feed as webhooks. Only one process can use the directory at
+//! a time.
 //!
 //! ```text
-//! state.json    the cursor after the last accepted message
-//! key.pkcs8     the signing key, created if it is missing
-//! old.pkcs8     an earlier signing key, if the operator renamed it: messages have both signatures until it is deleted
+//! state.json    the cursor from which the feed resumes, after the last message that the receiver accepted
+//! key.pkcs8     the key that signs messages; created if it is missing
+//! old.pkcs8     the previous key, which an operator renamed in order to rotate it; while it exists, both keys sign messages
 //! parked/       people whose events are held back: see `parked.rs`
 //! LOCK          locked by the running command
 //! ```

@@ -1,6 +1,7 @@
-//! Folds the connection options away. A command's help only names them, and the help topic `dancu help connection` describes them.
+//! Shortens the help of each command: the options for connecting to a cluster are only named, in one line at the end.
+//! `dancu help connection` describes them in full.
 //!
-//! Man pages and shell completions are generated from the unfolded definition.
+//! Man pages and shell completions are not affected, and include these options like any others.
 
 use clap::{Arg, Args as _, Command};
 use dancu_ui::connect::Connect;

@@ -1,7 +1,8 @@
 //! Adds examples to the help of commands, and keeps clap from wrapping them.
 //!
-//! Indented lines after the options are code, which readers copy. Clap wraps all text at spaces, so [`protected`] replaces the spaces
-//! in these lines before clap renders the help, and [`restored`] puts them back. Man pages keep indented lines apart without this.
+//! In the help, the indented lines after the options are example code, which readers copy. Clap wraps all text at spaces, so
+//! [`protected`] replaces the spaces in these lines before clap renders the help, and [`restored`] puts them back. Man pages do
+//! not need this, because they leave indented lines intact.
 
 use clap::Command;
 use clap::builder::{Resettable, StyledStr};

@@ -1,4 +1,4 @@
-//! Tests of the help and of usage errors, in both languages.
+//! Tests of the help and of usage errors, in English and Vietnamese.
 
 use dancu_ui::language::{Language, within};
 

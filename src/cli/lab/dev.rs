@@ -1,8 +1,8 @@
 //! `dancu dev`: runs a whole cluster in one process on loopback, for developers of client services.
 //!
-//! The cluster has three central nodes and one provincial node. Each has its own data directory, listeners, stores and
-//! certificates, exactly as on four machines. The data persists across restarts. The ports must stay the same, because the nodes
-//! store each other's addresses.
+//! The cluster has three central nodes (voters) and one provincial node (a learner). Each has its own data directory, listeners,
+//! stores and certificates, exactly as on four machines. The data persists across restarts. The ports must stay the same after a
+//! restart, because the nodes store each other's addresses.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};

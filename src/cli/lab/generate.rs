@@ -1,6 +1,7 @@
 //! `dancu generate`: writes a synthetic population as NDJSON, one person per line.
 //!
-//! As in real files, some records are in Unicode NFD. The output is streamed, so only one line is in memory at a time.
+//! As in real files, some records use decomposed Unicode characters (NFD). The output is streamed, so only one line is in memory
+//! at a time.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};

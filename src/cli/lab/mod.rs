@@ -1,14 +1,12 @@
 //! Local test clusters and synthetic data. Nodes do not use this code, but every build includes it, because developers run
 //! `dancu dev` from the released package.
 //!
-//! ```text
-//! dev        runs a whole cluster in this process
-//! demo       demonstrates features and fault tolerance
-//! bench      measures throughput, latency and resource usage
-//! generate   writes a synthetic population as NDJSON
-//! fleet      manages node processes for the demo, the benchmarks and the tests
-//! bootstrap  forms a cluster from such processes
-//! ```
+//! * `dev` runs a whole cluster in this process.
+//! * `demo` demonstrates features and fault tolerance.
+//! * `bench` measures throughput, latency and resource usage.
+//! * `generate` writes a synthetic population as NDJSON.
+//! * `fleet` manages node processes for the demo, the benchmarks and the tests.
+//! * `bootstrap` forms a cluster from those processes.
 
 pub mod bench;
 pub mod bootstrap;

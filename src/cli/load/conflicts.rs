@@ -1,7 +1,9 @@
-//! Resolves conflicts between rows of a bulk load: possible duplicates, and people who share a number or a household.
+//! Resolves conflicts between rows of an offline bulk load (`dancu load`). Rows may conflict if they could be the same person, or
+//! if they share an identification number or a household.
 //!
-//! The result is the same as that of an import: rows are decided in input order, each against the registry as it is at that
-//! point. An import fetches existing records from a node, whereas this module reads them from the state that is being built.
+//! The result is the same as if the rows were sent to a running cluster with `dancu import`: each row is accepted or rejected in
+//! input order, depending on the rows that were accepted before it. An import fetches existing records from a node, whereas this
+//! module reads them from the database that the load is building.
 
 use dancu_domain::command::{Alias, aliases_of};
 use dancu_lists::import::{Held, Origin, Reject, Source, Tally, Unnumbered, compared, is_known};

@@ -1,16 +1,15 @@
 //! `dancu load`: an offline bulk load. It builds the first node of a new cluster from files of people, without a running cluster.
 //!
-//! ```text
-//! plan       records the inputs, so that an interrupted load resumes only with the same files
-//! reading    converts the rows to parts (batches of records on disk), on all CPUs
-//! conflicts  applies the registry's rules, in input order, to rows that may conflict
-//! ```
+//! * `plan` records the inputs, so that an interrupted load resumes only with the same files.
+//! * `reading` converts the rows to *parts*, using all CPUs. A part is a batch of records on disk. The node's database is then
+//!   built from the parts.
+//! * `conflicts` applies the registry's rules, in input order, to rows that may conflict with each other.
 //!
 //! Reading files, validating people and reporting rejected rows use the same code as `dancu import`.
 //!
-//! Until the node is complete, the intermediate files are in the subdirectory `unfinished` of the data directory, and a node
-//! refuses to start on that data directory. If the command is killed, the next run resumes after the last complete part, or
-//! rebuilds the state from the complete parts.
+//! Until the load has finished, its intermediate files are in the subdirectory `unfinished` of the data directory, and a node
+//! refuses to start on that data directory. If the command is killed while it reads the input, the next run resumes after the
+//! last complete part. If it is killed later, the next run rebuilds the database from the parts.
 
 mod conflicts;
 mod plan;

@@ -1,5 +1,5 @@
-//! Reads the input files of a bulk load. One thread reads the rows, and one worker per CPU converts batches of rows to parts:
-//! sets of files from which the state is built later.
+//! Reads the input files of a bulk load. One thread reads the rows, and one worker per CPU converts each batch of rows to a
+//! *part*: a set of intermediate files. The node's database is built from the parts later.
 
 use std::io::{BufRead as _, BufReader, ErrorKind};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Tests that a bulk load gives the same result as an import, and that a killed load resumes. See `table_tests.rs` for tables and
-//! full disks.
+//! Tests that an offline bulk load gives the same result as an import into a running cluster, and that a killed load resumes.
+//! `table_tests.rs` tests CSV files, workbooks and full disks.
 
 use std::collections::BTreeMap;
 use std::path::Path;

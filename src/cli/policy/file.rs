@@ -1,7 +1,7 @@
 //! `dancu policy apply` and `delete`: shows how the requested policies differ from the cluster's, and applies the changes
 //! atomically.
 //!
-//! Policy files spell enum values as the protobuf names in lower case, without the prefix.
+//! In policy files, an enum value is written as its protobuf name in lower case, without the prefix that names the enum.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,12 +1,13 @@
-//! `dancu policy`: manages access control.
+//! `dancu policy`: manages access control. A policy is a named set of permissions that can be assigned to agencies. The
+//! subcommands are:
 //!
 //! ```text
-//! apply            applies the procedures, policies and agencies in TOML files
+//! apply            applies the definitions of policies, agencies and administrative procedures from TOML files
 //! delete           deletes unused policies
-//! show             shows all items, or describes one agency's permissions
-//! explain          explains an access decision
-//! suspend, resume  suspends an agency, or ends the suspension
-//! lift             resets an agency's failed verification attempts for a person
+//! show             shows all definitions, or describes one agency's permissions
+//! explain          explains why an access would be allowed or denied
+//! suspend, resume  blocks an agency's access, or restores it
+//! lift             resets the count of an agency's failed verification attempts about one person
 //! ```
 
 mod file;

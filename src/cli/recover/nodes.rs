@@ -1,5 +1,6 @@
-//! Reads the state of stopped nodes for `dancu recover`. Local nodes are read from their configuration or data directory, and
-//! remote ones from the saved output of `dancu recover look --json`.
+//! Reads the state of stopped nodes for `dancu recover`. A node on this machine is specified by its configuration file or data
+//! directory. For a node on another machine, the operator runs `dancu recover look --json` there, which prints the node's state,
+//! and this module reads the saved output.
 
 use std::path::{Path, PathBuf};
 

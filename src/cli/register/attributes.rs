@@ -1,5 +1,5 @@
-//! `dancu attributes` reads selected fields of a record. `dancu procedures` lists the fields that each administrative procedure
-//! may read.
+//! `dancu attributes` reads selected fields of a record. `dancu procedures` lists the official administrative procedures, each
+//! with the fields that an agency may read for it.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,5 @@
-//! `dancu credential`: manages a person's credentials, such as identity cards, licenses and certificates.
+//! `dancu credential`: manages a person's documents ("credentials" in the API), such as identity cards, licenses and
+//! certificates.
 
 use std::process::ExitCode;
 

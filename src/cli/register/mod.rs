@@ -1,21 +1,20 @@
-//! The commands that read and write people's records, with one module for each topic, and the options that they share.
+//! The commands that read and write people's records, and the options that these commands share. Each topic has a module:
 //!
-//! ```text
-//! person      get, create, patch, status and merge
-//! record      a record as text
-//! find        search by name
-//! history     the changes to a record
-//! event       life events such as births, deaths and marriages, from options or JSON
-//! uin         personal ids: generate, cancel, reissue, check, resolve; links to CMND (old identity card) numbers
-//! credential  identity cards, licenses and certificates
-//! eid         electronic identity accounts
-//! household   members of households
-//! attributes  selected fields of a record
-//! ```
+//! * `person` gets, creates, patches and merges records, and changes their status.
+//! * `record` formats a record as text.
+//! * `find` searches by name.
+//! * `history` lists the changes to a record.
+//! * `event` records life events such as births, deaths and marriages, from options or JSON.
+//! * `uin` generates, cancels, reissues, checks and resolves personal ids (national identification numbers). It also checks
+//!   whether the number of an old identity card (CMND) belongs to a personal id.
+//! * `credential` manages identity cards, licenses and certificates.
+//! * `eid` manages electronic identity accounts.
+//! * `household` shows the members of households.
+//! * `attributes` reads selected fields of a record.
 //!
 //! [`Ask`] holds the options for reads, and [`Submit`] those for writes. JSON input is given inline, as `@FILE`, or as `-` for
-//! standard input, in the format of `src/ui/json`. Commands that answer a yes/no question exit with 0 or 1, or with 2 or higher
-//! if there is no answer.
+//! standard input, and is parsed by `src/ui/json`. Commands that answer a yes/no question exit with 0 for yes, 1 for no, and 2 or
+//! higher if they could not get an answer.
 
 mod attributes;
 mod credential;

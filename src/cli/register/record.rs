@@ -1,6 +1,7 @@
-//! Formats a person's record for a terminal, with the words of the console and of `dancu person history`.
+//! Formats a person's record for a terminal. It uses the same wording as the web console and `dancu person history`.
 //!
-//! Relatives appear by uid. Reading their names would be further accesses, which the audit trail would record.
+//! Relatives are shown by uid (the registry's internal identifier), not by name. Looking up their names would access their
+//! records too, and the audit trail would record each of those accesses.
 
 use dancu_proto::registry::Person;
 use dancu_ui::json::{self, Fields as _};

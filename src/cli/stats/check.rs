@@ -1,7 +1,7 @@
 //! `dancu stats --check`: reads every record and checks the invariants between records (`dancu_domain::consistency`).
 //!
-//! Findings identify people only by uid. All records are read as of one revision, so that concurrent writes do not affect the
-//! check. About half a kilobyte per record stays in memory until the check ends.
+//! The report identifies people only by uid, the registry's internal identifier. All records are read as of one revision, so that
+//! concurrent writes do not affect the check. About half a kilobyte per record stays in memory until the check ends.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
 //! `dancu stats`: prints population and event statistics as a table, CSV or JSON.
 //!
 //! This file validates the options and sends the requests, and `dancu_ui::figures` formats the results. `check.rs` implements
-//! `--check`, which looks for inconsistencies between records instead.
+//! `--check`, which looks for inconsistencies between records instead of printing statistics.
 
 mod check;
 use std::process::ExitCode;

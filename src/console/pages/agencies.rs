@@ -1,7 +1,8 @@
-//! The agencies page: each agency's permissions, suspension state, feeds and refused calls.
+//! The agencies page. For each agency, it shows the permissions, the change feeds, the calls that the registry refused, and
+//! whether an operator has suspended the agency's access.
 //!
-//! The table lists agencies with unusually many refusals first, then suspended ones. Nodes keep no per-agency counter of
-//! refusals, so the page counts them in the audit trail, which only auditors may read.
+//! The table lists agencies with unusually many refused calls first, then suspended agencies. Nodes keep no per-agency counter of
+//! refused calls, so the page counts them in the audit trail. These counts therefore require an auditor's certificate.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! The page of feeds and backups, which shows how far each one lags behind the registry.
+//! The page that shows how far each change feed and each backup lags behind the registry.
 //!
 //! Each node knows only the feed consumers that are connected to it, so the page queries all nodes. It does not read the backup
 //! itself, because only the nodes that write the backup have its keys.

@@ -1,15 +1,15 @@
 //! The console's pages and their routes.
 //!
-//! | page | shows | for |
+//! | page | what it shows | intended users |
 //! |---|---|---|
-//! | overview | problems that need attention, with the commands that fix them; rates and lag | operators |
+//! | overview | problems that need attention, with the commands that fix them; call rates and replication lag | operators |
 //! | nodes | each node's state, latency, disk, certificates and version | operators |
-//! | copies | backups and feeds | operators |
+//! | copies | how far backups and change feeds lag behind the registry | operators |
 //! | population | a map, the age pyramid, births, deaths, marriages and moves | everyone |
-//! | register | a person's record and history; life events | agencies |
-//! | lists | the comparison of a list with the registry | agencies |
-//! | agencies | agencies with their permissions, calls and refusals | operators |
-//! | accesses | the accesses to a person, and registry usage by agency | auditors |
+//! | register | a person's record and history; forms for life events | agencies |
+//! | lists | the comparison of an uploaded list of people with the registry | agencies |
+//! | agencies | each agency's permissions, calls and refused calls | operators |
+//! | accesses | who accessed a person's data, and how often each agency called the registry | auditors |
 //!
 //! The pages share problem.rs, which handles failed and slow calls, and entries.rs, which parses submitted forms.
 

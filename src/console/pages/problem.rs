@@ -1,7 +1,8 @@
 //! Error handling for pages.
 //!
-//! A rejection is explained in a clerk's terms, with the registry's own message below it. Calls that fetch data for a page have a
-//! short timeout ([`with_timeout`]), after which the page says why the data is missing.
+//! If the registry rejects a request, the page explains the reason in terms that a clerk understands, and shows the registry's
+//! own message below. Calls that fetch data for a page have a short timeout ([`with_timeout`]), after which the page says why the
+//! data is missing.
 
 use std::future::Future;
 use std::time::Duration;

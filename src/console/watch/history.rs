@@ -1,7 +1,8 @@
-//! The last ten minutes of a cluster: calls per second, replication lag, and events such as leader changes.
+//! Keeps the last ten minutes of a cluster's activity: calls per second, replication lag, and events such as leader changes.
 //!
-//! Rates come from call counters, which start at 0 when a node starts. After a restart, the counter's value is used instead of
-//! the difference between two polls. If a node missed some polls, its calls are averaged over the whole gap.
+//! The console polls each node's call counter, and computes the rate from the difference between two polls. A counter starts
+//! again at 0 when its node restarts, so the first poll after a restart uses the counter's value as the difference. If a node did
+//! not respond to some polls, its calls are averaged over the whole gap.
 
 #[cfg(test)]
 mod tests;

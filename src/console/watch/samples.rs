@@ -1,4 +1,4 @@
-//! Sample clusters for the tests of the pages.
+//! Sample cluster states for the tests of the console's pages.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! Builds the verification subject for a row: the person's key, and a claim for each cell.
+//! Converts one row of a list to a verification request for one person. The request has a key that identifies the person, and a
+//! *claim* for each cell: a value that the registry compares with its record.
 
 use dancu_domain::matching::full_name;
 use dancu_proto::registry::claim::Value;

@@ -1,4 +1,5 @@
-//! Writes the output of a check: a copy of the list in which each row's results follow its original cells.
+//! Writes the output of `dancu check`, which compares a list of people with the registry. The output is a copy of the list, with
+//! the results of the comparison appended to each row.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};

@@ -1,5 +1,5 @@
-//! The journal that makes a check resumable. It holds the findings so far, one JSON object per line, in a file next to the output
-//! copy. Only its owner can read it.
+//! The journal that lets an interrupted `dancu check` resume. It holds the results for the rows that have been compared with the
+//! registry so far, one JSON object per line. The journal is a file next to the output file, and only its owner can read it.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Seek as _, SeekFrom, Write as _};

@@ -1,8 +1,10 @@
-//! Opens a list to be checked. A mapping file or the column headers determine what each column means.
+//! Opens a list of people that is to be compared with the registry. The user can supply a *mapping*, a file that assigns each
+//! column to a field of a person. Otherwise the fields are inferred from the column headers.
 //!
-//! **Token columns.** A list may identify people by the agency's tokens instead of their numbers. `Person` has no field for a
-//! token, so the token is read into the name of an extension that has no value. No real person has such an extension, and
-//! extensions are not compared.
+//! **Token columns.** A list may identify people by tokens instead of identification numbers. A token is a pseudonymous
+//! identifier that only one agency can use. Rows are parsed into `Person` messages, which have no field for a token. The token is
+//! therefore carried in one of the person's extensions (custom name-value pairs): it becomes the name of an extension that has no
+//! value. This is safe because no real person has such an extension, and extensions are not compared.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

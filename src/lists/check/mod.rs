@@ -1,17 +1,21 @@
-//! `dancu check`: compares a list of people with the registry, and writes a copy of the list with a verdict for each cell.
+//! `dancu check`: compares a list of people with the registry. It writes a copy of the list with a *verdict* for each cell, which
+//! says whether the cell matches the person's record.
 //!
-//! ```text
-//! list           -> claims      a row -> the person's key, and a claim for each cell
-//!                -> verifier    1,000 rows per call -> the result ("finding") for each row -> journal
-//! journal, list  -> copy        LIST.checked.xlsx, .csv or .ndjson
-//! finding        -> summary     counts, and the rows to look at first
-//! ```
+//! The rows pass through these modules:
 //!
-//! **The check only requests verdicts**, so an agency needs no permission to read records. A wrong value counts against the
-//! agency's guess budget, as with `dancu verify`.
+//! * `list` opens the list and determines what its columns mean.
+//! * `claims` converts each row to a key that identifies the person, and the values to be compared.
+//! * `verifier` sends 1,000 rows per call to the registry. The result for one row is called a *finding*.
+//! * `journal` saves the findings in a file as they arrive.
+//! * `copy` combines the list and the journal into the output file, `LIST.checked.xlsx` (or `.csv` or `.ndjson`).
+//! * `summary` counts the findings, and selects the rows that most need attention.
 //!
-//! **The check is resumable.** A journal next to the copy holds the findings until the copy is complete. After an interruption,
-//! the same command verifies only the remaining rows, provided that the list, the agency, the purpose and the day are the same.
+//! **The check only requests verdicts**, so an agency needs no permission to read records. As with `dancu verify`, a wrong value
+//! counts against the agency's guess budget: the number of failed verification attempts that it may make about one person.
+//!
+//! **The check is resumable.** The journal is kept next to the output file until that file is complete. After an interruption,
+//! the same command verifies only the remaining rows. This requires that it runs on the same day, with the same list, agency and
+//! stated purpose.
 
 mod claims;
 mod copy;

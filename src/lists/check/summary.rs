@@ -1,4 +1,5 @@
-//! The summary of a checked list: how many rows agree, which columns differ, and the rows to look at first.
+//! Summarizes the comparison of a list with the registry: how many rows match, which columns have mismatches, and which rows most
+//! need attention.
 
 use std::collections::BTreeMap;
 use std::path::Path;

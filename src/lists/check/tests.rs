@@ -1,4 +1,5 @@
-//! Unit tests of list parsing and the journal. The tests against a cluster are in `tests/it/check_list.rs`.
+//! Unit tests for `dancu check`: how it parses lists, and the journal from which it resumes after an interruption. The tests
+//! against a cluster are in `tests/it/check_list.rs`.
 
 use std::path::Path;
 

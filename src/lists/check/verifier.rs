@@ -1,5 +1,6 @@
-//! Verifies the rows of a list against the registry. A person is looked up by token or identification number; if the row has no
-//! number that the registry knows, the person is searched for by name and birth date.
+//! Verifies the rows of a list against the registry. Each person is looked up by identification number or by token (an agency's
+//! pseudonymous identifier for the person). If the row has no number that the registry knows, the verifier searches by name and
+//! birth date.
 
 use std::sync::Arc;
 

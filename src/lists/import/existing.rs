@@ -1,10 +1,12 @@
-//! Handles people who are already registered: finds their records, computes how the file differs from them, and decides which
-//! differences to write.
+//! Handles people in an imported file who are already registered. It finds their records, computes how the file differs from
+//! those records, and selects the differences to write.
 //!
-//! A value that the file lacks is not a difference, because most lists have only a few columns. Neither is a value that is less
-//! precise than the record's, such as a year instead of a full date, or a province instead of a commune.
+//! A value that the file lacks is not a difference, because most lists have only a few columns. A value that is merely less
+//! precise than the record's is not a difference either: for example, a year instead of a full date, or a province instead of a
+//! commune.
 //!
-//! A record is matched by personal id or, if the row or the record has none, by name, birth date and gender.
+//! A row is matched to a record by personal id. If either of them has no personal id, they are matched by name, birth date and
+//! gender.
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::may_be_one;

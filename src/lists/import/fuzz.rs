@@ -1,4 +1,5 @@
-//! Fuzz targets for files of people and their mappings. See `dancu_node::testing::fuzz`.
+//! Fuzz targets for the inputs of an import: files of people, and the mapping files that assign columns to fields. See
+//! `dancu_node::testing::fuzz`.
 
 use dancu_proto::registry::{Event, Person};
 use dancu_ui::json;

@@ -1,4 +1,5 @@
-//! Infers a mapping for a table that has none, and saves it next to the table for the user to review.
+//! Generates a mapping file, which assigns the columns of a table to the fields of a person, if the user has not supplied one.
+//! The file is saved next to the table for the user to review.
 
 use std::io;
 use std::path::{Path, PathBuf};

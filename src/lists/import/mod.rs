@@ -1,4 +1,7 @@
-//! `dancu import`: adds the people in a file to the registry, in chunks over one stream.
+//! `dancu import`: adds the people in a file to the registry. It sends them in chunks over one gRPC stream.
+//!
+//! The file contains either JSON or a table. For a table, a *mapping* file assigns the columns to the fields of a person, and
+//! specifies their formats.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -10,30 +13,32 @@
 //! | `row` | converts a row to a person, and reports errors with the input's column names |
 //! | `unnumbered` | detects duplicates among people without a personal id |
 //! | `source` | splits the people into chunks; the same file always yields the same chunks |
-//! | `session` | sends the chunks through the client's import session, and handles the responses |
+//! | `session` | sends the chunks, and handles the responses |
 //! | `existing` | computes the differences between the file and existing records |
 //! | `update` | updates existing records from a file |
-//! | `tally` | counts, progress, and FILE.rejects.ndjson |
+//! | `tally` | counts the results, shows the progress, and lists rejected rows in `FILE.rejects.ndjson` |
 //! | `infer_mapping` | generates a mapping for a table |
 //!
-//! **An invalid row affects only itself.** It is listed with its line, the invalid field or column, the reason, and the format of
-//! the value, and the import continues. Rules that concern a single record are checked before the row is sent, using the
-//! registry's own code. Rules that depend on other records are checked by the registry.
+//! **An invalid row affects only itself.** The import reports the row and continues. The report gives the line, the invalid field
+//! or column, the reason, and the pattern of letters and digits in the value (not the value itself). Rules that concern a single
+//! record are checked before the row is sent, using the registry's own code. Rules that depend on other records are checked by
+//! the registry.
 //!
-//! **Values that are not imported as written are reported first.** Unknown communes, roles without a household, and hidden rows
-//! produce *remarks*, which are counted before anything is sent and listed in FILE.remarks.ndjson.
+//! **Surprises are reported first.** Some rows are accepted but may not be imported as the user expects. For example, an address
+//! names an unknown commune, a person has a role in a household but no household number, or the row is hidden in the spreadsheet.
+//! Such rows produce *remarks*, which are counted before anything is sent and listed in `FILE.remarks.ndjson`.
 //!
-//! **Nothing is guessed.** Text in a legacy encoding, numbers that lost their leading zeros, and dates with the month first are
-//! detected by examining the whole file. They are converted if the mapping says so; otherwise the error message gives the cause
-//! and the remedy.
+//! **Nothing is guessed.** The import examines the whole file to detect text in a legacy encoding, numbers that lost their
+//! leading zeros, and dates with the month first. It converts such values only if the mapping says so. Otherwise the error
+//! message gives the cause and the remedy.
 //!
-//! **An import is resumable.** Its name is a hash of the file, the mapping and the chunk size, and the registry applies each
-//! chunk at most once per name and chunk number. A rerun after an interruption sends all chunks again. For a chunk that was
-//! already applied, the registry returns the result stored in its request table; once that entry has expired, the chunk's people
-//! count as existing.
+//! **An import is resumable.** Each import is identified by a hash of the file, the mapping and the chunk size. The registry
+//! applies each chunk of an import at most once, so a rerun after an interruption simply sends all chunks again. For a chunk that
+//! was already applied, the registry returns the result that it stored the first time. If that stored result has expired, the
+//! people in the chunk are counted as already registered.
 //!
-//! **Text is normalized to NFC** before it is sent. Sources use both Unicode forms of Vietnamese, which are equivalent by
-//! definition, but the registry accepts only NFC. The number of affected people is reported.
+//! **Text is normalized to NFC** before it is sent. Input files write Vietnamese in both composed (NFC) and decomposed (NFD)
+//! Unicode. The two are equivalent, but the registry accepts only NFC. The import reports how many people were affected.
 
 mod columns;
 mod existing;

@@ -1,8 +1,8 @@
-//! Sends the people of a file through the client's import session, and handles the responses.
+//! Sends the people in a file to the registry in chunks, through the client library's import session, and handles the responses.
 //!
-//! If an earlier run already applied a chunk, the registry replays the original response from its request table, which says
-//! "created". The import therefore notes the registry's revision when it starts, and counts people who were created at or before
-//! that revision as existing.
+//! If an earlier run already applied a chunk, the registry returns its stored response from that run, which reports the people as
+//! created. They must not be counted as new again. The import therefore notes the registry's revision when it starts, and counts
+//! anyone who was created at or before that revision as already registered.
 
 use std::collections::VecDeque;
 

@@ -1,15 +1,12 @@
 //! Updates existing records from a file. Without `--apply` this is a dry run that only lists the changes.
 //!
-//! ```text
-//! chunk -> read existing records -> changes by the policy -> FILE.changes.ndjson
-//!                                       |  with --apply
-//!                                       v
-//!                              one batch: new people, and changes based on the revision that was read
-//! ```
+//! The file is processed in chunks. For each chunk, the update reads the existing records and computes the changes. Where the
+//! file and a record differ, an option determines which value wins. The changes are listed in `FILE.changes.ndjson`. With
+//! `--apply`, the changes and any new people are then written in batches.
 //!
 //! Each change is conditional on the record revision that was read. If the record has changed since, the row is rejected, and the
-//! next run compares it again. Each batch therefore has a new request id, and an interrupted update is simply rerun from the
-//! start.
+//! next run compares it again. Because every run computes its changes from the current records, an interrupted update is simply
+//! rerun from the start. It does not rely on the deduplication of requests, and each batch has a new request id.
 
 use std::collections::BTreeMap;
 use std::fs::File;

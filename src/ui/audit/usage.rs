@@ -1,4 +1,5 @@
-//! Counts the accesses in the audit trail by caller, procedure, method and day.
+//! Counts the accesses in the audit trail by caller, by API method, by day, and by the administrative procedure for which they
+//! were made.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Lists every problem in a cluster that needs an operator's attention, most urgent first, each with the commands that fix it.
 //!
-//! In contrast, `diagnosis` reports only the most important problem, in one line.
+//! In contrast, the `diagnosis` module reports only the most important problem, in one line.
 
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,13 @@
 //! Diagnoses a cluster from the status of its nodes, and reports the most important problem and its remedy in one line.
 //!
-//! | finding | writes | exit code of `dancu cluster status` |
+//! Each diagnosis has a severity (`Finding` in the code), which determines the exit code of `dancu cluster status`:
+//!
+//! | severity | meaning | exit code |
 //! |---|---|---|
-//! | `Well` | possible | 0 |
-//! | `Waiting`: no cluster was formed yet | none yet | 0 |
-//! | `Trouble`: needs attention | possible | 0, with `--check` 1 |
-//! | `NoWrites` | impossible | 3 |
+//! | `Well` | There is no problem. | 0 |
+//! | `Waiting` | The contacted node does not belong to a cluster yet. | 0 |
+//! | `Trouble` | The cluster needs attention, but still accepts writes. | 0, or 1 if `--check` is given |
+//! | `NoWrites` | The cluster cannot accept writes. | 3 |
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,8 @@
 //! Localization of user-facing messages. The language is English or Vietnamese, as selected by `--lang` or the locale.
 //!
-//! Messages come from the Fluent catalog of their crate, and the names of API fields and values from the API catalog. This module
-//! renders them in the reader's language. JSON, CSV, exit codes and option values are the same in both languages.
+//! Each crate keeps its messages in a catalog of Fluent translation files. A separate catalog has the display names of the API's
+//! fields and values. This module renders both in the reader's language. JSON, CSV, exit codes and option values are the same in
+//! both languages.
 
 #[cfg(any(test, feature = "test-util"))]
 pub mod spelling;

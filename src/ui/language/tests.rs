@@ -1,4 +1,5 @@
-//! Tests of the choice of language, of API names, and that the translations contain no English.
+//! Tests how the language is selected, how the names of API fields and values are displayed, and that the Vietnamese translations
+//! contain no English.
 
 use super::spelling::english_words_in;
 use super::*;

@@ -1,5 +1,5 @@
-//! The TOML file format for procedures, policies and agencies. Enum values are the protobuf names in lower case, without their
-//! prefix.
+//! The TOML format of access control files, which define policies, agencies and administrative procedures. An enum value is
+//! written as its protobuf name in lower case, without the prefix that names the enum.
 
 use dancu_domain::policy::{is_sensitive, is_sensitive_attribute};
 use dancu_proto::registry::{

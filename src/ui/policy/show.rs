@@ -1,4 +1,5 @@
-//! The output of `dancu policy show`: agencies, policies and procedures as JSON or tables, and a description of a single agency.
+//! Formats the output of `dancu policy show`. It either lists agencies, policies and administrative procedures, as JSON or as
+//! tables, or describes a single agency.
 
 use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
 use serde_json::{Value, json};

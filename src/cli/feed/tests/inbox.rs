@@ -1,7 +1,7 @@
-//! An unreliable webhook receiver that maintains a copy of the registry.
+//! An unreliable webhook receiver for tests. It builds a copy of the registry from the events that it receives.
 //!
-//! It deduplicates messages and events by id, as the specifications allow. It accepts only small bodies, and it randomly rejects
-//! requests, hangs, or loses its response.
+//! It deduplicates messages and events by id, as the CloudEvents and Standard Webhooks specifications allow. It accepts only
+//! small bodies, and it randomly rejects requests, hangs, or loses its response.
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};

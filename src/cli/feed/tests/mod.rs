@@ -1,11 +1,11 @@
 //! Tests of the sample feed definition, and of `dancu feed post` against in-process webhook receivers.
 //!
-//! | file | part |
+//! | file | contents |
 //! |---|---|
 //! | endpoint.rs | an HTTPS endpoint whose responses the test controls |
 //! | answers.rs | tests of how each kind of response is handled |
 //! | inbox.rs | an unreliable, deduplicating receiver that maintains a copy of the registry |
-//! | truth.rs | a randomized test that this receiver's copy converges to the registry |
+//! | truth.rs | a randomized test that the copy in `inbox.rs` converges to the state of the registry |
 
 mod answers;
 mod endpoint;

@@ -1,4 +1,4 @@
-//! Measures the nodes' resource usage during a benchmark from their metrics: CPU time, bytes written and memory.
+//! Uses the nodes' metrics to measure their CPU time, bytes written and memory during a benchmark.
 
 use std::collections::BTreeMap;
 

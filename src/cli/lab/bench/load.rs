@@ -1,21 +1,21 @@
 //! A generic load generator: logical clients send operations continuously and record latencies and errors.
 //!
-//! ```text
-//! closed loop   each client sends its next operation after a response         measures throughput
-//! open loop     a fixed rate; any free client sends the next operation        measures latency at that rate
+//! It has two modes:
 //!
-//! warm-up            measured: all operations sent in this period, even if they complete later
-//! |------------------|------------------------------------------------------|
-//! begun              from                                                   ends
-//! ```
+//! * In a closed loop, each client sends its next operation as soon as it has a response. This measures throughput.
+//! * In an open loop, operations are scheduled at a fixed rate, and any free client sends the next one. This measures the latency
+//!   at that rate.
 //!
-//! **Latency is measured from the time at which an operation was due.** In a closed loop, that is when it is sent. In an
-//! open loop, it is due at its scheduled time, so a server stall delays all operations that become due during the stall, not only
-//! the few in flight. This avoids coordinated omission. Operations that were due but never sent are counted in
-//! [`Measured::unsent`].
+//! A run starts with a warm-up, which is not measured. The measured period follows. It covers all operations that are sent during
+//! that period, even if they complete later.
 //!
-//! The latency from the actual send time is recorded too. If more operations are due than the clients can send, the latency from
-//! the scheduled time measures the clients rather than the server.
+//! **Latency is measured from the time at which an operation was due.** In a closed loop, an operation is due when it is sent. In
+//! an open loop, it is due at its scheduled time. A server stall therefore adds to the latency of all operations that become due
+//! during the stall, not only the few in flight. This avoids the measurement error known as coordinated omission. Operations that
+//! were due but never sent are counted in [`Measured::unsent`].
+//!
+//! The latency from the actual send time is recorded too. It is needed when the clients cannot keep up with the schedule, because
+//! the latency from the scheduled time then reflects the clients' backlog rather than the server's speed.
 //!
 //! This module does not depend on the rest of dancu, so that the same code can benchmark other systems.
 

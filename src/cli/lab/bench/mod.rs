@@ -1,22 +1,21 @@
 //! `dancu bench`: generates load on a cluster, and measures throughput, latency and resource usage.
 //!
-//! ```text
-//! site       the cluster under test: an existing one, or node processes on this machine
-//! people     the people that requests refer to, and their import
-//! skew       the distribution of requests over people
-//! operation  operations that use unary calls
-//! stream     operations that use streams, with many requests in flight
-//! load       the generic load generator: closed and open loop, warm-up, latencies, errors
-//! counters   resource usage, from the nodes' metrics
-//! runner     executes one run, and reads the metrics before and after it
-//! report     formats the results as a table or as JSON
-//! mod        the command line
-//! ```
+//! This file defines the command line. The submodules are:
+//!
+//! * `site` provides the cluster under test: an existing one, or node processes on this machine.
+//! * `people` generates and imports the people that requests refer to.
+//! * `skew` determines how requests are distributed over those people.
+//! * `operation` has the operations that use unary gRPC calls.
+//! * `stream` has the operations that use gRPC streams, with many requests in flight.
+//! * `load` is the generic load generator, which sends operations and records latencies and errors.
+//! * `counters` reads resource usage from the nodes' metrics.
+//! * `runner` executes one run, and reads the metrics before and after it.
+//! * `report` formats the results as a table or as JSON.
 //!
 //! Each call is a single attempt with a deadline. The benchmark uses the generated gRPC clients, because the retries of
-//! [`dancu_client`] would hide errors and delays. Every response is checked, so that a fast but wrong response does not count: a
-//! verification that does not match, a write that changes nothing and a missing person are all errors. Errors are counted by
-//! reason, and any error results in exit code 1.
+//! [`dancu_client`] would hide errors and delays. Every response is checked, so that a fast but wrong response does not count as
+//! a success. It is an error if a verification reports a mismatch, if a write changes nothing, or if a person is not found.
+//! Errors are counted by reason, and any error results in exit code 1.
 //!
 //! The clients share a few HTTP/2 connections. The report includes the CPU time of the load generator, because the nodes compete
 //! for that time if they run on the same machine.

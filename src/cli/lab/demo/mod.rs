@@ -1,11 +1,8 @@
 //! `dancu demo`: demonstrates the features and the fault tolerance of a cluster in about three minutes, with real node processes
 //! on loopback.
 //!
-//! ```text
-//! mod       starts the nodes, runs the steps in order, and prints the narration and the report
-//! steps     one function for each step
-//! uses      the step that demonstrates the use cases of a population registry
-//! ```
+//! This file starts the nodes, runs the steps in order, and prints the narration and the report. `steps.rs` has one function for
+//! each step. `uses.rs` has the step that demonstrates the use cases of a population registry.
 
 mod steps;
 mod uses;

@@ -1,5 +1,6 @@
-//! The demo step that covers the use cases of a population registry, grouped as in the government's Decision 06/QD-TTg. Each case
-//! writes at one provincial node and reads at the other.
+//! The step of `dancu demo` that shows the use cases of a population registry. They are grouped as in Decision 06/QD-TTg, the
+//! Vietnamese government's plan for the use of population data. Each case writes through one of the demo's two provincial
+//! (non-voting) nodes, and reads from the other.
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::claim::Value as ClaimValue;

@@ -1,4 +1,4 @@
-//! Issues certificates to nodes on this machine and their clients, as `dancu certs` does for a real cluster.
+//! Issues certificates for a test cluster on this machine and for its clients, as `dancu certs` does for a real cluster.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,8 @@
 //! A write workload for fault tests. Each writer creates one person after another, and retries a write with the same request id
 //! until it is acknowledged. Acknowledged writes are recorded, so that they can be read back later.
 //!
-//! The people have no personal id, so only deduplication by request id prevents a write from being applied twice.
+//! The people have no personal id by which the registry could recognize a duplicate. Only deduplication by request id therefore
+//! prevents a retried write from being applied twice.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,14 +1,16 @@
 //! Manages a fleet: a set of real `dancu node` processes on this machine, for the demo, the benchmarks and the integration tests.
-//! All their files are in one directory:
+//! All their files are in one directory, where `NAME` is the name of a node:
 //!
 //! ```text
-//! NAME.toml   configuration       NAME.log   output of the process, across restarts
-//! NAME/       data directory      NAME.key   master key
+//! NAME.toml   the node's configuration
+//! NAME.log    the output of its process, across restarts
+//! NAME.key    its master key for encryption at rest
+//! NAME/       its data directory
 //! ```
 //!
-//! Each node has its own loopback address in 127.64.0.0/10, on which the system chooses its ports. No other process binds to or
-//! connects from that address, so the ports of a killed node are still free when it restarts. If [`Host`]s are given, for example
-//! network namespaces, the nodes run on those instead.
+//! Each node has its own loopback address in 127.64.0.0/10, and the operating system chooses the node's ports on that address. No
+//! other process binds to or connects from that address, so the ports of a killed node are still free when it restarts.
+//! Alternatively, the caller can supply [`Host`]s, such as network namespaces, on which the nodes run.
 //!
 //! Processes are killed only through their handles. Dropping the fleet kills all of them.
 //!

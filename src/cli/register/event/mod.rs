@@ -1,7 +1,7 @@
-//! `dancu event`: records a life event, atomically for all the people involved.
+//! `dancu event`: records a life event, such as a birth or a marriage. The records of all the people involved change atomically.
 //!
-//! This file handles events that are given as JSON. `options.rs` provides a subcommand with options for each kind of event. The
-//! kinds and their fields are defined in `dancu-forms`, which the console also uses for its forms.
+//! This file handles events that are given as JSON. Alternatively, each kind of event has its own subcommand with options, which
+//! `options.rs` builds. The kinds and their fields are defined in `dancu-forms`, which the console also uses for its forms.
 
 mod options;
 #[cfg(test)]

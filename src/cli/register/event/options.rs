@@ -1,4 +1,5 @@
-//! Builds a subcommand of `dancu event` for each kind of event in `dancu-forms`, with an option for each part (input field).
+//! Builds a subcommand of `dancu event` for each kind of event that `dancu-forms` defines. Each input field of the event (`Part`
+//! in the code) becomes an option.
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::error::ErrorKind;

@@ -1,4 +1,4 @@
-//! Tests that command-line options and console forms produce the same events, and report invalid input.
+//! Tests that command-line options and console forms produce the same events, and that both report invalid input.
 
 use clap::{CommandFactory, Parser};
 use dancu_forms::{Change, Form};

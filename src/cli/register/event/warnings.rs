@@ -1,6 +1,8 @@
-//! Limits the help of `--confirm` to the plausibility warnings that a kind of event can raise. The option still accepts all of them.
+//! Adapts the help of `--confirm` to each kind of event.
 //!
-//! The table follows the rules in `dancu_domain::command`.
+//! The registry rejects a write that looks like a mistake with a *plausibility warning*, which the user can override with
+//! `--confirm`. The help lists only the warnings that the kind of event can raise, although the option accepts all warnings. The
+//! table of warnings in this file mirrors the rules in `dancu_domain::command`.
 
 use std::ffi::OsStr;
 

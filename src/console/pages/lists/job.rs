@@ -1,15 +1,15 @@
-//! The background job that compares an uploaded list with the registry. A console has at most one job, which lasts from the
-//! upload until the clerk is done.
+//! The background job that compares an uploaded list of people with the registry. It produces a copy of the list with the results
+//! added. A console has at most one job, which lasts from the upload until the clerk closes it.
 //!
-//! ```text
-//! open -> running -> done           the copy with the results can be downloaded
-//!           |   ^
-//!           v   |                   if no node is available, the job retries for a while and then waits for the clerk
-//!         stopped
-//! ```
+//! A job is in one of four states:
 //!
-//! The list and its copy are stored in a temporary directory that only this user can read. The directory is deleted with the job:
-//! when the clerk is done or uploads another list, and when the console exits.
+//! * Open: the list has been uploaded, and the clerk is reviewing its columns.
+//! * Running: the comparison is in progress. If no node is available, the job retries for a few minutes.
+//! * Stopped: the comparison ended early, for example because the retries failed. The clerk can resume it.
+//! * Done: the clerk can download the copy with the results.
+//!
+//! The list and its copy are stored in a temporary directory that only this user can read. The directory is deleted when the
+//! clerk closes the job or uploads another list, and when the console exits.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;

@@ -1,12 +1,14 @@
-//! The page on which a clerk compares a whole list with the registry: `dancu check` for people who do not use a terminal.
+//! The page on which a clerk uploads a list of people and compares it with the registry. It offers the function of `dancu check`
+//! to users who do not work in a terminal.
 //!
 //! | file | purpose |
 //! |---|---|
 //! | upload.rs | saves the uploaded list |
 //! | job.rs | runs the comparison, and deletes the list afterwards |
-//! | view.rs | renders each step |
+//! | view.rs | renders each step: the upload form, the review of the columns, the progress and the results |
 //!
-//! Every step is shown at the same URL (POST, redirect, GET), so that reloading the page does not submit anything twice.
+//! Every step is shown at the same URL. A submitted form is answered with a redirect to that URL, so that reloading the page does
+//! not submit anything twice.
 
 mod job;
 mod upload;

@@ -3,8 +3,8 @@
 //! The file is streamed to disk. Anything beyond the size limit is read and discarded, because a browser shows the response only
 //! after it has sent the whole request.
 //!
-//! This module does not use axum's `Multipart`, because its parser (multer 3.1) first buffers everything that has arrived. With a
-//! browser on the same machine, that is the whole file.
+//! This module does not use axum's `Multipart`, because the parser behind it (multer 3.1) first buffers all the data that has
+//! arrived. A browser on the same machine sends so fast that the whole file would end up in memory.
 
 use std::fs::File;
 use std::io::{self, Write as _};

@@ -1,5 +1,5 @@
-//! Renders the steps of a list comparison: the upload form, the columns, the progress and the results. Strings from the list are
-//! always escaped.
+//! Renders the steps of comparing an uploaded list of people with the registry: the upload form, the review of the list's
+//! columns, the progress and the results. Strings from the list are always HTML-escaped.
 
 use dancu_lists::check::{Cell, FIELDS, Progress, Summary, TOKEN, name};
 use dancu_lists::import::{Corrections, Understood, fields_of_titles, without_advice};

@@ -1,14 +1,12 @@
-//! Fetches published statistics in the background and caches them. Statistics for a past point in time never change.
+//! Fetches the *published* statistics in the background and caches them. These are the rounded population counts that any client
+//! may read. Statistics for a past point in time never change, so cached results stay valid.
 //!
-//! ```text
-//! page ─ queries ─> all cached? ─ yes ─> results
-//!                     └ no ─> a background task fetches the rest one by one; after 600 ms the page shows what is cached
-//! ```
+//! If all of a page's queries are cached, the page gets the results at once. Otherwise a background task fetches the missing
+//! results one by one. The page waits for at most 600 ms, and then shows the results that are available. This matters because a
+//! node takes minutes to count a whole country. Meanwhile, the node reports its progress every second.
 //!
-//! A node takes minutes to count a whole country, and reports its progress every second.
-//!
-//! Published statistics refer to the first day of a month, so they are empty for the month in which a registry was loaded. For
-//! that month, [`add_current_counts`] falls back to today's numbers.
+//! Published statistics describe the first day of a month. In the month in which a registry is first loaded with data, they are
+//! therefore empty, and [`add_current_counts`] falls back to today's numbers.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

@@ -1,6 +1,10 @@
-//! The user's selection on the population page, which is stored in the query string: a month, an edition of the provinces, a
-//! province, and the measure that the map shows. A measure is either the population or a rate, which makes large and small
-//! provinces comparable.
+//! The user's selection on the population page, which is stored in the query string. It consists of:
+//!
+//! * a month;
+//! * an edition, which is the set of provinces either before or after the reorganization of July 2025;
+//! * a province, or the whole country;
+//! * the measure that the map shows: either the population, or a rate such as births per thousand people. Rates make large and
+//!   small provinces comparable.
 
 use dancu_domain::date;
 use dancu_domain::statistics::Month;

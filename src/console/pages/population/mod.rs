@@ -2,14 +2,15 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | choice.rs | the user's selection: month, edition of the provinces, province, and the map's measure |
+//! | choice.rs | the user's selection: the month, the provinces before or after July 2025, one province, and what the map shows |
 //! | cache.rs | fetches statistics in the background and caches them |
 //! | summary.rs | aggregates the statistics for the selection |
 //! | charts.rs | the charts, each with its data table |
 //! | view.rs | renders the page |
 //!
-//! The page shows published statistics, which any certificate may read and which reveal nothing about individuals. Until the
-//! first statistics are published, it shows exact counts to users who may read them.
+//! The page shows the *published* statistics: monthly counts that are rounded so that they reveal nothing about individuals. Any
+//! client may read them. Until the first statistics are published, the page shows exact counts instead, if the user is permitted
+//! to read those.
 
 mod cache;
 mod charts;

@@ -1,4 +1,5 @@
-//! Tests the page in both languages with complete, partial and no statistics, and the cache against a node that counts slowly.
+//! Tests the population page in English and Vietnamese, with complete, partial and no statistics. Also tests the statistics cache
+//! against a node that is slow to compute its counts.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,7 +1,8 @@
-//! The request context of a clerk's calls: the officer, the purpose, the legal basis, the procedure and the consent.
+//! The request context, which tells the registry who makes a call and why. It consists of the officer (the clerk's id), the
+//! purpose, the legal basis, the administrative procedure that the call is for, and the person's consent.
 //!
-//! The options of `dancu console` set the defaults. The user can change them, and forms carry them from page to page. The officer
-//! is also kept in memory, for pages that are reached by a link rather than a form.
+//! The options of `dancu console` set the defaults. The user can change the values, and hidden form fields carry them from page
+//! to page. A link carries no form fields, so the console also remembers the officer in memory.
 
 use std::future::Future;
 use std::sync::Arc;

@@ -1,6 +1,8 @@
-//! The form for a life event. Before anything is written, a confirmation page describes what will be recorded. The event is then
-//! recorded at most once, and a result page shows the outcome: recorded, rejected, held back by a plausibility warning, or
-//! unknown.
+//! The form for a life event, such as a birth or a marriage. Before anything is written, a confirmation page describes what will
+//! be recorded. The event is recorded at most once, even if the form is submitted twice.
+//!
+//! A result page then shows one of four outcomes: the event was recorded, it was rejected, it looks like a mistake and needs the
+//! clerk's confirmation (a plausibility warning), or it is unknown whether the write succeeded.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The buttons that open the life event forms: frequent events first, then those that correct records.
+//! The buttons that open the forms for life events. Frequent events come first, followed by the events that correct records.
 
 use dancu_forms::{Form, Input};
 use dancu_proto::registry::{

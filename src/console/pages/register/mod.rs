@@ -2,18 +2,20 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | search.rs | finds people by number or by name |
+//! | search.rs | finds people by identification number or by name |
 //! | record.rs | a person's record, its history, and the household |
 //! | event_buttons.rs | buttons for the events that can apply to a person |
-//! | paper.rs | a printable record for the person, and the list of who accessed it |
+//! | paper.rs | printouts to hand to a citizen: their record, and the list of who accessed it |
 //! | event.rs | the form for a life event, its confirmation page and its result |
-//! | context.rs | the officer, purpose and legal basis of the calls |
+//! | context.rs | who makes the calls and why: the officer, the purpose and the legal basis |
 //! | field.rs | one form field |
 //! | people.rs | looks up the names of people whom a page mentions |
 //!
-//! Forms carry all state from page to page. This process therefore stores nothing about citizens, and URLs and page titles, which
-//! browsers remember, contain no personal data. The names of the console's internal form fields start with a dot, so they cannot
-//! collide with the fields that mirror command-line options.
+//! Forms carry all state from page to page. As a result, this process stores nothing about citizens. No personal data appears in
+//! URLs or page titles either, which browsers would remember.
+//!
+//! The fields of an event's form are named after the options of `dancu event`. The names of the console's own fields start with a
+//! dot, so that the two cannot collide.
 
 mod context;
 mod event;

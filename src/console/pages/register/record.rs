@@ -1,7 +1,8 @@
-//! The page with a person's record, in groups of fields, and with buttons for the events that can be recorded for this person.
+//! The page that shows a person's record, with related fields grouped together. It has buttons for the life events that can be
+//! recorded for this person.
 //!
-//! It links to two more pages in this file: the record's history, worded as in `dancu person history`, and the household, with a
-//! button that moves all of its members.
+//! It links to two more pages, which are also in this file. The history page describes the changes to the record in the same
+//! words as `dancu person history`. The household page has a button that records a change of address for all members.
 
 use axum::response::Response;
 use dancu_client::{Client, ClientError};

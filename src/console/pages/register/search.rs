@@ -1,4 +1,4 @@
-//! The search page. A search by number opens the record; a search by name lists the matching people.
+//! The search page. A search by identification number opens the person's record. A search by name lists the matching people.
 
 use std::sync::Arc;
 

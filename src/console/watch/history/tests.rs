@@ -1,4 +1,4 @@
-//! Tests the history's rates, events and memory bound.
+//! Tests the console's ten-minute history of a cluster: the call rates, the recorded events, and the limit on its memory use.
 
 use dancu_proto::cluster::Member;
 

@@ -1,4 +1,5 @@
-//! Binds a mapping to a table: locates each mapped column by its header, and checks the mapping against the column statistics.
+//! Applies a mapping, which assigns columns to the fields of a person, to a particular table. It locates each column by its
+//! header. It also checks the formats that the mapping specifies against statistics of each column's actual values.
 
 use dancu_domain::text;
 use dancu_ui::Failure;

@@ -1,4 +1,5 @@
-//! One mapped column: converts its cells to values, and stores them in a person's JSON form.
+//! A table column that is assigned to a field of a person. This module converts the column's cells to values, and stores each
+//! value in the JSON form of the row's person.
 
 use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};

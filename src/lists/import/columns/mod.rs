@@ -1,12 +1,10 @@
-//! Mappings, which assign the columns of a table to the fields of a person and specify their formats.
+//! A *mapping* is a TOML file that assigns the columns of a table to the fields of a person, and specifies their formats.
 //!
-//! ```text
-//! mapping.toml -> Mapping::load -> bind(header) -> person(row)       column -> field
-//!                                                  column(field)     a rejected field -> its column
-//! ```
+//! `Mapping::load` reads the file, and `bind` matches it to the table's header. After that, `person` converts each row to a
+//! person. If a field of that person is rejected, `column` finds the column that the field came from, for the error message.
 //!
-//! `mapping.toml` in the parent directory is both documentation and example; `dancu import --help` prints it. A mapping that
-//! lists an unknown column or field, or omits a column of the file, is rejected before anything is sent.
+//! `mapping.toml` in the parent directory is both documentation and example; `dancu import --help` prints it. A mapping is
+//! rejected before any row is sent if it lists an unknown column or field, or if it omits a column of the table.
 //!
 //! * `bind.rs` locates the columns by their headers (`titles` in the code).
 //! * `column.rs` converts the cells of a column, and stores the values in a person.

@@ -1,5 +1,5 @@
-//! Derives values that depend on several fields: the administrative unit of an address from its text, and the number of an
-//! identity card from the personal id.
+//! Fills in the fields of an imported person that are derived from other fields. The administrative unit of an address (such as
+//! the commune) is derived from the text of the address. The number of an identity card is derived from the personal id.
 
 use dancu_domain::units::{self, ADDRESS_FIELDS, Named, Written};
 use dancu_proto::error::reject;

@@ -1,18 +1,18 @@
 //! Detects and converts Vietnamese text in legacy encodings that predate Unicode.
 //!
-//! A VNI or TCVN3 font displays Vietnamese letters in place of other Latin letters. When such text is copied into a Unicode file,
-//! it shows those other letters: `Nguyeãn Vaên Löïc` is Nguyễn Văn Lực. Checking the characters cannot detect this, because each
-//! of them occurs in some real name. Detection therefore works on words: they are not Vietnamese syllables, but become syllables
-//! when they are converted.
+//! Fonts for the VNI and TCVN3 encodings draw Vietnamese letters in place of other Latin letters. When such text is copied into a
+//! Unicode file, those other letters appear: Nguyễn Văn Lực becomes `Nguyeãn Vaên Löïc`. Checking individual characters cannot
+//! detect this, because each of them occurs in some real name. Detection therefore works on whole words. Text is in a legacy
+//! encoding if its words are not valid Vietnamese syllables, but become valid when they are converted from that encoding.
 //!
-//! | encoding | one letter is | Nguyễn Đức |
-//! |---|---|---|
-//! | VNI | the letter, and a mark as a second letter | Nguyeãn Ñöùc |
-//! | TCVN3 (ABC) | one code | NguyÔn §øc |
-//! | VISCII | one code | Vån ÐÑc (Văn Đức) |
-//! | UTF-8 read as Windows-1252 | two or three letters | Nguyá»…n Äá»©c |
+//! | encoding | how an accented letter is stored | correct text | how it appears |
+//! |---|---|---|---|
+//! | VNI | as the base letter, followed by a character for the accent | Nguyễn Đức | Nguyeãn Ñöùc |
+//! | TCVN3 (also called ABC) | as one character | Nguyễn Đức | NguyÔn §øc |
+//! | VISCII | as one character | Văn Đức | Vån ÐÑc |
+//! | UTF-8 misread as Windows-1252 | as two or three characters | Nguyễn | Nguyá»…n |
 //!
-//! The tables are from TCVN 5712:1993, RFC 1456, and the maker of VNI.
+//! The conversion tables come from TCVN 5712:1993 for TCVN3, from RFC 1456 for VISCII, and from the vendor for VNI.
 
 mod tables;
 

@@ -1,4 +1,4 @@
-//! The code tables of the legacy encodings.
+//! The character tables of the Vietnamese text encodings that predate Unicode.
 
 use dancu_ui::language::syllable::{ACUTE, DOT, GRAVE, HOOK, TILDE};
 /// The letters of TCVN3, starting at code 0xA1; a dot marks an unused code. Capitals with a tone mark have no code, because a

@@ -1,7 +1,8 @@
 //! Checks the size of a workbook before it is parsed, to guard against zip bombs.
 //!
-//! A workbook is a zip archive of XML parts. A few kilobytes can unpack to gigabytes, and an XML parser keeps each whole text
-//! node and the names of all open elements in memory. Every part is therefore first unpacked as a stream and measured.
+//! A workbook is a zip archive of XML files. A few kilobytes can unpack to gigabytes, and an XML parser needs memory for the
+//! whole of the current text node and for the names of all open elements. Each XML file is therefore first unpacked as a stream
+//! and measured.
 
 use std::fs::File;
 use std::io::Read;

@@ -1,11 +1,11 @@
-//! Detects the kind and the encoding of a file, and converts it to UTF-8.
+//! Detects the kind of a file (such as text or workbook) and its encoding, and converts text to UTF-8.
 //!
-//! | the file | is read as |
-//! |---|---|
-//! | UTF-8, with or without a byte order mark | itself; an invalid cell rejects its row |
-//! | UTF-16, with or without a byte order mark | UTF-8 |
-//! | Vietnamese text in Windows-1258 | UTF-8, with marks still to be composed |
-//! | Vietnamese text in VNI, TCVN3 or VISCII | what Windows displays, which `legacy` converts if the mapping says so |
+//! * UTF-8 is read unchanged, with or without a byte order mark. If a cell contains invalid UTF-8, its row is rejected.
+//! * UTF-16 is converted, with or without a byte order mark.
+//! * Vietnamese text in Windows-1258 is converted. Its tone marks remain separate combining characters until the text is
+//!   normalized later.
+//! * Vietnamese text in the legacy encodings VNI, TCVN3 and VISCII is decoded to the wrong Latin letters, the same that Windows
+//!   would display. The `legacy` module converts those letters to Vietnamese if the user's mapping file says so.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};

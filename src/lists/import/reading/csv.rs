@@ -1,8 +1,8 @@
 //! Reads the records of a CSV file (RFC 4180): one record per line, with quotes around cells that contain delimiters, line breaks
 //! or (doubled) quotes.
 //!
-//! An unclosed quote would swallow the rest of the file into one cell. For such a record only the first line is rejected, and the
-//! following lines are read again as separate records.
+//! An unclosed quote would turn the rest of the file into one cell. In that case, only the first line of the record is rejected,
+//! and the following lines are read again as separate records.
 
 use csv::ByteRecord;
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};

@@ -1,4 +1,4 @@
-//! Finds the header row of a table, and with it the delimiter of cells.
+//! Finds the header row of a table, and detects which delimiter separates the cells.
 //!
 //! A document title and other headings may come before the column headers. The column headers may also take two rows, with cells
 //! of the upper row spanning several columns. The first rows of the file are split by each possible delimiter, and the row with

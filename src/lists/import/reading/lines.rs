@@ -1,5 +1,5 @@
-//! Reads an input as numbered lines of bounded length. Lines can be put back and read again if a record that started in them
-//! turns out to be malformed.
+//! Reads an input as numbered lines of bounded length. If a record that spans several lines turns out to be malformed, the caller
+//! can put lines back and read them again.
 
 use std::collections::VecDeque;
 use std::fs::File;

@@ -1,7 +1,7 @@
-//! Finds the *marked* rows of a sheet: those that are hidden (filtered or collapsed) or struck through.
+//! Finds the rows of a spreadsheet that are hidden (filtered or collapsed) or struck through. The code calls them *marked* rows.
 //!
-//! The workbook library returns only cells, so this module reads the sheet's XML tags itself, after `archive.rs` has checked
-//! their size.
+//! The library that reads workbooks returns only the values of cells, so this module parses the sheet's XML itself. By then,
+//! `archive.rs` has checked that the XML is not too large.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;

@@ -3,16 +3,16 @@
 //! | module | purpose |
 //! |---|---|
 //! | `bytes` | detects the kind and encoding of a file, and converts it to UTF-8 |
-//! | `lines` | numbered lines of bounded length |
-//! | `objects` | lines to JSON objects, in any layout |
-//! | `csv` | lines to CSV records |
-//! | `archive` | size limits for workbooks |
-//! | `sheet` | a workbook's sheet to rows |
-//! | `marks` | hidden and struck-through rows of a sheet |
+//! | `lines` | reads numbered lines of bounded length |
+//! | `objects` | splits the lines of a JSON file into objects |
+//! | `csv` | parses lines as CSV records |
+//! | `archive` | enforces size limits for workbooks |
+//! | `sheet` | reads the rows of a sheet in a workbook |
+//! | `marks` | finds the hidden and struck-through rows of a sheet |
 //! | `header` | finds the header row |
-//! | `table` | the rows below the header |
-//! | `cell` | the content of a cell |
-//! | `survey` | column statistics over all rows |
+//! | `table` | reads the rows below the header |
+//! | `cell` | represents the content of a cell |
+//! | `survey` | computes statistics of each column over all rows |
 
 pub mod archive;
 pub mod bytes;

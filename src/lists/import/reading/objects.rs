@@ -1,4 +1,5 @@
-//! Splits a JSON file into objects, in any layout: one object per line, objects that span several lines, or a list.
+//! Splits a JSON file into objects. The file may have one object per line, objects that span several lines, or an array of
+//! objects.
 //!
 //! An unclosed object would swallow the rest of the file. For such an object only the first line is rejected, and the following
 //! lines are read again.

@@ -1,5 +1,5 @@
-//! Statistics of each column over all rows. A single cell cannot show that leading zeros are missing, that the text is
-//! in a legacy encoding, or that dates have the month first.
+//! Computes statistics of each column over all rows. They reveal problems that a single cell cannot show: that leading zeros are
+//! missing, that the text is in a legacy encoding, or that dates have the month first.
 
 use dancu_proto::registry::PartialDate as Date;
 use dancu_ui::Failure;

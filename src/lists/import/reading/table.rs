@@ -1,4 +1,5 @@
-//! Reads the rows below a table's header, from CSV or from a workbook, skipping rows that hold no person.
+//! Reads the rows below a table's header, from CSV or from a workbook. It skips rows that do not describe a person, such as
+//! repeated headers and totals.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

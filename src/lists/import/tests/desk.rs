@@ -1,5 +1,5 @@
-//! Tests with files like those of registration desks. Each covers a defect in a file that could silently store a wrong value,
-//! along with similar cases.
+//! Tests with files like those that clerks produce at registration desks. Each test covers a flaw in a file that could make the
+//! import silently store a wrong value, and variations of that flaw.
 
 use serde_json::{Value, json};
 

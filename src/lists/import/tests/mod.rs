@@ -1,4 +1,5 @@
-//! Tests of tables and their mappings: the results of rows, and invalid mappings. Further tests are in submodules:
+//! Tests the import of tables with a mapping, the file that assigns columns to the fields of a person. The tests check what each
+//! row is converted to, and that invalid mappings are rejected. Further tests are in submodules:
 //!
 //! * `cases.rs`, `desk.rs` and `workbooks.rs`: realistic files, with the expected result of each row.
 //! * `source.rs`: splitting JSON files into chunks.

@@ -1,4 +1,4 @@
-//! Tests with workbooks as spreadsheets save them, and the expected result of each row.
+//! Tests with workbooks in the form in which spreadsheet programs save them. Each test states the expected result of every row.
 
 use dancu_testkit::workbooks::workbook;
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Parses dates, using the mapping's patterns and any format that is unambiguous.
+//! Parses the dates in a table. It accepts the date patterns that the user's mapping file specifies, and any format that is
+//! unambiguous.
 
 use dancu_domain::date;
 use dancu_proto::error::text_of;

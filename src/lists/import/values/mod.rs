@@ -1,10 +1,13 @@
 //! Converts the cells of a table to values in a person's JSON form.
 //!
-//! ```text
-//! cell -> cleaned -> a word from the mapping, or a built-in one -> its value
-//!                 -> a placeholder for "unknown"                -> no value
-//!                 -> parsed by the type of the field            -> a value, or a rejection
-//! ```
+//! The text of a cell is cleaned first. Then one of three cases applies:
+//!
+//! 1. The text is a word that stands for a value, such as `nữ` for female. Such words are built in, or defined in the user's
+//!    mapping file.
+//! 2. The text is a placeholder for "unknown", so the field gets no value.
+//! 3. Any other text is parsed according to the type of the field, and is rejected if it is invalid.
+//!
+//! The submodules are:
 //!
 //! * `text.rs` cleans text, and recognizes cells without a value.
 //! * `dates.rs`, `numbers.rs` and `words.rs` each handle one type of field.

@@ -1,15 +1,17 @@
-//! Restores identifiers and codes of units that a spreadsheet treated as numbers.
+//! Restores identification numbers and codes of administrative units that a spreadsheet altered by treating them as numbers. The
+//! examples are personal ids, which have 12 digits. Leading zeros are restored only if the user's mapping file sets
+//! `lost_zeros = true`.
 //!
 //! | in the file | cause | result |
 //! |---|---|---|
-//! | `75310000071` | leading zeros were removed | 075310000071, if the mapping has `lost_zeros = true` |
-//! | `75310000078.0` | stored as a floating-point number | the same |
-//! | `7.5310000078E+10` | scientific notation with all digits | the same |
+//! | `75310000071` | the leading zero was removed | 075310000071 |
+//! | `75310000078.0` | stored as a floating-point number | 075310000078 |
+//! | `7.5310000078E+10` | scientific notation with all digits | 075310000078 |
 //! | `7.5E+10` | scientific notation without all digits | rejected: digits are lost |
 //! | `075 310 000 074`, `075.310.000.074` | grouped digits | 075310000074 |
 //!
-//! Digits are never invented: a number is accepted only if it has exactly one interpretation. Otherwise it is rejected
-//! with the cause.
+//! Digits are never invented: a number is accepted only if it has exactly one interpretation. Otherwise it is rejected, and the
+//! error message gives the cause.
 
 use std::borrow::Cow;
 

@@ -1,5 +1,6 @@
-//! Parses values that a clerk types on the command line or into a form, by the same rules as table cells: `17/05/1990`, `nữ`,
-//! `chủ hộ`, or a full name. Also resolves addresses from the names of their administrative units.
+//! Parses values that a clerk types on the command line or into a form, by the same rules as the cells of an imported table.
+//! Examples are `17/05/1990`, `nữ` (female), `chủ hộ` (head of household) and full names. This module also resolves addresses
+//! from the names of their administrative units, such as the commune and the province.
 
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::{Address, UnitEdition};

@@ -1,4 +1,5 @@
-//! Built-in words that are common in lists, and the enum values that they stand for. A mapping can add more.
+//! The words that lists of people commonly use for enum values, such as `nữ` for the gender "female". The user's mapping file can
+//! define more words.
 
 use dancu_domain::matching::ethnicity_named;
 use dancu_ui::language::Text;

@@ -1,4 +1,4 @@
-//! Tests of the advice for clusters with various problems.
+//! Tests that, for clusters with various faults, an operator is shown the right problems and the commands that fix them.
 
 use NodeState::{Follower, Leader, Learner, OutOfService, Unspecified as Gone, Waiting};
 use dancu_proto::cluster::{BackupStatus, CertificateStatus, LevelStatus, Member, NodeState};

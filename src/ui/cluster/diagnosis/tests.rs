@@ -1,4 +1,4 @@
-//! Tests of the diagnosis for clusters in every state, in both languages.
+//! Tests the one-line summary of a cluster's health (the diagnosis), for clusters in every state, in English and Vietnamese.
 
 use std::collections::BTreeSet;
 
