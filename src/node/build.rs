@@ -1,5 +1,6 @@
-//! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols, messages and data tables).
-//! A node reports that it decided a write differently from its leader only if both were built with the same digest.
+//! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols, messages and data
+//! tables). The digest identifies builds that must evaluate writes identically. If a node evaluates a write and gets a different
+//! result than the leader did, it reports the mismatch only if both were built with the same digest.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};

@@ -1,17 +1,17 @@
 //! A node: its storage, consensus, API, audit log and backups.
 //!
-//! ```text
-//! service   the gRPC and JSON API for agencies and operators
-//! raft      consensus; the only module that uses openraft
-//! backup    encrypted backups of the state and the log, and restoring from them
-//! receipt   signed responses to verifications
-//! audit     the record of every access: logs, Merkle trees, proofs
-//! storage   everything on disk; the only module that uses rocksdb
-//! ```
+//! The main modules, from the top layer to the bottom layer, are:
 //!
-//! A module may use only the modules listed below it, which `tests/it/tidy` checks. They share a crate because the simulation,
-//! the failpoints and the injected bugs cut across all of them. Outside its tests, this crate must not depend on the client, the
-//! command line or any translation.
+//! - `service` is the gRPC and JSON API for agencies and operators.
+//! - `raft` implements consensus. It is the only module that uses openraft.
+//! - `backup` writes encrypted backups of the state and the log, and restores from them.
+//! - `receipt` signs the results of verifications.
+//! - `audit` records every access in logs, with Merkle trees and proofs that make tampering evident.
+//! - `storage` manages everything on disk. It is the only module that uses RocksDB.
+//!
+//! A module may use only the modules listed below it, which `tests/it/tidy` checks. The modules share a crate because the
+//! simulation, the failpoints and the injected bugs cut across all of them. Outside its tests, this crate must not depend on the
+//! client library, the command-line tool or the translations of messages.
 
 pub mod audit;
 pub mod backup;

@@ -1,18 +1,18 @@
 //! Changes the address of a member, at an operator's request or because the node restarted at a different address.
 //!
-//! ```text
-//! node 3, at a new address   sends Peer.Announce to every voter: "node 3 is at B"
-//! voter                      probes A, the address in the membership; if node 3 responds there, nothing changes
-//!                            otherwise it uses B for node 3 from now on, and the leader also commits B to the membership
-//! ```
+//! Suppose that the membership lists node 3 at address A, and the node restarts at address B:
 //!
-//! **Safety.** The announcement arrives on a connection authenticated with that node's certificate. Each call to B specifies the
-//! cluster and the node id, so any other node at B rejects it. A wrong address therefore only wastes a connection and can never
-//! create a second leader. A clone of the node that runs elsewhere changes nothing as long as the original responds.
+//! 1. Node 3 reports its new address to every voter, in a `Peer.Announce` call.
+//! 2. Each voter probes address A. If node 3 still responds there, nothing changes.
+//! 3. Otherwise the voter uses B for node 3 from then on. The leader also commits B to the membership.
+//!
+//! **Safety.** The announcement arrives on a connection authenticated with node 3's certificate. Each call to B specifies the
+//! cluster and the node id, so any other node at B rejects the call. A wrong address therefore only wastes a connection and can
+//! never create a second leader. A clone of the node that runs elsewhere changes nothing as long as the original responds.
 //!
 //! **If a majority of the voters moves at once**, the cluster cannot commit the new addresses, and announcements go to the old
-//! addresses, where no node is listening. For this case, the setting `known_peers` lists further addresses, and the node asks
-//! each of them which node it is.
+//! addresses, where no node is listening. For this case, the setting `known_peers` lists further addresses. The node calls each
+//! of these addresses to find out which member is listening there.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

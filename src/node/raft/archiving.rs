@@ -1,15 +1,14 @@
 //! The backup task of a node. It archives new log entries every few seconds and takes a base backup from time to time.
 //!
-//! The `backup` module decides what is due. This file supplies it with the log, with snapshots, and with the points in time at
-//! which a ReadIndex round confirmed that this node was up to date.
+//! The `backup` module decides what is due. This file supplies that module with the log, with snapshots, and with the times at
+//! which a quorum confirmed that this node was up to date.
 //!
-//! ```text
-//! log     ..purged] [........ archived ........][... next segment ...] applied
-//!                    ^ `trimming` retains entries that are not yet archived or merged, within the limit for lagging nodes
-//! ```
+//! Log entries are archived in files called *segments*, and small segments are later merged into larger ones. Log compaction
+//! (`trimming.rs`) retains each entry until it has been archived and its segment has been merged, but only up to the size limit
+//! that also applies to entries retained for lagging nodes (`raft.catch_up_mb`).
 //!
-//! Beyond that limit the log is purged anyway, which leaves a gap in the archive. The node then logs an error, increments a
-//! metric and takes a new base backup immediately.
+//! Beyond that limit the log is purged anyway. If this leaves a gap in the archive, the node logs an error, increments a metric
+//! and takes a new base backup immediately.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};

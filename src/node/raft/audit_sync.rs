@@ -1,14 +1,13 @@
-//! Replicates the audit logs. Each node periodically signs a checkpoint of its own audit log and commits it through Raft. The
-//! voters also keep a copy of every node's audit log.
+//! Replicates the audit logs. Each node writes its own audit log, which is separate from the Raft log.
 //!
-//! ```text
-//! own log grew -> sign (size, root) -> a normal write -> every node has the checkpoint -> the log may never shrink below it
-//! voter -> "records from position n" -> any node -> records -> copy, verified against the checkpoint -> index
-//! ```
+//! - **Checkpoints.** When its audit log has grown, a node signs a *checkpoint*, which states the size and the Merkle root hash
+//!   of that log. It commits the checkpoint through Raft, so every node has it. The audit log may never shrink below that size.
+//! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records, verifies them against that node's
+//!   checkpoint, and indexes them for searches.
 //!
 //! A checkpoint is signed after its records were written, and responses to clients do not wait for it, so a partitioned node can
-//! keep serving. If the cluster rejects a checkpoint, or if the last checkpoint does not match this node's log, records have been
-//! lost or altered. The node then stops serving lookups.
+//! keep serving. If the cluster rejects a checkpoint, or if the last checkpoint does not match this node's audit log, records
+//! have been lost or altered. The node then stops serving reads of the registry.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

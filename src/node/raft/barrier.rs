@@ -1,22 +1,17 @@
 //! The read barrier, which makes local reads linearizable on every node.
 //!
-//! Reads are batched into *ReadIndex rounds*. A round obtains a read index, which is a log position that covers every write
-//! acknowledged before the round began, and has a quorum confirm it. Leases are never used.
+//! Reads are batched into *ReadIndex rounds*. A round obtains a *read index* and has a quorum confirm it. The read index is a log
+//! position that covers every write acknowledged before the round began. Once this node has applied the log up to that position,
+//! all reads of the round are served from the local state. Leases are never used.
 //!
-//! ```text
-//! reads ---> waiting ---\
-//! reads ---> waiting ----+--> one round: a quorum confirms a read index
-//! reads ---> waiting ---/                (on the leader: `leadership`; on followers and learners: `quorum_read`)
-//!                                           |
-//!            applied >= index  <------------/    then all reads of that round read the local state
-//! ```
+//! `leadership.rs` implements a round on the leader, and `quorum_read.rs` implements it on followers and learners.
 //!
-//! Normally one round is in flight at a time. A read that arrives during a round joins the next one, because the index of the
+//! Normally one round is in flight at a time. A read that arrives during a round joins the next round, because the index of the
 //! current round may predate a write that was acknowledged before the read arrived. A failed round is retried, and a late
-//! response to it is never used. If the voters are far away, the next round starts [`PIPELINE_AFTER`] after the current one
-//! without waiting for it, so that a read takes one round trip instead of up to two.
+//! response to the failed round is never used. If the voters are far away, rounds overlap: the next round starts
+//! [`PIPELINE_AFTER`] after the start of the current round. A read then takes one round trip instead of up to two.
 //!
-//! The same rounds also bound the staleness of the local state: see `age`.
+//! The same rounds also bound the staleness of the local state: see `age.rs`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,9 +1,10 @@
 //! The timestamps that a leader assigns to log entries.
 //!
 //! The state machine takes time only from the log, and that time never decreases. If a leader's clock were a month ahead, all
-//! nodes would permanently jump ahead with it: request ids would expire before their retries, old versions would be deleted too
-//! early, and consents would expire. Each voter therefore includes its clock in its `Confirm` responses. If the leader's clock is
-//! far from the median of the voters' clocks, the leader uses the median instead.
+//! nodes would permanently jump ahead with it: request ids would expire before clients could retry, old record versions would be
+//! deleted too early, and people's consents would expire. Each voter therefore reports its clock in its responses to `Confirm`,
+//! a call that the voters make to each other twice a second. If the leader's clock is far from the median of the voters' clocks,
+//! the leader uses the median instead.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,15 +1,16 @@
-//! The task by which a node contacts the voters when it has lost contact with the leader, or when the membership has an outdated
-//! address for it. A node counts as *unconfirmed* when it has not completed a ReadIndex round recently.
+//! The task by which a node contacts the voters when it may have been cut off, or when its address in the membership is outdated.
 //!
-//! ```text
-//! unconfirmed, or moved  -> Peer.Announce to every voter -> the voter replies "removed", or starts using the new address
-//! unconfirmed            -> ask the addresses in known_peers which nodes they are: see `address_change`
-//! ```
+//! A node may have been cut off if it is *unconfirmed*, which means that it has not completed a ReadIndex round recently.
+//!
+//! - A node that is unconfirmed or has moved sends its address to every voter (`Peer.Announce`). The voter either replies that
+//!   the node was removed from the cluster, or starts using the new address.
+//! - An unconfirmed node also calls the addresses in the setting `known_peers`, to find members that have moved. See
+//!   `address_change.rs`.
 //!
 //! **Removal.** The leader stops replicating to a node as soon as it appends the entry that removes the node, so the node never
-//! receives that entry and has to ask. A voter responds from the node table. Retired ids stay in that table forever, so even an
-//! outdated table never reports a removal wrongly. From then on the removed node rejects every request with this reason, but its
-//! process keeps running.
+//! receives that entry and has to ask. A voter looks the node up in the replicated table of nodes. The ids of removed nodes stay
+//! in that table forever, so even an outdated table never reports a removal wrongly. Once a node knows that it was removed, it
+//! rejects every request with this reason, but its process keeps running.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};

@@ -1,4 +1,4 @@
-//! The components of a replica that its tasks share.
+//! The components that the background tasks of a cluster member share.
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Conversion between openraft's types and the protobuf types: log ids, votes, memberships, entries.
 //!
-//! Decoding is total: any bytes from disk or a peer become a value or a [`Malformed`], never a panic.
+//! Decoding never panics: any bytes from disk or from a peer yield either a value or a [`Malformed`] error.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Periodically measures the size of a node's data directory and the free space on its disk, for the status, metrics and log.
+//! Periodically measures the size of a node's data directory and the free space on its disk. The results appear in the node's
+//! status, metrics and log messages.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

@@ -1,4 +1,7 @@
-//! A fault that makes this node stop serving permanently. It is declared once and is visible to all components of the node.
+//! Records a fatal error, such as a failed disk, after which this node serves nothing until it is restarted.
+//!
+//! Any component of the node can report such an error by calling `Fault::declare`. Only the first error is kept, and all
+//! components can see it.
 
 use std::error::Error as _;
 

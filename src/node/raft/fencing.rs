@@ -1,19 +1,21 @@
-//! Fencing: after a recovery, the leader of the new cluster makes the voters of the old cluster stop serving, so that the two
-//! clusters never serve at the same time.
+//! Fencing: stops the voters of the old cluster after a recovery, so that the old and the new cluster never serve at the same
+//! time.
 //!
-//! ```text
-//! leader of the new cluster        sends Peer.Fence every few seconds to each former voter until it gives a final response
-//! former voter that was isolated   stops serving permanently but keeps its data; `dancu recover join` moves it to the new one
-//! former voter with a quorum       refuses, because the recovery was a mistake; both sides log an error
-//! ```
+//! A *recovery* creates a new cluster from one surviving node after quorum was lost. The new leader then sends `Peer.Fence` to
+//! each voter of the old cluster every few seconds, until that voter gives a final response:
 //!
-//! A voter refuses if it has been completing ReadIndex rounds without interruption since before the recovery. Without this rule,
-//! an isolated provincial node that was recovered by mistake could stop the healthy cluster.
+//! - A voter that was cut off from its quorum stops serving permanently, but keeps its data. An operator can move it to the new
+//!   cluster with `dancu recover join`.
+//! - A voter that has been in contact with a quorum without interruption since before the recovery refuses, because the recovery
+//!   was a mistake. Both sides log an error. Without this rule, recovering an isolated node by mistake could stop the healthy
+//!   cluster.
 //!
-//! **Authorization.** The request must come from a central node in the former voter's own membership, because a provincial node
-//! must not be able to shut down the cluster. After a recovery from a provincial node, the former voters therefore keep serving,
-//! and the leader logs a request that operators stop them. Nodes of earlier versions and unreachable nodes are not fenced either.
-//! All of these nodes still reject clients that have seen the new cluster (`service::lineage`).
+//! **Authorization.** A voter accepts the request only from a node that its own membership lists as central (eligible to vote).
+//! A provincial node, which is always a learner, must not be able to shut down the cluster. If the surviving node was provincial,
+//! the old voters therefore keep serving, and the new leader logs a message that asks operators to stop them.
+//!
+//! Unreachable nodes and nodes that run an earlier release are not fenced either. A node that was not fenced still rejects
+//! clients that have seen the new cluster (see `service::lineage`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};

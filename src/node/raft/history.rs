@@ -2,8 +2,8 @@
 //!
 //! Raft itself makes these checks unnecessary as long as every voter keeps what it has acknowledged. But a voter can lose entries
 //! unnoticed, if its disk is rolled back to an old copy while every node with later entries is down. A leader may then lack
-//! committed entries, and openraft would overwrite entries that were applied here, or skip the missing ones. The states of the
-//! nodes would diverge permanently without any error.
+//! committed entries. Without these checks, openraft would overwrite entries that this node has applied, or skip the leader's
+//! entries at those indexes. The states of the nodes would diverge permanently without any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,5 +1,5 @@
-//! The `Identify` exchange, in which members check what they remember of each other in order to detect a data directory that was
-//! cloned or rolled back. `peer_incarnations` explains the rules and keeps the state.
+//! The `Identify` call, in which two members check what they remember of each other in order to detect a data directory that was
+//! cloned or rolled back. `peer_incarnations.rs` explains the rules and stores what is remembered.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Queries on openraft's metrics: the leader and the membership, as known to this node.
+//! Reads the current leader and membership, as known to this node, from openraft's metrics.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,29 +1,32 @@
-//! ReadIndex on the leader: the proof that this node is still the leader, on which every read index depends.
-//!
-//! ```text
-//! leader L reads  --- Confirm ---> voter F: "my vote is v"           L and F are a quorum of three voters: confirmed
-//! learner P reads --- Confirm ---> L: "my vote is v, and my read index is i"
-//!                 --- Confirm ---> F: "my vote is v"                 also confirmed; P counts the votes (`quorum_read`)
-//! ```
+//! ReadIndex on the leader: proves that this node is still the leader, and computes the *read index*, which is the log position
+//! that a node must have applied before it serves a linearizable read.
 //!
 //! A *vote* is a term together with the id of the node that was voted for. A node's vote never decreases, and no node becomes the
-//! leader without the votes of a quorum. So as long as a quorum holds L's vote, there is no later leader, and L has applied every
-//! acknowledged write.
+//! leader without the votes of a quorum. So as long as a quorum holds the same vote as leader L, there is no later leader, and L
+//! has applied every acknowledged write.
+//!
+//! The `Confirm` call returns a voter's current vote. For example, in a cluster of three voters:
+//!
+//! - To serve a read, L calls `Confirm` on a follower. If the follower holds L's vote, the two form a quorum.
+//! - To serve a read, a learner calls `Confirm` on L and on a follower, and counts the votes itself (see `quorum_read.rs`). L's
+//!   response also contains the read index.
 //!
 //! Other nodes may have applied more entries than L, because a slow disk or a snapshot can delay L, and clients may have read
 //! those entries. The read index therefore also covers every commit index that L has sent to another node ([`AdvertisedCommit`]).
 //! Otherwise a later read on another node could return an older state.
 //!
-//! Votes are read from the log store, which has a new vote before the candidate is notified, whereas openraft's metrics may show
-//! it later. On the leader itself, three conditions must all hold (`LeaderClaim`):
+//! A voter reads its vote from the log store, because a new vote is stored there before the candidate learns of it. openraft's
+//! metrics may show the new vote only later. A node considers itself the leader only if three conditions hold (`LeaderClaim`):
 //!
-//! - openraft reports this node as the leader, which means that it was elected since it started. After a restart, the vote on
-//!   disk may be the node's own even though its state lacks entries that it acknowledged earlier (openraft #1511).
+//! - openraft reports this node as the leader, which means that the node has won an election since its process started. The vote
+//!   on disk is not enough: after a restart, it may be for this node even though the node's state lacks entries that the node
+//!   acknowledged earlier (openraft #1511).
 //! - The vote in the log store is for this node.
-//! - The node has applied an entry of its current leadership. All entries acknowledged by earlier leaders precede that entry.
+//! - The node has applied an entry that it proposed since its election. All entries acknowledged by earlier leaders precede that
+//!   entry.
 //!
-//! This is the ReadIndex protocol from section 6.4 of the Raft thesis. openraft's implementation is not used, because each of its
-//! rounds passes through the core tasks of the leader and of a follower.
+//! This is the ReadIndex protocol from section 6.4 of the Raft thesis. openraft's implementation is not used, because there each
+//! confirmation has to pass through openraft's main task, both on the leader and on a follower.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;

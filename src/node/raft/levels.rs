@@ -1,15 +1,12 @@
-//! Raises the cluster version, which determines what the log may contain. Identifiers call it the *level*: see `domain::level`.
+//! Raises the cluster version, which determines what the log may contain. The code calls it the *level*: see `domain::level`.
 //!
-//! ```text
-//! each response of a member to the leader reports the highest version that the member offers   --> Offers
-//! all members have offered more than the current version for raft.raise_level_after_ms         --> the next entry raises it
-//! ```
-//!
-//! Entries that need the new version can only follow that entry.
+//! In its responses to the leader, each member *offers* the highest cluster version that it supports. Once all members have been
+//! offering more than the current version for `raft.raise_level_after_ms`, the leader appends an entry that raises the version.
+//! Entries that need the new version may appear only after that entry.
 //!
 //! A member that does not respond blocks the upgrade, because it may come back running its previous release. Removed members do
-//! not count. An operator can put a hold on the cluster version (`storage::hold`), and a member with a hold offers only the
-//! current version.
+//! not count. An operator can postpone the upgrade with `dancu cluster upgrade --hold`, which makes a member offer only the
+//! current version (see `storage::hold`).
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};

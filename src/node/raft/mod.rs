@@ -1,56 +1,60 @@
 //! Consensus: a single replicated log and the node built around it. This is the only module that uses openraft.
 //!
-//! ```text
-//!            write                                    read
-//!              |                                        |
-//!   leader? ---+--- no: forward to the leader       Barrier (reads share ReadIndex rounds)
-//!              |                                        |
-//!          Proposer (many commands, one entry)     wait until the read index is applied
-//!              |                                        |
-//!          openraft -- Network --> other nodes     local RocksDB
-//!              |            (peer::*)
-//!   LogStorage: one fsync for all queued entries
-//!              |  durable on a quorum
-//!   StateMachine: waits until the local log is durable, applies, replies
-//! ```
+//! A write takes these steps:
+//!
+//! 1. A node that is not the leader forwards the write to the leader.
+//! 2. The leader batches many writes into one log entry (`Proposer`), and openraft replicates that entry.
+//! 3. Each node writes all of its queued entries to disk with one fsync (`LogStorage`).
+//! 4. Once the entry is durable on a quorum and on the local disk, a node applies it (`StateMachine`). The leader then replies.
+//!
+//! A linearizable read takes these steps, on any node:
+//!
+//! 1. In a *ReadIndex round*, the node learns from a quorum which entry it must apply first. Concurrent reads share a round.
+//! 2. The node waits until it has applied that entry, and then reads its local RocksDB.
 //!
 //! Terms used throughout this module:
 //!
 //! - A *central* node may vote and lead. A *provincial* node is always a learner.
 //! - A *vote* is openraft's pair of a term and the id of the node that was voted for. Votes are ordered by term, then by id.
 //! - A node is *confirmed* when it completes a ReadIndex round, which shows that it is in contact with a quorum.
-//! - A node *stops serving* when it declares a `Fault`: it rejects all requests and no longer votes.
-//! - A *lineage* lists the earlier clusters whose data this cluster took over in a recovery or a restore. Each *fork* in it
-//!   records where one of those clusters ended.
+//! - A node *stops serving* after a fatal error (a `Fault`): it rejects all requests and no longer votes.
+//! - A *recovery* creates a new cluster from a surviving node, and a *restore* creates a new cluster from a backup.
+//! - A *lineage* lists the earlier clusters whose data this cluster took over in either way. Each item of the list, called a
+//!   *fork*, records where one of those clusters ended.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `node` | the life cycle of a node: waiting for a cluster, running as a member, stopping |
 //! | `replica` | the components of a cluster member, and the write path |
-//! | `read` | the four read modes |
+//! | `read` | the read modes, from linearizable to historical |
 //! | `context` | the components that a replica's tasks share |
-//! | `barrier`, `read_index` | batching reads into ReadIndex rounds; requesting a read index from the leader |
-//! | `leadership`, `quorum_read` | ReadIndex rounds on the leader; ReadIndex rounds on followers and learners |
+//! | `barrier` | batching reads into ReadIndex rounds |
+//! | `leadership` | ReadIndex rounds on the leader |
+//! | `quorum_read` | ReadIndex rounds on followers and learners |
+//! | `read_index` | the fallback for those rounds, in which a node asks only the leader |
 //! | `age` | the staleness bound of a node's state |
-//! | `agreement`, `fault` | finding out which node has diverged; making a node stop serving |
+//! | `agreement` | finding out which node has diverged |
+//! | `fault` | making a node stop serving |
 //! | `peer_incarnations`, `identify` | detecting data directories that were cloned or rolled back to an old copy |
 //! | `history` | checking that the leader's log is consistent with the entries applied here |
 //! | `readiness` | readiness and liveness probes |
 //! | `presence` | logging when a node stops responding to the leader, and when it is back |
 //! | `disk_space` | disk usage and free space |
 //! | `scrub` | a slow background scan for corrupt table files |
-//! | `contact`, `address_change` | how a node learns that it was removed; changing the address of a member |
-//! | `proposer` | the leader's write queue, and deciding writes |
+//! | `contact` | how a node learns that it was removed |
+//! | `address_change` | changing the address of a member |
+//! | `proposer` | the leader's write queue, and computing the changes that each write makes |
 //! | `clocks` | the timestamps of entries |
 //! | `timers` | heartbeats and elections, adapted to measured round-trip times |
 //! | `stall` | detecting a node that runs but makes no progress; replacing a stalled leader |
-//! | `retention` | proposing the deletion of old versions |
+//! | `retention` | proposing the deletion of old record versions |
 //! | `trimming` | when to take a snapshot, and how much of the log to purge |
 //! | `catching_up` | tracking lagging nodes, for which the log is retained |
 //! | `audit_sync` | checkpoints and copies of the audit logs |
-//! | `receipts` | the key with which this node signs receipts |
+//! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `certificates` | the expiry of this node's certificates |
-//! | `archiving`, `restoration` | writing backups; creating the first node of a cluster from a backup |
+//! | `archiving` | writing backups |
+//! | `restoration` | creating the first node of a cluster from a backup |
 //! | `recovery` | continuing after the permanent loss of quorum |
 //! | `fencing` | making the voters of the lost cluster stop serving |
 //! | `admin` | forming a cluster and changing its membership |
@@ -61,16 +65,19 @@
 //! | `peer` | the protocol between nodes |
 //! | `convert`, `types` | conversion between openraft's types and the protobuf types |
 //!
-//! **Exactly once.** An attempt with an unknown outcome (the leader disappeared, or openraft discarded the entry) may have been
-//! applied. `Replica::write` retries with the same request id, and the request table in the state machine then returns the reply
-//! to the first attempt.
+//! **Exactly once.** The outcome of a write is unknown if the leader disappeared or openraft discarded the entry. The write may
+//! still have been applied, so `Replica::write` retries with the same request id. The state machine stores replies by request
+//! id, and returns the stored reply instead of applying the write twice.
 //!
 //! **Durable before applied.** openraft may apply a committed entry before it is durable on this node's own disk. The state store
-//! writes without an fsync, so its write could reach the disk first. `StateMachine` therefore waits until the log is durable up
-//! to the entry, which ensures that the state is never ahead of the log after a crash.
+//! writes without an fsync, but its write could still reach the disk before the entry does. `StateMachine` therefore waits until
+//! the log is durable up to the entry, which ensures that the state is never ahead of the log after a crash.
 //!
-//! Deliberately absent: lease reads (a restarted voter has no lease, so the leases of an old and a new leader may overlap), more
-//! than one Raft group (although the protocol carries `dancu-group`), and log reversion (`allow_log_reversion` stays unset).
+//! Deliberately absent:
+//!
+//! - Lease reads. A voter forgets the leader's lease when it restarts, so the leases of an old and a new leader may overlap.
+//! - More than one Raft group, although peer calls already carry a group id in the header `dancu-group`.
+//! - Tolerating a follower whose log has lost acknowledged entries. openraft's option `allow_log_reversion` stays unset.
 
 mod address_change;
 mod admin;

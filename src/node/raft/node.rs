@@ -1,9 +1,8 @@
 //! The life cycle of a node: it waits for a cluster, runs as a member of it, and shuts down gracefully.
 //!
-//! ```text
-//! start -> no IDENTITY in the data directory -> waiting -- Peer.Adopt (from Init or AddNode) --> replica
-//!       -> IDENTITY ---------------------------------------------------------------------------> replica
-//! ```
+//! The file `IDENTITY` in the data directory records the node's cluster and id. If that file exists at startup, the node runs as
+//! a member at once. Otherwise it waits for a `Peer.Adopt` call, which makes it a member. It receives that call when an operator
+//! forms a cluster (`Init`) or adds the node to a cluster (`AddNode`).
 //!
 //! A node's id is assigned by the cluster and never comes from the configuration. A node that has lost its data directory
 //! therefore waits for a cluster again and cannot vote under its old id.

@@ -1,27 +1,28 @@
-//! Tracks the incarnations of this node and its peers. They reveal a node that runs on an old copy of its data directory, or on a
-//! clone while the original is still running, before that node votes or acknowledges entries.
+//! Detects a node that runs on an old copy of its data directory, or on a clone while the original is still running. The goal is
+//! to catch such a node before it votes or acknowledges entries.
 //!
-//! An *incarnation* is a random id that a node generates at each start, and periodically while it runs. A node keeps all of its
-//! own incarnations in its data directory (`storage::incarnations`), and its peers store the newest one that they have seen.
+//! An *incarnation* is a random id that a node generates at each start (its *start incarnation*), and periodically while it runs.
+//! A node keeps all of its own incarnations in its data directory (`storage::incarnations`). Each peer stores the newest
+//! incarnation that it has seen from that node.
 //!
-//! ```text
-//! every call   carries the caller's start incarnation, and the receiver's newest incarnation as known to the caller
-//! Identify     also carries the last entry that each node acknowledged to the other; sent at startup and every two seconds
-//! ```
+//! Every peer call carries the caller's start incarnation, and the newest incarnation of the receiver that the caller knows. In
+//! addition, nodes call `Identify` on each other at startup and every two seconds. That call also carries the last entry that
+//! each of the two nodes has acknowledged to the other.
 //!
-//! - **If the receiver lacks an incarnation that the caller knows**, the receiver runs on an old copy. The same is true if it
-//!   lacks an entry or a vote that it has acknowledged. That second check is needed because an image of a running node may
-//!   contain the node's newest incarnation and still be outdated.
-//! - **A peer gets no vote and no acknowledgment until it has durably stored this node's start incarnation.** That peer can then
-//!   detect it if this data directory is later replaced by an old copy.
-//! - **If two processes have the same identity**, the real member is the one that responds at the member's address. A call with
-//!   an unknown start incarnation is accepted only after a request to that address has returned the same incarnation. If a
-//!   different process responded there after the caller's first call, both are running, and the caller is the clone.
+//! - **If the caller knows an incarnation of the receiver that the receiver itself lacks**, the receiver runs on an old copy. The
+//!   same is true if the receiver lacks an entry or a vote that it has acknowledged. That second check is needed because a disk
+//!   image of a running node may contain the node's newest incarnation and still be outdated.
+//! - **This node gives a peer no vote and no acknowledgment until the peer has durably stored this node's start incarnation.**
+//!   If this node's data directory is later replaced by an old copy, that peer will notice.
+//! - **If two processes have the same node id**, the real member is the one that listens at the member's address. When a call
+//!   carries an unknown start incarnation, the receiver queries that address, and accepts the call only if it gets the same
+//!   incarnation back. If a different process responds there after the caller's first call, both processes are running, and the
+//!   caller is the clone.
 //!
-//! Nodes of earlier versions send no incarnations and are accepted without these checks.
+//! Nodes that run earlier releases send no incarnations and are accepted without these checks.
 //!
-//! **Limitation.** If a data directory is rolled back while every node that knows of later entries is down or partitioned away,
-//! the node looks as if it had merely restarted. Writes that only those nodes have are then lost, as if this node's disk had
+//! **Limitation.** If a node's data directory is rolled back while every peer that knows of later entries is down or partitioned
+//! away, the node looks as if it had merely restarted. Writes that only those peers have are then lost, as if the node's disk had
 //! failed.
 
 use std::collections::BTreeMap;

@@ -1,56 +1,65 @@
 //! Linearizable reads on followers and learners. The reading node queries all voters in parallel, and does not need a leader.
 //!
-//! ```text
-//! reader --+--> leader   its vote, its last log index, its read index     by votes: a quorum holds the leader's vote
-//!          +--> voter    its vote, its last log index                     by logs:  the logs of a quorum end at or
-//!          +--> voter    its vote, its last log index                               before the last entry applied here
-//! ```
+//! Each voter returns its vote (a term and the id of the node that it voted for) and its last log index. The leader also returns
+//! its *read index*, which is the entry that the reader must apply before it reads. This exchange is called a ReadIndex round.
+//! The responses can prove in two ways that a read is safe:
 //!
-//! The responses can prove in two ways, *by votes* or *by logs*, that a read is safe. Either proof is sufficient, and the first
-//! to complete ends the ReadIndex round. Both cover every entry that was committed before the round began, which includes every
-//! acknowledged write and everything that a client may have read on any node. They rely on these properties of Raft:
+//! - *By votes:* a quorum holds the same vote as the leader, so the leader's read index is valid.
+//! - *By logs:* the log of each voter in a quorum ends at or before the last entry that the reader has applied.
 //!
-//! - **Votes.** A node's vote (a term and a node id) never decreases, and a leader needs the votes of a quorum.
-//! - **Entries.** A committed entry is in the logs of a quorum and stays there. The quorum is that of the newest membership in
+//! Either proof is sufficient, and the first to complete ends the round. Both ensure that the read sees every entry that was
+//! committed before the round began. That includes every acknowledged write and everything that a client may have read on any
+//! node. The proofs rely on these properties of Raft:
+//!
+//! - **Votes.** A node's vote never decreases, and a leader needs the votes of a quorum.
+//! - **Entries.** A committed entry is in the logs of a quorum and stays there. Here "quorum" refers to the newest membership in
 //!   the log of the leader that committed the entry. All logs that contain the entry have the same entries before it.
 //! - **Memberships.** A membership is proposed only after the previous one is committed, and the quorums of two consecutive
 //!   memberships intersect.
 //!
 //! # By votes
 //!
-//! The leader L, whose vote is v, has returned its read index and its membership m.
+//! The leader L has returned its vote `v`, its read index and its membership `m`. A quorum of `m` has responded with the vote
+//! `v`.
 //!
-//! 1. A quorum of m held v after the round began, so it held v or a lower vote when the round began. Suppose that a later leader
-//!    had been elected by then. L has committed an entry of its own, so the log of the first such leader was a part of L's log.
-//!    The newest membership in that log was m, a membership adjacent to m, or an earlier one. Every quorum of m or of an adjacent
-//!    membership intersects the quorum that responded, whose nodes cannot have voted for a later leader. An earlier membership
-//!    had already been superseded by a committed one, and the quorum that committed it does not vote for a log without it. So
-//!    there was no later leader.
-//! 2. Step 1 requires that m is L's membership. This node may know a different one, whose quorum proves nothing. In that case L
-//!    counts the votes itself ([`Context::ask_leader`]).
-//! 3. All entries in question were therefore committed by L or by earlier leaders. L's read index covers them, including those
-//!    that other nodes have already applied (`leadership`).
+//! 1. No later leader existed when the round began. The responding quorum held `v` after the round began, so it held `v` or a
+//!    lower vote when the round began. Suppose that later leaders had been elected by then, and consider the first of them. L has
+//!    committed an entry of its own, so that leader's log was a prefix of L's log. There are two cases for the newest membership
+//!    in that leader's log, and both are impossible:
+//!    - It was `m`, or the membership directly before or after `m`. Every quorum of such a membership intersects the responding
+//!      quorum, whose nodes cannot have voted for a later leader.
+//!    - It was an even earlier membership. Then a newer membership had already been committed, and the quorum that committed it
+//!      does not vote for a candidate whose log lacks it.
+//! 2. Step 1 requires that the votes are counted in L's membership. The reader may know a different membership, whose quorum
+//!    proves nothing. In that case the reader asks L to count the votes ([`Context::ask_leader`]).
+//! 3. Every entry that was committed before the round began was therefore committed by L or by an earlier leader. L's read index
+//!    covers these entries, including those that other nodes have applied before L (see `leadership.rs`).
 //!
 //! # By logs
 //!
-//! This node has applied the entries up to a, and m is the membership as of a. Suppose that an entry w after a was committed
-//! before the round began. The leader that committed w had all entries up to a, and therefore had m.
+//! The reader has applied the entries up to index `a`, and `m` is the membership as of `a`. A quorum of `m` has responded that
+//! their logs end at or before `a`. Suppose that an entry `w` after `a` was nevertheless committed before the round began. The
+//! leader that committed `w` had all entries up to `a`, and therefore had `m`. There are two cases:
 //!
-//! 1. If the newest membership in that leader's log was m or its successor, then w was in the log of at least one voter that
-//!    responded. That voter's log ended after a.
-//! 2. If the newest membership was an even later one, then the successor of m had been committed earlier, so it was in the log of
-//!    at least one voter that responded. The successor comes after a, because m is the newest membership up to a. Again, that
-//!    voter's log ended after a.
-//! 3. A cluster created by a recovery or a restore starts with a membership that the former voters never agreed to. A node
-//!    therefore uses this proof only with memberships that come after the end of the former cluster.
+//! 1. The newest membership in that leader's log was `m` or its successor. Then `w` was in the log of at least one voter that
+//!    responded, so that voter's log ended after `a`.
+//! 2. The newest membership was an even later one. Then the successor of `m` had been committed earlier, so it was in the log of
+//!    at least one voter that responded. The successor comes after `a`, because `m` is the newest membership up to `a`. Again,
+//!    that voter's log ended after `a`.
 //!
-//! Both cases contradict the responses, so there is no such w, and the local state may be read. Without a leader it is unknown
-//! whether entries after a are committed, because the former leader may still serve reads without them. If a quorum has such
-//! entries, the round waits for the next leader.
+//! Both cases contradict the responses, so there is no such `w`, and the local state may be read.
 //!
-//! `model` checks both proofs against random histories, and there is an injected bug for each step. Letting a follower count the
-//! votes itself is proposed in tikv/raft-rs #427. Reads without a leader are due to Charapko et al., Linearizable Quorum Reads in
-//! Paxos (HotStorage 2019).
+//! This proof has two limits:
+//!
+//! - A cluster created by a recovery or a restore starts with a membership that the former voters never agreed to. A node
+//!   therefore uses the proof only with memberships that come after the last entry of the former cluster.
+//! - If no quorum has logs that end at or before `a`, and no leader responds, the round waits for the next leader. The reader
+//!   cannot tell whether the later entries are committed. It must not apply them on its own, because the former leader may still
+//!   be serving reads that do not include them.
+//!
+//! `quorum_read/model.rs` checks both proofs against random histories. For each step there is an injected bug, which shows that
+//! the tests notice a violation. Letting a follower count the votes itself is proposed in tikv/raft-rs #427. Reads without a
+//! leader are due to Charapko et al., Linearizable Quorum Reads in Paxos (HotStorage 2019).
 
 #[cfg(test)]
 mod model;

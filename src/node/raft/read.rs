@@ -1,19 +1,16 @@
-//! The four read modes ([`ReadMode`]), and what each of them waits for before the local state may be read.
+//! The four read modes ([`ReadMode`]), and what each of them waits for before the local state may be read. A read can be
+//! linearizable, reflect at least a given revision, have a bounded staleness, or be historical.
 //!
-//! The result of a read as of a point in time must never change, so such a read may have to wait. Each entry carries the time at
-//! which its leader proposed it, and that time never decreases along the log. Once this node has applied an entry with a later
-//! time, no leader can write at or before the requested time any more. In a busy cluster such an entry arrives soon. In an idle
-//! cluster it does not, so the read proposes a no-op entry.
+//! The result of a historical read at time T must never change, so such a read may have to wait. Each entry carries the time at
+//! which its leader proposed it, and that time never decreases along the log. Once this node has applied an entry that is later
+//! than T, no leader can write at or before T any more. In a busy cluster such an entry arrives soon, but in an idle cluster it
+//! does not. The read takes the following steps, and stops as soon as this node has applied an entry that is later than T:
 //!
-//! ```text
-//! as of T ---> applied a time > T? ---> yes: read the revision at T        for an old T: immediately, even when partitioned
-//!                    | no
-//!              pass the read barrier, then check again                     this node may have been behind
-//!                    | no
-//!              propose a no-op entry, then check again                     one entry for all reads that wait here
-//!                    | no: the leader's clock is behind
-//!              wait for the difference, and propose another no-op
-//! ```
+//! 1. Check the last applied entry. If T is far enough in the past, the read is served immediately, even on a partitioned node.
+//! 2. Catch up as for a linearizable read, because this node may be behind.
+//! 3. Propose a no-op entry. All reads that are waiting at this step share one entry.
+//! 4. If even the no-op entry is not later than T, the leader's clock is behind. Wait until it passes T, and propose another
+//!    no-op.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
 //! The `ReadIndex` call, in which a follower or learner requests a read index that the leader has confirmed with a quorum. This
 //! file also defines the timeouts that all ReadIndex rounds share.
 //!
-//! The call takes two round trips from a provincial node, so it is only the fallback for `quorum_read`. It works whenever there
-//! is a leader, even if the leader runs an earlier version or has a newer membership.
+//! The call takes two round trips: from the caller to the leader, and from the leader to the other voters. A node therefore
+//! normally queries the voters directly (`quorum_read.rs`), and uses this call only as a fallback. The call works whenever there
+//! is a leader, even if the leader runs an earlier release or has a newer membership.
 
 use std::time::Duration;
 

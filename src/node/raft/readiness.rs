@@ -1,16 +1,16 @@
 //! The readiness and liveness probes of a node, for load balancers and the gRPC health service.
 //!
-//! | probe | passes while the node |
-//! |---|---|
-//! | `/readyz`; gRPC health of "" and of each service | serves linearizable requests |
-//! | `/readyz/stale`; gRPC health of "stale" | serves BOUNDED_STALE reads, however old its state is, even when partitioned from the central nodes |
-//! | `/readyz/writes`; gRPC health of "writes" | is ready and not stalled, that is, reaches a leader that commits entries |
-//! | `/healthz` | has no disk operation that has been hanging for 20 s |
+//! | HTTP path | gRPC health service name | the probe passes while the node |
+//! |---|---|---|
+//! | `/readyz` | `""`, or the name of a service | is ready, which means that it serves linearizable requests |
+//! | `/readyz/stale` | `stale` | serves BOUNDED_STALE reads, however old its state is and even if it is partitioned |
+//! | `/readyz/writes` | `writes` | is ready and not stalled, which means that it reaches a leader that commits entries |
+//! | `/healthz` | none | has no disk operation that has been hanging for 20 s |
 //!
 //! **Grace period.** An election interrupts linearizable requests on all nodes at once. If they all became unready for that
-//! moment, a load balancer would have no node left. A node therefore stays ready until it has not completed a ReadIndex round for
-//! three times `raft.election_timeout_max_ms`, or for ten seconds if that is longer. It becomes ready again as soon as a round
-//! succeeds. Every other cause makes a node unready immediately.
+//! moment, a load balancer would have no node left. A node that cannot complete a ReadIndex round therefore stays ready for a
+//! grace period, which is three times `raft.election_timeout_max_ms` but at least ten seconds. It becomes ready again as soon as
+//! a round succeeds. Every other problem makes a node unready immediately.
 
 use std::time::Duration;
 

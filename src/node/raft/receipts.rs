@@ -1,8 +1,7 @@
-//! Registers the key with which this node signs receipts. A node signs only with a key that the cluster has accepted.
+//! Registers the key with which this node signs receipts. A receipt is a signed record of the result of a verification.
 //!
-//! ```text
-//! first start, or rotation -> a normal write -> every node knows the key -> this node signs with it
-//! ```
+//! At its first start, and whenever the key is rotated, a node commits its public key through Raft, so that every node knows it.
+//! The node signs only with a key that the cluster has accepted in this way.
 //!
 //! A partitioned node keeps signing with its accepted key, even after a restart. Registering a new key needs a quorum, and the
 //! node signs no receipts until the new key is accepted.

@@ -1,20 +1,17 @@
 //! Recovery after the permanent loss of quorum. One stopped node, the *survivor*, becomes the only voter of a new cluster that
 //! starts with the survivor's data.
 //!
-//! ```text
-//! old cluster   1 x   2 x   3 ...8,812              x: disk lost
-//!                            |
-//!                     recover apply                 all entries in the log are applied, even those that may be uncommitted
-//!                            |
-//! new cluster                3 ...8,813 -> 4, 5 ..  replicas with the same history keep their data (`recover join`)
-//! ```
+//! For example, suppose that nodes 1 and 2 have lost their disks, and that the log of node 3 ends at entry 100. Running
+//! `dancu recover apply` on node 3 applies all 100 entries, even those that may be uncommitted. The new cluster's log then
+//! continues at entry 101.
 //!
-//! All other nodes join the new cluster with an empty data directory.
+//! Other nodes of the old cluster can join the new cluster with their data (`dancu recover join`), provided that their committed
+//! entries are a prefix of the survivor's log. All remaining nodes must join with an empty data directory.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `plan` | choosing the survivor |
-//! | `apply` | making the survivor the only voter; also used for a state that was built from files |
+//! | `apply` | making the survivor the only voter; also used to start a cluster from data that was loaded from files |
 //! | `joining` | letting the other nodes join with their existing data |
 //! | `gate` | rejecting agencies' requests until an operator has confirmed the recovery |
 

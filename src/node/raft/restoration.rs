@@ -1,12 +1,12 @@
 //! Creates the first node of a new cluster from a backup.
 //!
-//! | step | if a node is started on the data directory after this step |
-//! |---|---|
-//! | 1. the marker file `restoring` is created | it refuses to start |
-//! | 2. the state is restored into a snapshot, the log starts after it, and the marker records the backup's cluster | the same |
-//! | 3. IDENTITY gets a new node id in that cluster | the same; `recovery` now accepts the directory as that of a stopped node |
-//! | 4. `recovery` makes the node the only voter of a new cluster | the same, although the new cluster is complete |
-//! | 5. the marker is deleted | it becomes the leader of the new cluster |
+//! 1. A marker file named `restoring` is created in the data directory. A node refuses to start while this file exists.
+//! 2. The backup's state is restored as a snapshot, and the log is set to start after that snapshot. The id of the backup's
+//!    cluster is recorded in the marker file.
+//! 3. The `IDENTITY` file is written, with a new node id in the backup's cluster. The directory now looks like that of a stopped
+//!    member, which is what the `recovery` module expects.
+//! 4. The `recovery` module makes the node the only voter of a new cluster.
+//! 5. The marker file is deleted. A node started now becomes the leader of the new cluster.
 //!
 //! An interrupted restore resumes when it is run again.
 

@@ -5,7 +5,7 @@
 //! `storage::state`), so a command that is proposed twice, or by a former leader, does no harm. Each command deletes only a few
 //! versions, so that it does not delay writes for long. No command is proposed while there is nothing to delete.
 //!
-//! The cutoff is derived from the log's time, which a single wrong clock cannot shift: see `clocks`.
+//! The cutoff is computed from the timestamps of log entries, which a single wrong clock cannot shift: see `clocks.rs`.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The scrubber, which slowly and repeatedly reads all table files of this node to find corruption in data that no request reads.
+//! The scrubber, which slowly and repeatedly reads this node's RocksDB table files to find corruption in data that no request
+//! reads.
 //!
 //! A node with a corrupt file stops serving, so that it is replaced before a second node fails. Each pass begins at a random
 //! file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread from

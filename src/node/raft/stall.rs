@@ -1,31 +1,32 @@
 //! Detects a node that is running but makes no progress, and replaces a leader in that condition.
 //!
 //! Heartbeats only show that the leader's process can send messages. So four times a second, each node also checks what it is
-//! waiting for. A wait that has made no progress for the *limit* is a *stall*. The limit is two seconds or the maximum election
-//! timeout, whichever is longer.
+//! waiting for. A wait that has made no progress for longer than the *stall limit* is a *stall*. The limit is two seconds or the
+//! maximum election timeout, whichever is longer. A stall has one of these causes:
 //!
-//! | cause | the node is waiting for | a stalled leader |
-//! |---|---|---|
-//! | disk: log, state, audit | a single operation, timed while in progress as in CockroachDB; or consecutive slow log writes while the other voters are fast | yields |
-//! | commit | the commit of the next entry in its log; followers and learners use the wait that the leader reports | yields |
-//! | inbound | incoming calls from a quorum; on followers and learners, from the leader | yields |
-//! | leader | a response from a leader | |
+//! - **Disk.** An operation on the Raft log, the state or the audit log does not complete. As in CockroachDB, an operation is
+//!   timed while it is still in progress. Consecutive slow log writes count as one long wait if the other voters are fast.
+//! - **Commit.** The next entry in the leader's log is not being committed. The leader reports this wait to the other nodes.
+//! - **Inbound.** Calls from other nodes do not arrive. A leader expects calls from a quorum, and any other node expects calls
+//!   from the leader.
+//! - **Leader.** No leader responds to this node.
 //!
-//! **Yielding.** The leader stops sending heartbeats and accepts no writes or reads for two election timeouts, so the other
-//! voters elect a successor as they would after a crash. Unlike a leadership transfer, this does not need a successor that has
-//! the whole log, and the leader simply resumes if nobody wins. Yielding affects only timing, never safety.
+//! **Yielding.** A leader that is stalled for one of the first three causes *yields*: for two election timeouts, it sends no
+//! heartbeats and accepts no writes or reads. The other voters then elect a successor as they would after a crash. Unlike a
+//! leadership transfer, this does not need a successor that has the whole log, and the leader simply resumes if nobody wins.
+//! Yielding affects only timing, never safety.
 //!
 //! **No flapping.**
-//! - A leader yields only while the other voters form a quorum without it, respond to it, and are not waiting themselves. Nothing
-//!   happens if all disks are slow, or if the cluster is overloaded but making progress.
-//! - The limit doubles with each yield that does not lead to an election.
-//! - A lack of commits does not prove that another leader would do better, because all links may be slow. Each yield for that
-//!   cause therefore doubles the limit for that cause, for ten minutes.
+//! - A leader yields only if the other voters could do better: they form a quorum without it, respond to it, and are not stuck
+//!   themselves. Nothing happens if all disks are slow, or if the cluster is overloaded but making progress.
+//! - If no successor is elected, the leader waits before it yields again. This wait doubles with each such yield.
+//! - A lack of commits does not prove that another leader would do better, because all links may be slow. Each yield for a lack
+//!   of commits therefore doubles the stall limit for commits during the next ten minutes.
 //!
 //! Deliberately absent:
-//! - Probing an idle disk. Its stall shows at the next write.
+//! - Probing an idle disk. A stalled disk is detected at the next write.
 //! - Any reaction to a disk whose writes take less than [`SLOW`].
-//! - Exiting the process, as CockroachDB does after 20 s. `/healthz` leaves that decision to the supervisor.
+//! - Exiting the process, as CockroachDB does after 20 s. Instead `/healthz` fails, and the supervisor can restart the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,19 +1,21 @@
 //! Triggers the leader's heartbeats and the voters' elections. openraft has its own timers, but their timeouts are fixed at
 //! startup, whereas the round-trip time between nodes is known only after they have communicated.
 //!
-//! ```text
-//! leader     sends a heartbeat every heartbeat_interval_ms
-//! follower   no message from the leader for T -> pre-vote -> vote       T: random in election_timeout_min_ms..max_ms,
-//! voters     call Confirm on each other twice a second                   but at least 8..16 round trips to a quorum
-//! ```
+//! - The leader sends a heartbeat every `heartbeat_interval_ms`.
+//! - A follower that has not heard from the leader for an election timeout starts a pre-vote, and then an election. The timeout
+//!   is random, between `election_timeout_min_ms` and `election_timeout_max_ms`. If the voters are far apart, these two bounds
+//!   are raised to 8 and 16 times the round-trip time to a quorum.
+//! - The voters call `Confirm` on each other twice a second, to measure the round-trip times. These calls also keep the
+//!   connection for vote requests open (`peer::client`), and tell a new leader the voters' clocks before its first write.
 //!
-//! The `Confirm` calls measure the round-trip times. They also keep the connection for votes open (`peer::client`), and give a
-//! new leader the voters' clocks before its first write.
+//! openraft's *leader lease* does not adapt, and always lasts `election_timeout_min_ms`. It has three effects:
 //!
-//! openraft's lease stays fixed at `election_timeout_min_ms`. For that long after a message from the leader, a voter rejects
-//! other candidates, and a leader that has had no responses from a quorum for that long accepts no writes. The lease is also the
-//! timeout for a heartbeat or a vote. It must exceed two round trips plus a heartbeat interval, which the default does for round
-//! trips of up to 250 ms.
+//! - After a message from the leader, a voter rejects other candidates for the duration of the lease.
+//! - A leader that has not heard from a quorum for that duration accepts no writes.
+//! - A heartbeat or a vote request times out after that duration.
+//!
+//! The lease must therefore exceed two round trips plus a heartbeat interval. The default is enough for round trips of up to 250
+//! ms.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

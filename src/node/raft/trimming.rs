@@ -3,19 +3,13 @@
 //! openraft's own policy is not sufficient. It only counts entries, although one entry of an import holds hundreds of people, and
 //! it does not consider nodes that are still receiving a snapshot.
 //!
-//! ```text
-//!                keep_entries, and at most half of snapshot_every_mb
-//!                            |<------------------------>|
-//! ---------------------------|--------------------------|------------> log
-//!   purged, unless a lagging |                       snapshot
-//!   node needs it            |
-//! ```
-//!
-//! - Snapshots are staggered across nodes, because a snapshot delays `apply` while RocksDB flushes its memtables. Most of that
-//!   data is flushed beforehand, and the nodes never all flush at the same entry.
+//! - After a snapshot, the node keeps the last `raft.keep_entries` entries before the snapshot, but no more bytes of them than
+//!   half of `raft.snapshot_every_mb`. It purges older entries, unless a lagging node needs them.
 //! - The leader retains the entries that another node lacks, or will still lack after installing the snapshot that it is
-//!   receiving. If that takes more than `catch_up_mb`, or more than the free disk space, the leader aborts the transfer to that
-//!   node and sends it a newer snapshot.
+//!   receiving. If these entries exceed `raft.catch_up_mb` or the free disk space, the leader aborts the transfer to that node
+//!   and sends it a newer snapshot.
+//! - A snapshot delays applying entries while RocksDB flushes its memtables. Most of that data is therefore flushed beforehand,
+//!   and snapshots are staggered, so that the nodes never all flush at the same entry.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;

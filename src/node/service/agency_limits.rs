@@ -1,4 +1,5 @@
-//! Limits the number of in-flight requests per agency, so that one agency cannot exhaust the node's capacity.
+//! Limits the number of in-flight requests per agency (client organization), so that one agency cannot exhaust the node's
+//! capacity.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -3,13 +3,15 @@
 //! A guess budget limits the failed verification attempts (claims that do not match the record) that an agency may make about
 //! one person, so that the agency cannot discover values by trying them.
 //!
-//! Quotas and budgets are replicated, so they apply across all nodes. The node commits the failed attempts of a response, in one
-//! command, before it sends the verdicts. Correct claims cost nothing. The node reserves calls from the quota in blocks, so most
-//! calls need no command. A node that stops forfeits the rest of its block for that day, at most 1% of the quota.
+//! Quotas and budgets are replicated, so they apply across all nodes. Before a node tells the agency which claims matched, it
+//! commits all failed attempts of that request in one Raft command. Correct claims do not use up the budget.
 //!
-//! A partitioned node still serves stale verifications whose claims are all correct. It cannot commit a failed attempt, so it
-//! returns an error instead of the verdicts. Because that error reveals as much as a verdict, the node counts such attempts
-//! locally until the cluster has counted them (see `uncounted.rs`).
+//! A node reserves calls from the daily quota in blocks, so most calls need no Raft command. If the node stops, the unused part
+//! of its block is lost for that day. A block is at most 1% of the quota.
+//!
+//! A partitioned node still serves verifications that allow a stale read, as long as all their claims are correct. It cannot
+//! commit a failed attempt, so it returns an error if a claim is wrong. That error also tells the agency that a claim was wrong,
+//! so the node counts such attempts locally until the cluster has counted them (see `uncounted.rs`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

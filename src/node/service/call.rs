@@ -1,6 +1,7 @@
-//! Admission control, and [`Call`]: an admitted request with its permits, its deadline and its access to the node.
+//! Admission control, which accepts or rejects each request depending on the load. An accepted request becomes a [`Call`], which
+//! holds the request's deadline, its slots in the concurrency limits, and a handle to the node.
 //!
-//! The methods of a call that write are in `call/writes.rs`.
+//! The `Call` methods for writes are in `call/writes.rs`.
 
 mod writes;
 

@@ -1,15 +1,15 @@
 //! Role-based authorization: which methods each kind of caller may call. This is decided only here, before the request body is
 //! read.
 //!
-//! | caller | may call |
-//! |---|---|
-//! | agency | methods about people, on its own behalf and within its permissions (see `domain::policy`) |
-//! | operator | `ClusterAdmin` and `Policy`. An observer may call only their read methods. An auditor may call `Audit` instead. |
-//! | both | health, reflection, published statistics, and unrestricted methods |
+//! - An **agency** may call the methods that concern people, on its own behalf and within its permissions (see `domain::policy`).
+//! - An **operator** has one of three rights. An *administrator* may manage the cluster, the policies and the change feeds. An
+//!   *observer* may only view them. An *auditor* may only read the audit trail.
+//! - **Every client** may call health checks, reflection, statistics, and a few methods that return no person records, such as
+//!   lookups of administrative units.
 //!
-//! A method that is missing from the table in this file is denied to every caller, so an omission cannot expose it. Operators
+//! A method that is missing from the `METHODS` table is denied to every caller, so an omission cannot expose it. Operators
 //! cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
-//! (`plaintext = true`), callers are not authenticated and every method in the table is open.
+//! (`plaintext = true`), callers are not authenticated, and anyone may call every method in `METHODS`.
 
 use dancu_messages::{Message, api};
 use dancu_proto::registry::{ErrorReason, RequestContext};

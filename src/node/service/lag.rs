@@ -3,7 +3,7 @@
 //! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number
 //! of requests does not show how long they wait, because that depends on the machine and on the requests. Instead, a task
 //! sleeps until a given time and measures how late it wakes up. Requests suffer the same delay. The lag is the minimum of the
-//! last few measurements, because only a standing queue means overload; a brief one just means that the machine is busy.
+//! last few measurements, because only a lasting delay means overload. A brief delay just means that the machine is busy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,13 +1,11 @@
-//! Rejects callers that were last served by a cluster that is neither this cluster nor one of its ancestors.
+//! Rejects callers that were last served by a cluster that is neither this cluster nor one of its predecessors.
 //!
-//! A recovery replaces a cluster with a successor that has a new id. If a caller has seen an id that this node does not know,
-//! this node may belong to an old majority that has been replaced. Its responses would then be out of date and its writes
-//! would be lost.
+//! Recovery from a loss of quorum replaces a cluster with a successor that has a new id. If a caller has seen an id that this
+//! node does not know, this node may belong to the old cluster, which has come back after it was replaced. This node's responses
+//! would then be out of date, and the writes that it accepts would be lost.
 //!
-//! ```text
-//! request   dancu-cluster-id: the cluster that last served the caller
-//! response  dancu-cluster-id: this node's cluster
-//! ```
+//! Each response carries this node's cluster id in the header `dancu-cluster-id`. The caller sends the last id that it received
+//! in the same header of its next request.
 //!
 //! Requests without the header are served, because older clients do not send it and other callers are not required to.
 

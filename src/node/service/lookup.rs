@@ -1,18 +1,18 @@
-//! Lookups, the only way for a method to read the registry. A lookup writes the people it found and the outcome of the call
-//! to the audit log before the response is sent.
+//! Lookups, the only way for an API method to read the registry. Each lookup is written to the audit log before the response is
+//! sent.
 //!
-//! ```text
-//! Shared::lookup -> admission -> the method, given a Lookup -> AccessRecordBuilder: people found, fields, verdicts
-//!                                                                      |
-//!    the response, held until the record is durable <- Audit::record <-+- and the outcome: OK, or the reason for the rejection
-//! ```
+//! 1. `Shared::lookup` applies admission control, and then calls the method with a [`Lookup`].
+//! 2. The `Lookup` checks that the caller has the permissions that the method needs.
+//! 3. The method reads people through a [`LicensedView`], which is a view of the registry that enforces those permissions. The
+//!    people found, the fields read and any verification results are collected in an `AccessRecordBuilder`.
+//! 4. `Audit::record` logs all of this together with the outcome, which is either OK or the reason for the rejection.
+//! 5. The response is held back until the audit record is durable.
 //!
-//! Only a [`Lookup`] can read, and it first checks that the caller has the permissions that the method needs. People can be read
-//! only through a [`LicensedView`], which adds each of them to the audit record. A method therefore cannot skip authorization or
-//! auditing by mistake. The requested people are recorded even if the method rejects the request.
+//! There is no other way to read people, so a method cannot skip authorization or auditing by mistake. The requested people are
+//! recorded even if the method rejects the request.
 //!
-//! If the caller disconnects or times out, the audit record may describe a response that the caller never received. Calls to a
-//! method that the caller may not use are audited. Other calls that are rejected before their request is read are not.
+//! If the caller disconnects or times out, the audit record may describe a response that the caller never received. A call that
+//! is rejected before its request body is read is audited only if the reason is that the caller may not use the method.
 
 use std::future::Future;
 use std::ops::Deref;

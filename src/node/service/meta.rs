@@ -1,4 +1,4 @@
-//! Builds the `ResponseMeta` of a response: the cluster, node, revision and consistency that served it.
+//! Builds the `ResponseMeta` of a response, which says which cluster and node served it, at which revision and consistency level.
 
 use dancu_domain::matching::PROFILE;
 use dancu_proto::registry::{Consistency, ResponseMeta};

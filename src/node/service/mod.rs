@@ -1,50 +1,49 @@
-//! The API server for agencies and operators. It serves gRPC, and the same methods as JSON over HTTP.
+//! The API server for agencies (the organizations that use the registry) and operators. It serves gRPC, and the same methods as
+//! JSON over HTTP.
 //!
 //! A request passes through these steps:
 //!
-//! ```text
-//! connections       limited in number; clients must read their responses       connections.rs
-//! handshake         mutual TLS authenticates the caller                        dancu_runtime::tls
-//! HTTP limits       streams, header size, message size, keepalive              transport.rs
-//! Connect           a non-gRPC request is translated into a gRPC request       connect/
-//! dispatch          span with a correlation id, metrics, size errors           dispatch.rs
-//! authorization     agencies and operators may call different methods          caller.rs
-//! admission         excess load is shed instead of queued                      call.rs, lag.rs
-//! deadline          the caller's timeout, capped and reduced by a margin       deadline.rs
-//! validation        domain::validate rejects bad input before any effect       endpoints/, one module per service
-//! raft::Node        writes go to the leader; reads wait until they are safe    write.rs, lookup.rs
-//! storage, domain   read rows from one consistent view; compute verdicts       read.rs, endpoints/verification/
-//! response          a message with ResponseMeta, or a status with a reason     meta.rs, status.rs
-//! audit             a read is logged durably before its response is sent       lookup.rs
-//! ```
+//! 1. The connection is accepted if the number of connections is below the limit (`connections.rs`).
+//! 2. Mutual TLS authenticates the caller (`dancu_runtime::tls`).
+//! 3. The HTTP server enforces the transport limits that are listed below (`transport.rs`).
+//! 4. A request in the Connect protocol, such as JSON over HTTP, is translated into a gRPC request (`connect/`).
+//! 5. The call gets a tracing span with a correlation id, and is counted in the metrics (`dispatch.rs`).
+//! 6. The caller's role must allow the method. Agencies and operators may call different methods (`caller.rs`).
+//! 7. Admission control rejects excess load instead of queuing it (`call.rs`, `lag.rs`).
+//! 8. The deadline is computed from the caller's timeout, which is capped and reduced by a margin (`deadline.rs`).
+//! 9. The method (in `endpoints/`) uses `domain::validate` to reject bad input before it can have any effect.
+//! 10. A write goes to the Raft leader (`write.rs`). A read waits until the local state is recent enough (`lookup.rs`).
+//! 11. A read gets its rows from one consistent view (`read.rs`). A verification also compares them with the caller's claims.
+//! 12. The response is built: either a message with a `ResponseMeta` (`meta.rs`), or an error status (`status.rs`).
+//! 13. The audit record of a read is made durable before the response is sent (`lookup.rs`).
 //!
 //! These rules apply to every method:
 //!
 //! * **Errors are specific.** Each status carries a `google.rpc.ErrorInfo` with a reason in the domain "dancu". `status.rs` lists
-//!   the exceptions, which come from gRPC itself. A claim that does not match yields a verdict, never an error.
+//!   the exceptions, which come from gRPC itself. A claim that does not match the record is a normal result, never an error.
 //! * **Responses arrive within the caller's deadline**, including errors. The server uses a slightly earlier deadline, so
 //!   that the caller receives the cause, such as a lost quorum, instead of timing out itself.
 //! * **Load is shed before queues grow.** Requests over the limit get RESOURCE_EXHAUSTED and a retry delay (`RetryInfo`).
 //!   Operators' calls and health checks are exempt, because they matter most during overload.
-//! * **A client can disconnect safely.** A write that was already sent to the leader completes, and the request table keeps its
-//!   reply for a retry.
+//! * **A client can disconnect safely.** A write that was already sent to the leader completes. The cluster stores the reply
+//!   under the request id, and returns it if the client retries.
 //! * **Personal data appears only in responses.** Spans, metrics and statuses contain request ids, agency ids, and the names of
 //!   fields and methods, but never field values.
 //!
 //! | transport limit | value | reason |
 //! |---|---|---|
-//! | request size | `limits.max_message_bytes`, and a maximum number of parts | bounds a request's memory (`proto::parts`) |
+//! | request size | `limits.max_message_bytes`, and a limit on nested messages (`proto::parts`) | bounds a request's memory |
 //! | connections | `limits.max_connections`; excess connections are closed immediately | bounds file descriptors and memory |
-//! | handshakes | 1,024 in progress; a new one evicts the oldest | silent connections must not block others |
+//! | TLS handshakes | 1,024 in progress; a new handshake evicts the oldest | silent connections must not block others |
 //! | requests per agency | `limits.max_requests_of_an_agency` | one agency must not exhaust the node |
 //! | unread responses | the connection is closed after `limits.max_unread_ms` | unread responses occupy memory |
-//! | streams per connection | 1,024, of which 256 streaming calls | no client can take all of `limits.max_requests_in_flight` |
-//! | incomplete requests | 10 s, and 64 MiB per connection | the bytes received so far occupy memory |
+//! | streams per connection | 1,024; at most 256 may be streaming calls | no client can use up `limits.max_requests_in_flight` |
+//! | partially received requests | 10 s for each 16 KiB; 64 MiB in total per connection | the received bytes occupy memory |
 //! | header list | 16 KiB | headers are read before any check runs |
-//! | pending reset streams | 1,024 | stops rapid-reset floods; equals the stream limit, to tolerate mass cancellation |
+//! | pending reset streams | 1,024 | stops HTTP/2 rapid-reset attacks, but lets a client cancel all of its streams at once |
 //! | keepalive | a ping every 30 s, answered within 10 s | closes half-open connections |
-//! | next HTTP/1.1 request | 30 s | closes slow and idle connections, since HTTP/1.1 has no pings |
-//! | connection age | unlimited | clients stay with one node; a rolling restart moves them |
+//! | wait for the next HTTP/1.1 request | 30 s | closes slow and idle connections, since HTTP/1.1 has no pings |
+//! | connection age | unlimited | clients stay with one node until it restarts |
 
 mod access_record;
 mod agency_limits;

@@ -1,19 +1,15 @@
-//! Output commit: a response leaves the node only after its audit record is on disk. The connection buffers outgoing responses
-//! until the audit log has been synced past all of their records.
+//! Output commit: a response leaves the node only after its audit record is on disk.
 //!
-//! ```text
-//! request 1 ─ read, compare ─ record ─ response ─┐
-//! request 2 ─ read, compare ─ record ─ response ─┼─> buffered in the connection ─ records durable ─> one socket write
-//! request 3 ─ read, compare ─ record ─ response ─┘
-//! ```
+//! Each call appends its audit record and passes its response to the connection without waiting. The connection buffers outgoing
+//! responses until the audit records of all of them have been synced, and then sends them in one socket write.
 //!
-//! This way no call waits for the disk itself, which would cost each call a timer, two wake-ups and a cold cache. The
-//! technique is also known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006). Other responses on the
-//! same connection wait too, for one or two syncs.
+//! If each call waited for the disk itself, it would need a timer and two wake-ups, and would resume with a cold CPU cache. The
+//! drawback of buffering is that other responses on the same connection wait too, for one or two syncs. The technique is also
+//! known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006).
 //!
 //! If the audit log fails, the connection closes without sending what it has buffered. The client retries and gets an error that
-//! states the cause. After the log has been reopened, an older connection closes at its next response, because it may have
-//! buffered responses whose records were lost.
+//! states the cause. If the audit log is later reopened, each connection from before that moment closes at its next response,
+//! because it may still hold responses whose audit records were lost.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,14 +1,14 @@
 //! Limits what a caller learns from the outcome of a write.
 //!
-//! A rejection, or a write that changes nothing, can reveal the contents of a record. `domain::policy::refusal` reduces such an
-//! outcome to what the caller may learn. Before the response is sent, failed guesses are charged to the agency's guess budget
-//! (`budget.rs`), and the people that the outcome refers to are added to the audit record.
+//! A write that is rejected, or that changes nothing, can reveal the contents of a record. An agency could use such writes to
+//! guess values, so they are subject to its *guess budget*, the limit on failed guesses about one person (`budget.rs`).
 //!
-//! ```text
-//! write ─> check the guess budget ─> decide ─> rejected, or nothing changed?
-//!                                                ├ no:  the record's history has the change ─> response
-//!                                                └ yes: redact, charge the budget, audit    ─> response
-//! ```
+//! The budget is checked before the write is evaluated. If the write changes a record, nothing more is needed, because the
+//! record's history shows the change. Otherwise three things happen before the response is sent:
+//!
+//! - `domain::policy::refusal` removes from the outcome whatever the caller may not learn.
+//! - Failed guesses are charged to the budget.
+//! - The people that the outcome refers to are added to the audit record.
 
 use std::sync::Arc;
 

@@ -1,23 +1,24 @@
 //! Conversion of errors to gRPC statuses.
 //!
-//! | from | to |
-//! |---|---|
-//! | `Rejection` (from validation, or a deterministic decision) | the status for its reason (see [`dancu_proto::status`]) |
-//! | `raft::Error` | UNAVAILABLE, DEADLINE_EXCEEDED, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION |
-//! | a failed disk (`LicensedView::failed`) | UNAVAILABLE / NODE_FAULT; the details go to the log, not to the caller |
-//! | tonic's own (too large, not protobuf) | INVALID_ARGUMENT |
+//! - A `Rejection`, which comes from validating a request or evaluating a write, gets the status code that belongs to its reason
+//!   (see [`dancu_proto::status`]).
+//! - A `raft::Error` becomes UNAVAILABLE, DEADLINE_EXCEEDED, OUT_OF_RANGE, RESOURCE_EXHAUSTED or FAILED_PRECONDITION.
+//! - A disk failure during a read (`LicensedView::failed`) becomes UNAVAILABLE with the reason NODE_FAULT. The details go to the
+//!   log, not to the caller.
+//! - tonic's own errors, for a message that is too large or is not valid protobuf, become INVALID_ARGUMENT.
 //!
 //! Every status of this API carries a `google.rpc.ErrorInfo` with the reason, the domain "dancu", and metadata. In the metadata,
 //! `retry_safe` is "true" if the same request can succeed later (a write must keep its request id), and "false" if it would be
 //! rejected again. Other keys give details of the reason, such as `current_record_revision`. An invalid field is reported both in
-//! `BadRequest` and under the key `field`.
+//! a `google.rpc.BadRequest` detail and under the metadata key `field`.
 //!
-//! `message_id` and the keys `arg-NAME` give the message as an id with arguments, so that a client can render it in another
-//! language. The messages are in `src/messages/locales`. An argument must not contain personal data.
+//! The metadata key `message_id` identifies the error message, and keys of the form `arg-NAME` hold its arguments, so that a
+//! client can render it in another language. The messages are in `src/messages/locales`. An argument must not contain personal
+//! data.
 //!
 //! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6).
-//! Errors from gRPC itself have no reason: an unknown method, a compressed request, or a service that the health check does
-//! not know.
+//! Errors from gRPC itself carry no `ErrorInfo`. They occur for an unknown method, a compressed request, or a health check of an
+//! unknown service.
 
 use std::time::Duration;
 

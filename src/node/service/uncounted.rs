@@ -1,4 +1,5 @@
-//! Tracks failed verification attempts locally until the cluster has counted them against the guess budget. See `budget.rs`.
+//! Counts an agency's failed verification attempts on this node until they have been committed through Raft. The limit on such
+//! attempts therefore also holds on a partitioned node. See `budget.rs`.
 
 use std::collections::HashMap;
 

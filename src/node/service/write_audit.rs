@@ -1,8 +1,10 @@
 //! Audit records for writes.
 //!
-//! An applied write needs no audit record, because it is in the history of the records that it changed. This module audits
-//! rejected writes, because a rejection also reveals something to the caller, and changes that have no history: those to
-//! policies, permissions and consents.
+//! An applied write needs no audit record, because it appears in the history of the person records that it changed. This module
+//! audits two other kinds of writes:
+//!
+//! - Rejected writes, because a rejection also reveals something to the caller.
+//! - Changes to policies, permissions and consents, because these have no history.
 
 use std::io;
 use std::sync::Arc;

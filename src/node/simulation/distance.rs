@@ -1,4 +1,4 @@
-//! Network latency between the hosts. For half of the seeds they are in one building, and for the rest spread across a country.
+//! Network latency between the hosts. In half of the runs the hosts are in one building, and in the rest they span a country.
 
 use std::time::Duration;
 

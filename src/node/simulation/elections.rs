@@ -1,5 +1,5 @@
-//! Tests that a leader is elected with the default settings at any latency between the nodes, and that provincial nodes keep
-//! serving reads during an election.
+//! Tests that a leader is elected with the default settings at any latency between the nodes, and that learners (provincial
+//! nodes) keep serving reads during an election.
 
 use std::cell::Cell;
 use std::rc::Rc;

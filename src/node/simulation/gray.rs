@@ -1,8 +1,8 @@
 //! Checks liveness under gray failures, in which a node keeps running but its disk or its peer port does not work properly.
 //!
-//! Each simulation run begins with one gray failure, which lasts until the check is complete: writes must resume on all healthy
-//! nodes, and no node's status may hide the failure. The faults injected later in the run are too short and overlap too much for
-//! such a check.
+//! Each simulation run begins with one gray failure. While it lasts, writes must resume on all healthy nodes, and no node's
+//! status may hide the failure. The failure is healed only after this has been checked. The faults injected later in the run are
+//! too short and overlap too much for such a check.
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -1,30 +1,30 @@
 //! Deterministic simulation of whole clusters on one thread and in simulated time. The nodes, their stores and their gRPC
 //! services are real, while a seed controls the network, the clocks and the scheduler.
 //!
-//! ```text
-//! mod         one run per seed: form a cluster, inject faults, heal, check
-//! cluster     the hosts, each with a node and its data directory; crashes and restarts
-//! distance    network latency: within a building, or across a country
-//! nemesis     the schedule of faults, derived from the seed
-//! gray        a lasting gray failure: writes must resume, and the status must report it
-//! elections   the time without a leader at different latencies
-//! latency     the number of round trips of each request
-//! operator    an operator who replaces lost nodes through the API
-//! twin        a clone of a node that runs while the original is running
-//! invariants  conditions that must hold at every moment, one per file
-//! probes      the readiness probes for load balancers
-//! image       (tests/testkit) the data directory as a crash leaves it
-//! workload    (tests/testkit/workload) clients that write, read and verify on every node
-//! check       (tests/testkit/check) checkers for the history of the clients
-//! ```
+//! | module | contents |
+//! |---|---|
+//! | this file | one run per seed, which forms a cluster, injects faults, heals them and checks the result |
+//! | `cluster` | the hosts, each with a node and its data directory; crashes and restarts |
+//! | `distance` | network latency, either within a building or across a country |
+//! | `nemesis` | the schedule of faults, derived from the seed |
+//! | `gray` | tests that writes resume when a node keeps running with a faulty disk or port, and that the status reports it |
+//! | `elections` | tests how long the cluster has no leader, at different latencies |
+//! | `latency` | tests how many round trips each request takes |
+//! | `operator` | a simulated operator who replaces lost nodes through the API |
+//! | `twin` | a clone of a node that runs while the original is running |
+//! | `invariants` | conditions that must hold at every moment, one per file |
+//! | `probes` | tests the readiness probes for load balancers |
 //!
-//! `turmoil` gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds and delays
-//! messages. dancu's own substitutes for the machine are in `src/node/testing/simulated.rs`: the log's I/O thread becomes a task
-//! that takes simulated time, blocking work runs inline, and openraft's random numbers come from the seed.
+//! Three more modules come from `tests/testkit`. `image` copies a data directory as a crash would leave it. `workload` has
+//! clients that write, read and verify on every node. `check` checks the history of their requests and responses.
 //!
-//! A crash drops the host's runtime at the end of a tick, with all its tasks at their current await points. Data in the log's
-//! queue or in RocksDB's memory is lost, but data that was written to files survives. The loss of unsynced writes is tested by
-//! `scripts/chaos --disks`, which simulates power failures on real file systems.
+//! The `turmoil` crate gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds
+//! and delays messages. `src/node/testing/simulated.rs` replaces the other sources of nondeterminism: the log's I/O thread
+//! becomes a task that takes simulated time, blocking work runs inline, and openraft's random numbers come from the seed.
+//!
+//! A simulated crash drops the host's runtime at the end of a simulation step, so all its tasks end at their current await
+//! points. Data in the log's queue or in RocksDB's memory is lost, but data that was written to files survives, even without an
+//! fsync. The loss of unsynced writes is tested by `scripts/chaos --disks`, which simulates power failures on real file systems.
 //!
 //! Deliberately absent: duplicated and reordered messages within a connection, because nodes use TCP, which prevents both.
 //! Messages on different connections between two nodes can still overtake each other, and callers retry requests. Paused nodes

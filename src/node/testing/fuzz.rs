@@ -1,19 +1,25 @@
 //! Fuzz targets for the decoders of every format that comes from a disk, a peer or a client. They are compiled only into the
 //! library's own tests and into builds with the feature `fuzzing` (see `tests/fuzz`), never into a production node.
 //!
-//! ```text
-//! target    input (the first byte selects the kind)       properties checked
-//! log       rows of the log, slots of the watermark       round trip; an entry is only valid at its index
-//! state     rows, keys, CURRENT, manifest, IDENTITY       round trip; projections equal the whole; no path escapes
-//!                                                         its directory
-//! peer      messages between nodes, commands, entries     round trip, also of conversions
-//! request   messages from clients, page tokens            validation is stable; only issued tokens are valid
-//! text      names, dates, numbers, the configuration      normalization is idempotent; configuration round trip
-//! import    CSV, NDJSON, mappings                         every row is a person or an error; JSON round trip
-//! receipt   receipts, sets of keys                        no forged signature is accepted; round trip of keys
-//! ```
+//! The first byte of an input selects which of a target's formats it is decoded as. A *round trip* check means that encoding a
+//! decoded value and decoding it again gives the same value. The targets are:
 //!
-//! A target panics if a property is violated. A decoding error is a valid result. The tests below run the corpora in
+//! - `log` decodes the rows of the Raft log, and the stored marker of how much of the log is durable. It checks round trips, and
+//!   that an entry is valid only at its own index.
+//! - `state` decodes the state's rows and keys, snapshot manifests, and the files `CURRENT` and `IDENTITY`. It checks round
+//!   trips, that decoding only some fields of a row agrees with decoding the whole row, and that no file path escapes its
+//!   directory.
+//! - `peer` decodes messages between nodes, commands and entries. It checks round trips, including through openraft's types.
+//! - `request` decodes messages from clients, and page tokens. It checks that re-encoding a message does not change whether it is
+//!   valid, and that only page tokens that the server would issue are accepted.
+//! - `text` parses names, dates, numbers and the configuration. It checks that normalization is idempotent, and the round trip of
+//!   the configuration.
+//! - `import` parses CSV, NDJSON, and the files that map columns to fields. It checks that every row yields a person or an error,
+//!   and the round trip through JSON.
+//! - `receipt` decodes signed receipts and sets of public keys. It checks that no forged signature is accepted, and the round
+//!   trip of the keys.
+//!
+//! A target panics if a check fails. A decoding error is a valid result. The tests in `fuzz/tests.rs` run the corpora in
 //! `tests/fuzz/corpus`, and mutations of them, without a fuzzer. `scripts/fuzz` runs the fuzzer.
 
 use std::path::Path;

@@ -1,10 +1,10 @@
-//! Decodes incoming append requests. If an entry cannot be decoded, this file determines which node is at fault.
+//! Decodes incoming append requests. What happens when an entry cannot be decoded depends on the cause:
 //!
-//! | the unreadable entry is | at fault | this node |
-//! |---|---|---|
-//! | of a kind unknown to this version, and committed | this node, whose version is too old to continue | stops serving |
-//! | of an unknown kind, and not committed | undecided, because another leader may still overwrite it | rejects the request |
-//! | anything else | the sender | rejects the request |
+//! - If the entry is of a kind that this release does not know, and it is committed, this node is too old to continue. It stops
+//!   serving.
+//! - If the entry is of an unknown kind but is not committed, another leader may still overwrite it. This node only rejects the
+//!   request.
+//! - In all other cases the sender is at fault, and this node rejects the request.
 //!
 //! A node that rejects a request keeps serving and voting, so that a broken leader cannot take healthy nodes down. An entry that
 //! a majority rejects is never committed.

@@ -1,4 +1,5 @@
-//! Connections to peers. They are opened on demand, are separate for each purpose, and are closed when the peer stops responding.
+//! Connections to peers. Each kind of traffic, such as log entries or snapshots, has its own connection. A connection is opened
+//! on demand, and is closed when the peer stops responding.
 
 use std::sync::Arc;
 use std::time::Duration;

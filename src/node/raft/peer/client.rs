@@ -1,5 +1,5 @@
-//! The client side of the peer protocol: open connections to other members, and the calls that do not go through openraft, such
-//! as read indexes, forwarded writes and status requests.
+//! The client side of the peer protocol. It holds the connections to other members, and makes the calls that do not go through
+//! openraft, such as ReadIndex requests, forwarded writes and status requests.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};

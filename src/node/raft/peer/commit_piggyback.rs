@@ -1,9 +1,10 @@
 //! Piggybacks the commit index on the next AppendEntries.
 //!
 //! openraft notifies each follower of a commit immediately, in a separate request if there are no entries to send. That doubles
-//! the number of messages, and each message wakes a connection, a core task and a disk queue on both sides. This adapter briefly
-//! holds such a request back in case entries follow, which carry the same or a higher commit index. Reads are not delayed,
-//! because a follower gets the commit index together with its read index (`barrier`).
+//! the number of messages, and each message wakes a connection, openraft's main task and a disk queue on both sides. This adapter
+//! briefly holds such a request back. If a request with entries follows, the adapter drops the first request, because the second
+//! carries the same or a higher commit index. Reads are not delayed, because a follower that serves a linearizable read also
+//! learns the commit index from its ReadIndex round (see `raft::barrier`).
 //!
 //! A dropped request gets no response. That is safe, because openraft identifies a response by its log id and does not count
 //! responses.

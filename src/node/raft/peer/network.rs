@@ -1,9 +1,12 @@
 //! Implements openraft's network traits over gRPC.
 //!
-//! Each [`Network`] serves one purpose for one target node. The append stream has its own connection, lives as long as openraft
-//! keeps it, and pipelines its requests. openraft treats each heartbeat as a separate call, but here heartbeats use a persistent
-//! stream, which saves the cost of setting up a call. openraft creates a new network for each vote request. These all share the
-//! urgent connection to the node, because each vote would otherwise wait for a handshake.
+//! openraft creates a separate [`Network`] for each target node and each purpose:
+//!
+//! - Entries are pipelined on an append stream, which has its own connection and stays open until openraft drops it.
+//! - Heartbeats use another stream that stays open. openraft treats each heartbeat as a separate call, but the stream saves the
+//!   cost of setting up a call.
+//! - Each vote request gets a new `Network`. All of these share one open connection to the node, because each vote would
+//!   otherwise wait for a handshake.
 
 use std::future::Future;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Request-response calls over a stream that stays open, which saves the headers and tasks of separate gRPC calls.
 //!
 //! One request is in flight at a time. An exchange takes ownership of the stream and returns it together with the response. If
-//! the exchange is canceled, the stream is dropped, so that a later request cannot receive the response to this one.
+//! the exchange is canceled, the stream is dropped, so that a later request cannot receive the canceled request's response.
 
 use std::future::Future;
 

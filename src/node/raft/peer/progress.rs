@@ -1,4 +1,4 @@
-//! Progress of a snapshot transfer, for the logs of both nodes and the status of the receiver.
+//! Tracks the progress of a snapshot transfer. Both nodes log it, and the receiver also shows it in its status.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! The addresses of the other nodes, and connections that follow address changes.
 //!
 //! The members' addresses are part of the replicated membership. If a majority moves at once, the cluster cannot commit the new
-//! addresses until the nodes can reach each other. An address discovered in another way is therefore used until the membership
-//! has a new address for that node. openraft keeps its network when only a member's address changes, so each connection looks up
-//! the address itself.
+//! addresses until the nodes can reach each other. A node therefore also uses addresses that it discovers outside the membership,
+//! for example from a peer's announcement, until the membership has a new address for that peer. openraft does not recreate its
+//! client for a member whose address changes, so each connection looks up the current address itself.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

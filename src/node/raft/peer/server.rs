@@ -1,4 +1,5 @@
-//! The server side of the [peer protocol](super). It checks the identification of each call and passes the call to Raft.
+//! The server side of the [peer protocol](super). It checks the cluster, sender and receiver that each call specifies, and passes
+//! the call to Raft.
 
 mod acknowledging;
 mod admission;

@@ -1,4 +1,5 @@
-//! Snapshot transfer. The sender first offers the manifest, then streams the parts that the receiver lacks in chunks.
+//! Snapshot transfer. The sender first offers the manifest, which lists the snapshot's files. It then streams, in chunks, the
+//! data that the receiver lacks.
 //!
 //! The receiver reports how much of each file it has, so a broken connection loses only the chunks in flight. The sender keeps
 //! sending the same snapshot until it has arrived, regardless of how many connections or hours that takes and how many newer

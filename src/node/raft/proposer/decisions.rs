@@ -1,15 +1,15 @@
-//! Decides writes on the leader, in log order. To *decide* a command is to evaluate it against the state, which yields the rows
-//! to write and the reply. The log entry then carries the rows.
+//! Evaluates write commands on the leader, in log order. Evaluating a command against the state yields the rows to write and the
+//! reply. The log entry then carries the rows. The code calls this step *deciding*, which has nothing to do with consensus.
 //!
-//! ```text
-//! commands -> decided on top of the entries in flight -> appended in this order -> committed and applied here -> replies
-//!                       ^                                       |                            |
-//!                       +---- the next commands ----------------+                            +- had no effect: decided again
-//! ```
+//! 1. The leader evaluates each command against the applied state plus the changes of all entries that are still in flight.
+//! 2. It appends the resulting entries in the same order.
+//! 3. Once an entry is committed and applied on the leader, the replies are sent. An entry has no effect if it is applied to a
+//!    different state than it was evaluated against. Its commands are then evaluated again.
 //!
-//! A leader starts deciding once it has applied an entry of its own leadership and that entry is the last one in the log.
-//! Everything that earlier leaders could still commit precedes that entry. Decisions never outlive the leadership: a [`Decider`]
-//! is dropped as soon as one of its entries is rejected, has no effect, or is lost.
+//! A leader starts evaluating once it has applied an entry that it proposed since its election, and no other entry follows in the
+//! log. Everything that earlier leaders could still commit precedes that entry. The changes in flight are held by a [`Decider`],
+//! which is dropped as soon as one of its entries is rejected, has no effect, or is lost. They therefore never carry over into
+//! a later term.
 //!
 //! Replies, including rejections, are held back until their entry has taken effect, because the state that they describe must be
 //! committed first.

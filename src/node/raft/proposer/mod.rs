@@ -1,10 +1,9 @@
 //! The leader's write queue, which batches commands into log entries. Commands that arrive while an entry is in flight are
 //! collected for the next entry.
 //!
-//! ```text
-//! submit -> bounded queue -> [permit of max_entries_in_flight] -> decided -> one store::Changes -> openraft -> replies, one each
-//!             mod                                                 decisions                        worker
-//! ```
+//! 1. A submitted command waits in a bounded queue (this file) until fewer than `max_entries_in_flight` entries are in flight.
+//! 2. The leader evaluates the queued commands against the state, which yields the rows to write (`decisions.rs`).
+//! 3. It proposes all of these rows to openraft as one entry, and then sends each command its reply (`worker.rs`).
 //!
 //! There is no batching timer. An idle leader proposes the first command immediately, and a busy leader proposes all commands
 //! that have accumulated. If the voters are far away, entries are pipelined: the next one is sent 10 ms after the previous one,
@@ -13,9 +12,9 @@
 //! The queue is bounded by number of commands, by bytes and by waiting time. Under overload, accepted writes still get their
 //! replies quickly, and the rest are rejected immediately with a retry delay.
 //!
-//! Normally the leader evaluates (*decides*) the commands, and the entry carries the resulting rows. Below the cluster version
-//! [`CHANGES`](dancu_domain::level::CHANGES), an entry instead carries the commands, as a `store::Batch`, and every node decides
-//! them.
+//! Step 2 requires the cluster version [`CHANGES`](dancu_domain::level::CHANGES). From that version on, an entry carries the
+//! resulting rows (`store::Changes`). In a cluster with a lower version, an entry carries the commands themselves
+//! (`store::Batch`), and every node evaluates them.
 
 mod decisions;
 mod worker;

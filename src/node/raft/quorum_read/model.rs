@@ -1,4 +1,4 @@
-//! A model of Raft without time, disks or messages, which checks the two read proofs in [`super`].
+//! A model of Raft without time, disks or messages. It tests the two proofs in [`super`] that follower reads are linearizable.
 //!
 //! Each history is a random sequence of elections, replication, commits, changes of voters and restarts. Random nodes read while
 //! the history runs, and the responses to a read arrive one by one at arbitrary moments. Every read must see everything that any

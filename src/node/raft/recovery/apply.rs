@@ -1,19 +1,23 @@
 //! Makes a stopped node the first and only voter of a new cluster, which starts with the node's data.
 //!
-//! The command can be rerun after any step, and starting a node on the data directory in between does no harm:
+//! This implements `dancu recover apply`. The command can be rerun if it is interrupted after any step, and starting a node on
+//! the data directory in between does no harm:
 //!
-//! | step | a node started after this step |
-//! |---|---|
-//! | 1. the old cluster is recorded in the `lineage` file | belongs to the old cluster, as before |
-//! | 2. IDENTITY gets the new cluster id | is rejected by the other nodes, and cannot win an election |
-//! | 3. all entries in the log are applied | the same |
-//! | 4. a vote, a membership of this node alone, and a `BeginCluster` command are written to the log | leads the new cluster |
-//! | 5. everything is applied, and a snapshot is taken | the same |
+//! 1. The old cluster is recorded in the `lineage` file, which lists the clusters that the data came from. A node started now
+//!    still belongs to the old cluster.
+//! 2. The new cluster id is written to the `IDENTITY` file. A node started now is rejected by the other nodes, and cannot win an
+//!    election.
+//! 3. All entries in the log are applied.
+//! 4. A vote, a membership of this node alone, and a `BeginCluster` command are written to the log. A node started now becomes
+//!    the leader of the new cluster.
+//! 5. The new entries are applied, and a snapshot is taken.
 //!
-//! A state that was built from files, without a cluster, becomes a first node in the same way. Its log starts with step 4.
+//! A data directory that was filled from files, and never belonged to a cluster, becomes a first node in the same way. Its log
+//! starts with the entries of step 4.
 //!
-//! The identity changes first, so that if a quorum of the old cluster comes back, it never encounters a second leader in that
-//! cluster. The log is kept, so that slightly lagging replicas can get their missing entries from it (`joining`).
+//! The cluster id changes before the membership does. If a quorum of the old cluster comes back, it therefore never encounters a
+//! second leader with its own cluster id. The log is kept, so that slightly lagging nodes can get their missing entries from it
+//! when they join (see `joining.rs`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, mpsc};

@@ -1,4 +1,4 @@
-//! After a recovery or a restore, this gate rejects all requests from agencies until an operator has confirmed the result.
+//! Rejects all requests from agencies after a recovery or a restore, until an operator has run `dancu recover confirm`.
 
 use dancu_messages::{Text, api};
 

@@ -3,22 +3,22 @@
 //! The *survivor* is the node from which the new cluster was recovered, and the *fork* is the last entry that the new cluster
 //! took over from it.
 //!
-//! ```text
-//! survivor  1 .. 8,812 | recovered from here          the fork is at 8,812
-//! replica   1 .. 8,790 8,791 8,792                    committed up to 8,790, before the fork: it keeps its data
-//! replica   1 .. 8,812 8,813 8,814                    committed up to 8,814, so it continued without the survivor: rejected
-//! ```
+//! **Which replicas may join.** Raft never commits two different entries at one index, and the terms along a log never decrease.
+//! So if a replica has a committed entry with a higher index than the fork, or from a later leader than the fork, the old cluster
+//! continued without the survivor. Such a replica is rejected. For example, if the fork is entry 100:
 //!
-//! **Which replicas may join.** Raft never commits two entries at one index, and later entries have later leaders. So if a
-//! replica knows a committed entry that lies beyond the fork, or that has a later leader, the replica continued without the
-//! survivor, and it is rejected here. All other differences are handled after it has joined:
+//! - A replica whose log ends at entry 92, and is committed up to entry 90, joins with its data.
+//! - A replica whose log is committed up to entry 102 is rejected.
+//!
+//! All other differences are handled after the replica has joined:
 //!
 //! - Uncommitted entries at the end of its log are overwritten, as after any leader change.
-//! - If it has applied a different entry, it stops serving when the leader sends its own (`history`).
-//! - If its tables differ, the hash chain over everything applied reveals that before it serves a read.
+//! - If it has applied an entry that differs from the leader's entry at that index, it stops serving when it receives the
+//!   leader's entry (see `raft::history`).
+//! - If its state differs from the leader's, the comparison of state hashes reveals that before the replica serves a read.
 //!
-//! **Restriction.** The replica still has the membership of the lost cluster. It never stands for election until its log extends
-//! beyond the fork (`history::Parts::may_stand`), because two such replicas could form a quorum.
+//! **Restriction.** A replica that has just joined still has the membership of the lost cluster, in which two such replicas could
+//! form a quorum. It therefore never stands for election until its log extends beyond the fork (`history::Parts::may_stand`).
 
 use std::sync::Arc;
 

@@ -1,15 +1,16 @@
 //! Plans a recovery: chooses which of several stopped nodes starts the new cluster (the *survivor*), and which of the others can
-//! keep their data. The code is pure. Its input is the output of `look`, from this machine or from others.
+//! keep their data. This file does no I/O. Its input is one report per node, which describes that node's log.
+//! `dancu recover look` produces such a report from a data directory, on this machine or on another.
 //!
-//! ```text
-//!               last entry   committed
-//! central-3     7.1.8,812    8,810        highest last entry: the new cluster starts here
-//! province-1    7.1.8,811    8,811        its committed log is a prefix of the survivor's: it joins with its data
-//! province-2    6.2.8,700    8,700        the same, but further behind
-//! ```
+//! The survivor is chosen as in Raft's elections: it is the node with the most recent last entry. Entries are compared by term,
+//! then by the id of the leader that proposed them, then by index. The survivor's log therefore contains every entry that the
+//! other nodes know to be committed. For example:
 //!
-//! Entries are written as term.leader.index. The rule is the same as in Raft's elections: the log with the highest last entry
-//! contains every entry that the other nodes know to be committed.
+//! | node | term of last entry | index of last entry | commit index | result |
+//! |---|---|---|---|---|
+//! | A | 7 | 102 | 100 | A is the survivor, because its last entry is the most recent. |
+//! | B | 7 | 101 | 101 | B keeps its data, because its committed entries are a prefix of A's log. |
+//! | C | 6 | 80 | 80 | C keeps its data for the same reason, but has more entries to catch up on. |
 
 use dancu_proto::store::LogId;
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,5 @@
-//! The write path of a [`Call`]. It checks the agency's quota and guess budget, proposes the command, limits what the reply
-//! reveals to the caller, and writes the audit record.
+//! The write path of a [`Call`]. It checks the agency's daily quota and its guess budget (the limit on failed verification
+//! attempts), proposes the command, limits what the reply reveals to the caller, and writes the audit record.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Converts each method's requests from JSON and its responses to JSON, using the mapping in `proto::json`.
+//! Converts each method's requests from JSON and its responses to JSON. `proto::json` defines how a protobuf message looks in
+//! JSON.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -1,5 +1,5 @@
-//! The DataAccess service. It reads households and selected fields of a record. The caller lists the fields, or specifies an
-//! administrative procedure that defines them. `domain::access` does the filtering.
+//! The DataAccess service. It reads households, and selected fields of a record. The caller either lists the fields, or specifies
+//! an official administrative procedure, for which a set of fields is defined. `domain::access` removes the other fields.
 
 use dancu_domain::access;
 use dancu_domain::command::Alias;

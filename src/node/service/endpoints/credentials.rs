@@ -1,5 +1,5 @@
-//! The Credentials and EidAccount services, which manage a person's documents and electronic identity account. Each write becomes
-//! one command, and `domain::command` decides which status changes are allowed.
+//! The Credentials and EidAccount services, which manage a person's documents (such as cards and licenses) and electronic
+//! identity account. Each write becomes one Raft command, and `domain::command` defines which status changes are allowed.
 
 use dancu_domain::policy::Licence;
 use dancu_messages::{Text, api};

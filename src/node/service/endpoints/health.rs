@@ -1,11 +1,11 @@
 //! The gRPC health service.
 //!
-//! | service name | SERVING while |
+//! | service name | the status is SERVING while |
 //! |---|---|
-//! | `""`, and each registry service | the node is ready |
+//! | `""`, and each registry service | the node is ready, which means that it serves linearizable requests |
 //! | `stale` | the node serves stale reads |
 //! | `writes` | writes sent to the node can succeed |
-//! | ClusterAdmin | the server runs, because a node that is waiting for a cluster must be reachable in order to join one |
+//! | ClusterAdmin | the server is running, because operators must be able to reach a node that has not joined a cluster yet |
 
 use std::sync::Arc;
 use std::time::Duration;

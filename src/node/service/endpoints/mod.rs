@@ -1,4 +1,4 @@
-//! The gRPC services, one module each. The parent module does the work that precedes and follows every method.
+//! The gRPC services, one module each. The parent module does what all methods share, such as authorization and auditing.
 
 /// Implements a service from a table of its methods. The request and response types are taken from the service's package. The
 /// kind of a method determines the arguments of its handler:

@@ -1,5 +1,5 @@
-//! The Policy service. Operators use it to manage agencies, procedures and policies, and callers use it to have an authorization
-//! decision explained. The decisions themselves are made in `domain::policy`.
+//! The Policy service. Operators use it to manage agencies, official administrative procedures and access policies. Callers can
+//! also ask it why a request would be allowed or denied. The authorization rules themselves are in `domain::policy`.
 
 use dancu_domain::{policy, validate};
 use dancu_messages::api;

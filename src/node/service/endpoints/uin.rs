@@ -1,5 +1,6 @@
-//! The UinManagement service, which generates, cancels and reissues personal ids, and checks their structure. The leader adds the
-//! random digits for a new number to the command, so the choice of a free number is deterministic.
+//! The UinManagement service, which generates, cancels and reissues personal ids (12-digit national identification numbers), and
+//! checks their structure. A new number has random digits. The leader puts the random value into the command, so evaluating the
+//! command picks the same unused number on any node.
 
 use dancu_domain::identifier::{PersonalId, check_structure};
 use dancu_domain::{date, units};

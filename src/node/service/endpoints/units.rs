@@ -1,5 +1,6 @@
-//! The AdminUnits service, which looks up administrative units and converts them between editions using `domain::units`. It does
-//! not read the registry, so a node can serve it in any state.
+//! The AdminUnits service, which looks up administrative units (provinces, districts and communes). It also converts between the
+//! *editions* of these units from before and after July 2025, using `domain::units`. The service does not read the registry, so
+//! a node can serve it in any state.
 
 use dancu_domain::{text, units};
 use dancu_messages::api;

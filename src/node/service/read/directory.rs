@@ -1,4 +1,4 @@
-//! The lookups that `domain::policy::refusal` needs to decide what the rejection of a write may reveal.
+//! Looks up records on behalf of `domain::policy::refusal`, which decides how much a caller may learn from a rejected write.
 
 use dancu_domain::command::may_be_one;
 use dancu_domain::policy::refusal::Directory;

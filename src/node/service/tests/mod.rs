@@ -1,5 +1,5 @@
-//! Tests the conversion of reasons to statuses and of options to read modes, and the contents of reflection. `live` tests the
-//! server with a real node, and `history` tests historical reads.
+//! Tests how error reasons map to gRPC statuses, how a request's read options map to read modes, and what gRPC reflection
+//! returns. The `live` module tests the server with a real node, and the `history` module tests historical reads.
 
 mod connect;
 mod history;

@@ -1,7 +1,8 @@
 //! Leader completeness: a new leader has every entry that was applied anywhere before (Ongaro 2014, figure 3.2).
 //!
-//! openraft orders leaders by term and id, so one term may have several successive leaders, each elected by a quorum. The same
-//! check is applied to consecutive leaders within a term, which gives the guarantee that election safety is meant to provide.
+//! Standard Raft allows only one leader per term (election safety). openraft instead orders leaders by term and node id, so one
+//! term may have several successive leaders, each elected by a quorum. Leader completeness is therefore also checked between
+//! consecutive leaders of the same term. This takes the place of a check for election safety.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Handles the requests of ReadIndex rounds: `ReadIndex` on the leader, and `Confirm` on any voter.
+//! Handles the calls that other nodes make before a linearizable read: `ReadIndex` on the leader, and `Confirm` on any voter.
 
 use dancu_proto::peer::{ConfirmRequest, ConfirmResponse, ReadIndexRequest, ReadIndexResponse, StateMark};
 use dancu_proto::store::LogId;

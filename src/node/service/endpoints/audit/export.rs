@@ -1,5 +1,5 @@
-//! Export, which streams the records of an audit log exactly as they were hashed, interleaved with the log's checkpoints. The
-//! stream ends with the newest checkpoint.
+//! Export, which streams the records of an audit log exactly as they were hashed. They are interleaved with checkpoints, which
+//! are signed statements of the log's size and root hash. The stream ends with the newest checkpoint.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! AccessHistory and Query, which search the audit records of all nodes through the index that a central node maintains.
+//! AccessHistory and Query, which search the audit records of all nodes. They use the index of these records that each voter
+//! keeps.
 
 use std::sync::Arc;
 

@@ -1,11 +1,10 @@
-//! One stream of a change feed. This module decides when the next message is produced.
+//! One open stream of a change feed. This module decides when the next message is produced.
 //!
-//! ```text
-//! consumer is ready ─> wait for a change, at most one second ─> send one message ─> consumer is ready ..
-//! ```
+//! The transport polls for a message once the consumer has accepted the previous message. The stream then waits for a change to
+//! the registry, for at most one second, and sends one message.
 //!
-//! The transport polls for a message once the consumer has accepted the previous one. Each message is handled as a separate call,
-//! with its own admission, authorization and audit record. The registry is read in the background, for one message at a time.
+//! Each message is handled as a separate call, with its own admission control, authorization and audit record. The registry is
+//! read in the background, for one message at a time.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,5 +1,8 @@
-//! Builds one message of a change feed. A message contains a page of a snapshot, the changes after the cursor, or the people
-//! whose consents have begun or ended.
+//! Builds one message of a change feed. A message contains one of the following:
+//!
+//! - a page of a snapshot of all people that the feed covers;
+//! - the changes after the consumer's position in the feed (its *cursor*);
+//! - the people whose consent to the agency's use of their data has begun or ended.
 //!
 //! Each message is built from a linearizable read, so it reflects every acknowledged policy change.
 

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `mod.rs` | the gRPC methods |
 //! | `follower.rs` | one stream: decides when to build the next message |
-//! | `message.rs` | one message: reads the people and changes after the cursor |
+//! | `message.rs` | one message: reads the people and changes that the consumer has not received yet |
 //! | `turns.rs` | schedules the reads of all streams |
 //!
 //! A node keeps no state for a consumer except the open stream. It reads each message from the registry only when the

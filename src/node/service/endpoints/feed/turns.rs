@@ -1,8 +1,9 @@
 //! Schedules the registry reads of a node's change feed streams.
 //!
-//! There are two queues, and each runs one read at a time. Up-to-date streams use the first and never pause. Streams that are
-//! catching up use the second and share one [`Pace`], so together they yield to client calls like a single background task. A
-//! stream pauses before it queues for its turn, so it holds no lock or permit while paused.
+//! There are two queues, and each runs one read at a time. Up-to-date streams use the first queue and never pause. Streams that
+//! are catching up use the second queue, and pause between reads to leave capacity for client calls. They share one throttle
+//! ([`Pace`]), so together they cost no more than a single background task. A stream pauses before it joins the queue, so it
+//! holds no lock or permit while paused.
 
 use std::sync::Arc;
 

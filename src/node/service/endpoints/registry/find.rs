@@ -1,11 +1,13 @@
 //! FindPersons, which searches for people by name. All pages of a search show the same revision.
 //!
 //! The first page uses the requested read mode, which defaults to a staleness of at most five seconds. The next-page token
-//! carries that page's revision, and later pages are read as of it. Each page reads a bounded number of index rows, so a
-//! search for a common name in a small administrative unit may return a page with few or no people that is not the last.
+//! carries that page's revision, and later pages are read at the same revision. Each page reads a bounded number of index rows.
+//! A page may therefore contain few or no people even though more pages follow, for example in a search for a common name in a
+//! small administrative unit.
 //!
-//! An agency that is limited to certain provinces must not learn about people elsewhere, not even from the positions in page
-//! tokens. Its pages therefore read more index rows, and its tokens hold the position of the last person that it may see.
+//! An agency that is limited to certain provinces must not learn about people elsewhere, not even from the index position in a
+//! page token. For such an agency, each page therefore reads more index rows, and the token holds the position of the last person
+//! that the agency may see.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::units::{self, Coverage};

@@ -1,15 +1,11 @@
 //! Import, which loads people from a stream of chunks. Each chunk becomes one command with its own request id.
 //!
-//! ```text
-//! chunk 1 ─ check ─┬─ write ──────────┬─> response 1
-//! chunk 2 ─ check ─┼─ write ────┬─────┼─> response 2     at most 4 at once; responses keep the order of the chunks
-//! chunk 3 ─ check ─┼─ write ────┼──┬──┼─> response 3
-//! chunk 4          └ in flight ─┘  │  │
-//! ```
+//! Up to four chunks are validated and written concurrently. Each chunk gets one response, and the responses keep the order of
+//! the chunks.
 //!
-//! The node reads a chunk from the stream only when one of the four permits is free, so HTTP/2 flow control slows the sender
-//! to the speed of the disks. Each chunk runs in its own task, so a slow reader blocks nothing and a disconnect does not
-//! abort a chunk. The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable,
+//! The node reads the next chunk from the stream only when fewer than four are in flight, so HTTP/2 flow control slows the sender
+//! to the speed of the disks. Each chunk runs in its own task, so its write continues even if the client reads slowly or
+//! disconnects. The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable,
 //! and the client resumes after them on a new stream.
 
 use std::sync::Arc;

@@ -2,10 +2,10 @@
 //!
 //! | file | methods |
 //! |---|---|
-//! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons, CommitBatch: one command |
-//! | `import` | Import: a stream of chunks, each a command |
+//! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons, CommitBatch |
+//! | `import` | Import |
 //! | `read` | ReadPerson, BatchReadPersons, ReadPersonHistory |
-//! | `find`, `page` | FindPersons: a search in pages |
+//! | `find`, `page` | FindPersons and its page tokens |
 
 mod find;
 #[cfg(any(test, feature = "fuzzing"))]

@@ -1,11 +1,17 @@
 //! Page tokens for FindPersons. A token holds the position in the name index, the revision, and a digest of the search.
 //!
-//! ```text
-//! format u8 = 1 | revision u64 | instant u64 | year u32 | month u8 | day u8 | uid u64 | digest 8 bytes
-//! ```
+//! | field | bytes | contents |
+//! |---|---|---|
+//! | format | 1 | always 1 |
+//! | revision | 8 | the revision of the first page |
+//! | time | 8 | `u64::MAX`; older releases stored the time of the first page here |
+//! | year, month, day | 4, 1, 1 | the birth date of the last person read from the index |
+//! | uid | 8 | the internal id of that person's record |
+//! | digest | 8 | see below |
 //!
-//! Numbers are big-endian. The digest covers the rest of the token and the search criteria, so it detects a modified token or one
-//! from another search. It guards only against mistakes: a forged token grants no access beyond the search itself.
+//! Numbers are big-endian. The digest covers the rest of the token and the search criteria, so it detects a token that was
+//! modified or comes from another search. It guards only against mistakes. Forgery needs no protection, because a forged token
+//! returns nothing that the caller could not find with the search itself.
 
 use dancu_domain::text;
 use dancu_proto::registry::{Address, FindPersonsRequest};

@@ -1,10 +1,8 @@
 //! Runs the long scans behind statistics in the background, one at a time, and caches their results.
 //!
-//! ```text
-//! request ─> cached? ─ yes ─> response
-//!              └ no ─> wait for the permit ─> background threads scan page by page ─> cache
-//!                      after one second, the response reports the progress and the scan continues
-//! ```
+//! A request is served from the cache if possible. Otherwise its scan waits for its turn, and then runs page by page on
+//! background threads. If the result is not ready after one second, the response reports only the progress. The scan continues,
+//! so a later request finds the result in the cache.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

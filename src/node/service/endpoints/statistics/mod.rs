@@ -2,7 +2,7 @@
 //!
 //! | file | responsibility |
 //! |---|---|
-//! | `mod.rs` | the gRPC methods, which decide the state to count and how exact the results may be |
+//! | `mod.rs` | the gRPC methods, which choose the revision to count at and decide whether the caller may get exact counts |
 //! | `counting.rs` | runs counts in the background and caches their results |
 //! | `scan.rs` | reads the records and changes for a count |
 

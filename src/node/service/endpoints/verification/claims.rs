@@ -1,5 +1,8 @@
-//! Verify and BatchVerify, which look up people and compare the caller's claims with their records using `domain::matching`. A
-//! batch is read from a single view. A receipt is prepared before the read, so that a node without a signing key fails early.
+//! Verify and BatchVerify, which look up people and compare the caller's claims, such as a name or a birth date, with their
+//! records. `domain::matching` does the comparison. All people in a batch are read at the same revision.
+//!
+//! If the caller wants a signed receipt, the node checks for a signing key before the read, so that a node without a key fails
+//! early.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::{matching, validate};

@@ -1,5 +1,5 @@
 //! VerifyIdentifierLink, which checks whether two identity numbers belong to the same person, and ResolveIdentifier, which
-//! returns the numbers that replaced a personal id.
+//! takes a canceled personal id and returns the numbers that replaced it.
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::{Licence, budget};

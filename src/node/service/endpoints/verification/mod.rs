@@ -1,4 +1,5 @@
-//! The Verification service, which compares a caller's claims with the records and returns verdicts instead of the data.
+//! The Verification service. A caller submits *claims* about a person, such as a name or a birth date. For each claim, the
+//! service returns a *verdict* on whether it matches the record, without revealing the stored data.
 //!
 //! | file | methods |
 //! |---|---|
@@ -7,7 +8,7 @@
 //! | `identifiers` | VerifyIdentifierLink, ResolveIdentifier |
 //! | `credential` | VerifyCredential |
 //! | `household` | VerifyHousehold |
-//! | `receipts` | VerifyReceipt, and the receipts of Verify |
+//! | `receipts` | VerifyReceipt; this file also signs the receipts that Verify returns |
 
 mod claims;
 mod credential;

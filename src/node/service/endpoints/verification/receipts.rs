@@ -1,9 +1,9 @@
-//! Issues signed receipts for verifications, and implements VerifyReceipt. A receipt is prepared before the read, and signed once
-//! the response has an audit record, because it contains that record's position.
+//! Issues receipts, which are signed records of the result of a verification, and implements VerifyReceipt.
 //!
-//! ```text
-//! begin (check for a key) -> read, compare -> Unsigned -> append the audit record -> sign
-//! ```
+//! 1. Before the read, the node checks that it has a signing key.
+//! 2. It reads the person's record, compares the claims, and builds an unsigned receipt.
+//! 3. It appends the audit record for the call.
+//! 4. It signs the receipt. This comes last, because the receipt contains the position of the audit record.
 
 use dancu_proto::registry::{
     AttestedAnswer, ReceiptVerdict, VerifyReceiptRequest, VerifyReceiptResponse, VerifyRequest,

@@ -1,15 +1,10 @@
 //! VerifyStream, which processes a stream of verifications concurrently.
 //!
-//! ```text
-//! request 1 ─┬─ read, compare ─────┬─> response 1
-//! request 2 ─┼─ read, compare ─┬───┼─> response 2      at most 64 at once; responses keep the order of the requests
-//! request 3 ─┼─ read, compare ─┼─┬─┼─> response 3
-//! request 4  └─── in flight ───┘ │ │
-//! ```
+//! Up to 64 requests are in flight at once, and the responses keep the order of the requests.
 //!
-//! Each request is handled like a separate call, with its own read, its own (default) deadline and its own permit. All
-//! requests run in the stream's task, and concurrent linearizable reads share a ReadIndex round. Throughput therefore depends
-//! on the window of 64 requests and not on the round-trip time.
+//! Each request is handled like a separate call: it passes admission control, gets the default deadline, and does its own read.
+//! All requests run in the stream's task, and concurrent linearizable reads share a ReadIndex round. The stream therefore waits
+//! for one round trip to the voters per group of up to 64 requests, instead of one per request.
 //!
 //! The node reads a request from the stream only when it has buffer space for the response, so HTTP/2 flow control slows down a
 //! client that sends faster than it reads. A failed request gets an error message as its response, and the stream continues. The

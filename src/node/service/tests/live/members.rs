@@ -1,5 +1,5 @@
-//! Tests with a second node: adding it after an interrupted attempt, its permissions, and a cluster in which one node
-//! has stopped.
+//! Tests that need a second node: adding a node after an interrupted attempt, the calls that a node may make to its peers, and a
+//! cluster in which one node has stopped.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Tests administrative units over TCP: lookups, and reading records in either edition without changing what is stored.
+//! Tests administrative units over TCP. Looks units up, and checks that a record can be read with the units from before or after
+//! July 2025 without changing what is stored.
 
 use dancu_proto::registry::admin_units_client::AdminUnitsClient;
 use dancu_proto::registry::data_access_client::DataAccessClient;

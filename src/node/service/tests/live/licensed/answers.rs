@@ -1,4 +1,5 @@
-//! Normalizes responses to text so that those of two registries can be compared, and classifies the differences that are allowed.
+//! Normalizes responses to text, so that the responses of two nearly identical registries can be compared for leaks. Also
+//! classifies the differences that are allowed.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -1,5 +1,5 @@
-//! Builds requests about one person for every method that agencies call. They include valid requests, and requests whose outcome
-//! depends on the person's record.
+//! Builds test requests for every method that agencies call, all about the same person. They include valid requests, and requests
+//! whose outcome depends on that person's record.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -1,17 +1,20 @@
-//! A seeded noninterference test, which searches for requests that leak a field that the agency may not read.
+//! A randomized noninterference test. It searches for requests that leak the value of a field that an agency may not read.
 //!
 //! Two registries are identical except for one field of one person. An agency without permission for that field sends the same
-//! requests to both. For every second seed, it identifies people by tokens. As long as all responses are equal, so is everything
-//! that can be computed from them: differences between statistics, counts of failed attempts, ids, revisions, the contents of
-//! receipts, and disclosed accesses. Responses may differ only in the ways that `docs/access-control.md` documents:
+//! requests to both. In half of the runs, the agency identifies people by tokens (pseudonymous ids). As long as all responses are
+//! equal, so is everything that can be computed from them: differences between statistics, counts of failed attempts, ids,
+//! revisions, the contents of receipts, and disclosed accesses.
 //!
-//! | one registry | the other | required evidence |
-//! |---|---|---|
-//! | rejects a write | applies it | an audit record, and a failed attempt in the guess budget |
-//! | already has the written values | changes the record | an audit record |
-//! | changes other people in a write, or shows a write's effects | does not | the history |
+//! Responses may differ only in the ways that `docs/access-control.md` documents, and each of these must leave evidence:
 //!
-//! After such a difference the registries have diverged, so the seed ends.
+//! - One registry rejects a write that the other applies. This must leave an audit record, and must count as a failed attempt
+//!   against the agency's guess budget.
+//! - A write changes nothing in one registry, which already has the written values, but changes the record in the other. This
+//!   must leave an audit record.
+//! - In only one of the registries, a write also changes other people, or a response shows the effects of a write. The history of
+//!   the changed records is the evidence.
+//!
+//! After such a difference the registries have diverged, so the run for that seed ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Tests agencies that identify people by tokens: what they receive, and how invalid tokens are handled.
+//! Tests agencies that identify people by tokens (pseudonymous ids): what these agencies receive, and how invalid tokens are
+//! handled.
 
 use dancu_proto::registry::consent_client::ConsentClient;
 use dancu_proto::registry::data_access_client::DataAccessClient;
