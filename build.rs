@@ -1,5 +1,5 @@
 //! Compiles `proto/` with protox, so that protoc need not be installed, and stores the descriptors for reflection. It also
-//! generates the redacting `Debug` implementations, the JSON codecs and the OpenAPI description.
+//! generates the JSON codecs, the OpenAPI description, and `Debug` implementations that redact personal data.
 //!
 //! This is the build script of `dancu-proto`, so it runs in `src/proto`.
 

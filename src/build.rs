@@ -1,6 +1,7 @@
 //! Sets `DANCU_VERSION` for `dancu --version`: `0.3.0 (abc1234)` in a git checkout, and `0.3.0` elsewhere.
 //!
-//! This is the build script of the top-level package, so that a new commit recompiles none of the crates below it.
+//! The version is set in the build script of the top-level package, so that a new commit does not recompile the workspace's
+//! other crates.
 
 use std::env;
 use std::path::Path;

@@ -1,11 +1,12 @@
 //! dancu: a replicated population registry.
 //!
-//! Central and provincial nodes store citizen records in a Raft-replicated key-value store on RocksDB. Clients read, write and
-//! verify records over gRPC, or with JSON over HTTP. Verification is linearizable at every node.
+//! The nodes store citizen records in a Raft-replicated key-value store on RocksDB. Central nodes are the Raft voters, and
+//! provincial nodes are learners. Clients use gRPC, or JSON over HTTP, to read and write records and to verify their own data
+//! against them. Verification is linearizable at every node.
 //!
-//! This crate only re-exports the workspace's crates under their released paths; `src/README.md` describes them. With
+//! This crate only re-exports the workspace's crates under their stable public paths; `src/README.md` describes them. With
 //! `default-features = false`, it provides [`client`], the messages in [`proto`] and their dependencies, without RocksDB. The
-//! default feature `server` adds the rest. The library never installs an allocator.
+//! default feature `server` adds the rest. The library never installs a global allocator.
 
 #[cfg(feature = "server")]
 pub use dancu_cli as cli;

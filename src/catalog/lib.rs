@@ -2,13 +2,16 @@
 //!
 //! A catalog consists of the files `locales/en/*.ftl` and `locales/vi/*.ftl`. Each English message becomes one Rust item:
 //!
-//! | catalog | item | use |
+//! | message in the catalog | generated item | use, if the items are in module `m` |
 //! |---|---|---|
 //! | `nodes-title = Nodes` | `const NODES_TITLE: Text` | `m::NODES_TITLE` |
 //! | `disk-low = { $free } % free` | `struct DiskLow<Free> { free: Free }` | `m::DiskLow { free: 9 }` |
 //!
-//! The compiler therefore reports an unknown id, a missing argument and, in a private module, an unused message. The generated code
-//! includes a test that compares the translation with the English catalog. This crate must not depend on any other part of dancu.
+//! The compiler therefore reports an unknown message id or a missing argument. If the generated items are in a private module,
+//! it also reports unused messages. The generated code includes a test that compares the Vietnamese catalog with the English
+//! one.
+//!
+//! This crate must not depend on any other part of dancu.
 
 mod parse;
 

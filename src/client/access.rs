@@ -1,4 +1,4 @@
-//! Calls that read selected fields of a record, and households.
+//! Calls that read selected fields of a record, and calls that read households.
 
 use dancu_proto::registry::data_access_client::DataAccessClient;
 use dancu_proto::registry::{

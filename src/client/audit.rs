@@ -1,4 +1,5 @@
-//! Audit trail calls. They use the auditor's certificate, except for [`Client::disclose_accesses`], which an agency calls.
+//! Audit trail calls. They require an auditor's certificate, except for [`Client::disclose_accesses`], which requires an
+//! agency's.
 
 use dancu_proto::registry::audit_client::AuditClient;
 use dancu_proto::registry::{

@@ -1,8 +1,9 @@
-//! Classifies failures to connect to a node, and decides when they end a call before its deadline.
+//! Classifies failures to connect to a node, and determines when a call gives up before its deadline.
 //!
-//! * A permanent failure (a rejected certificate, a wrong port, an unknown host) ends the call as soon as every endpoint has one.
-//! * A refused connection is retried until the deadline, because nodes restart. If the client has never reached a node, it is
-//!   retried only for [`FIRST_CONNECT_GRACE`].
+//! * A rejected certificate, a wrong port and an unknown host are permanent failures. The call gives up as soon as every
+//!   endpoint has failed permanently.
+//! * A refused connection is retried until the deadline, because the node may be restarting. If the client has never reached any
+//!   node, it retries only for the period [`FIRST_CONNECT_GRACE`].
 //!
 //! All other failures, such as a hung node or a broken connection, are transient and are retried until the deadline.
 

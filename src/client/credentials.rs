@@ -1,4 +1,4 @@
-//! Calls that manage credentials and electronic identity accounts.
+//! Calls that manage credentials (a person's cards, licenses and certificates) and electronic identity accounts.
 
 use dancu_proto::registry::{
     Credential, CredentialKey, EidLevel, PartialDate, PersonKey, ReadCredentialsResponse, ReadEidResponse,

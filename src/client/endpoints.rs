@@ -1,4 +1,5 @@
-//! Endpoint selection: holds lazily connected channels to each node, and tracks the node that responded last and the leader.
+//! Endpoint selection. Holds lazily connected channels to each node, and remembers which node is the leader and which node
+//! responded last.
 //!
 //! Any node accepts a write. A follower or learner forwards it to the leader and returns the leader's address with the response.
 //! If that address is one of the endpoints, the client sends later writes there directly, because forwarding costs CPU time and a

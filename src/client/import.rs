@@ -1,7 +1,8 @@
 //! Bulk import of people as a stream of chunks. The server acknowledges each chunk once it is durable.
 //!
-//! The server derives each chunk's request id from the import's id and the chunk's number. If the client resends a chunk that was
-//! applied before a connection broke, the server returns the result stored in its request table, so no person is added twice.
+//! The server derives each chunk's request id from the import's id and the chunk's number, and stores the chunk's result under
+//! that request id. If a connection breaks and the client resends a chunk that was already applied, the server returns the
+//! stored result, so no person is added twice.
 
 use std::time::Duration;
 

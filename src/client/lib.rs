@@ -4,31 +4,29 @@
 //! This crate owns failover and retries. It must not depend on the registry's rules or on a node's internals, so that a service
 //! can use it without RocksDB.
 //!
-//! ```text
-//! Client ─ call ─> attempt at the endpoint that responded last
-//!                    │ response or rejection ─────────────────> the caller
-//!                    │ refused, timed out, no quorum, node fault
-//!                    └> next endpoint, same request id ─> ...  until the deadline, or until all endpoints fail permanently
-//! ```
+//! A call first goes to the endpoint that responded last. If the node responds or rejects the request, the caller gets that
+//! result. If the connection is refused, the attempt times out, or the node has a fault or no quorum, the client tries the next
+//! endpoint with the same request id. It continues until the deadline, or until all endpoints have failed permanently.
 //!
 //! * **Any node accepts any call.** The client keeps using the endpoint that responded last, and fails over if that endpoint
 //!   fails. Nodes forward writes to the leader and return its address, after which the client sends writes to the leader
 //!   directly.
-//! * **Retries are safe.** Every write has a request id. The registry applies each (agency, request id) pair at most once, and
-//!   returns the first response for any retry. Reads have no effect. The client therefore retries both, with the same id, if a
-//!   response is lost. Membership changes ([`Client::init`], [`Client::add_node`], ...) have no request id, and are retried only
-//!   if they certainly were not carried out.
-//! * **A write has three outcomes:** applied; not applied; and *unknown*, if the deadline passed after the write may have reached
-//!   a node ([`ClientError::is_unknown`]). To resolve an unknown outcome, retry the write with the same context: the request id
-//!   makes it return the result of the first attempt.
+//! * **Retries are safe.** Every write has a request id. The registry applies a write at most once for each agency (the calling
+//!   organization) and request id, and returns the first response for any retry. Reads have no side effects. If a response is
+//!   lost, the client therefore retries both reads and writes. Membership changes ([`Client::init`], [`Client::add_node`], ...)
+//!   have no request id, and are retried only if they certainly were not carried out.
+//! * **A write has three outcomes:** applied, not applied, or *unknown* ([`ClientError::is_unknown`]). The outcome is unknown if
+//!   the write may have reached a node but no response arrived before the deadline. To resolve it, retry the write with the same
+//!   request context, which holds the request id. If the first attempt was applied, the retry returns its result.
 //! * **A hung node costs one attempt.** Each attempt is limited by [`ClientOptions::attempt_timeout`] rather than by the whole
 //!   deadline. The client also sends this timeout to the server.
 //! * **Authentication.** Nodes require the certificates in [`ClientOptions::certificates`]: an agency's for registry calls, an
 //!   operator's for cluster administration, and an auditor's for the audit trail. A node must present a certificate for the host
 //!   name of its endpoint.
-//! * **Cluster identity.** Each call carries the id of the cluster that responded last. A node of a cluster that was abandoned in
-//!   a recovery refuses such a call, and the client fails over. A request for a revision that was lost with the abandoned cluster
-//!   is rejected with `REVISION_LOST`.
+//! * **Cluster identity.** A recovery from the loss of a quorum abandons the old cluster and starts one with a new id. Each call
+//!   carries the id of the cluster that responded last. Once that is the new cluster, the nodes of the old one refuse the
+//!   client's calls, and the client fails over. A request for a revision that was lost in the recovery is rejected with
+//!   `REVISION_LOST`.
 //!
 //! Deliberately absent: hedged requests and a response cache.
 

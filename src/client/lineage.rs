@@ -1,9 +1,10 @@
 //! Tracks the id of the cluster that responded last. Every call carries this id, so that a node with a different history refuses
 //! the call instead of serving it.
 //!
-//! A recovery starts a new cluster. If a majority of the old cluster comes back afterwards, it still acts as a working cluster.
-//! It refuses a client that has seen the new cluster (`OTHER_CLUSTER`), and that client tries its next endpoint. The new cluster
-//! does serve a client that has only seen the old one, and that client then remembers the new id.
+//! A recovery from the loss of a quorum starts a new cluster with a new id. If a majority of the old cluster's nodes come back
+//! afterwards, they still act as a working cluster. They refuse a client that has seen the new cluster (`OTHER_CLUSTER`), and
+//! that client tries its next endpoint. The new cluster, in contrast, serves a client that has seen only the old one, and that
+//! client then remembers the new id.
 
 use dancu_proto::CLUSTER_ID;
 use parking_lot::RwLock;

@@ -1,4 +1,5 @@
-//! Access control calls. They are for operators, except that an agency can request an explanation of its own authorization.
+//! Access control calls. They are for operators, except that an agency can ask why one of its own calls would be allowed or
+//! denied.
 //!
 //! A policy is always written as a whole under its name, so these writes are idempotent and the client retries them like reads.
 

@@ -1,11 +1,11 @@
 //! Pipelined requests on a bidirectional stream. If the stream breaks, the requests in flight are resent to another node.
 //!
-//! ```text
-//! send(1) send(2) ... send(5)          waits once `window` requests are in flight
-//!      response 1   response 2         responses arrive in order
-//!           the connection breaks, or the node reports that it cannot serve the request
-//!      new stream at the next endpoint: 3, 4 and 5 are resent with the same numbers
-//! ```
+//! The session numbers its requests, and the responses arrive in the same order. Sending blocks while the maximum number of
+//! requests (the *window*) is in flight.
+//!
+//! Suppose that requests 1 to 5 have been sent, and responses 1 and 2 have arrived. Then the connection breaks, or the node
+//! reports that it cannot serve the next request. The session opens a new stream at the next endpoint, and resends requests 3 to
+//! 5 with the same numbers.
 //!
 //! Imports and verification streams both use [`Session`]; a [`SessionSpec`] holds what differs between them.
 

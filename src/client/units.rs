@@ -1,4 +1,5 @@
-//! Calls that look up and convert administrative units. They do not read the registry.
+//! Calls that look up administrative units (provinces, districts and communes), and convert between the units before and after
+//! the 2025 merger of provinces. These calls read no person records.
 
 use dancu_proto::registry::{ConvertUnitResponse, GetUnitResponse, UnitEdition};
 

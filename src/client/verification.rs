@@ -1,4 +1,5 @@
-//! Calls that verify claims, identifiers, credentials and households. A mismatch is reported in the response, never as an error.
+//! Calls that compare the caller's data with the registry: claims about a person (such as a name or a birth date), identifiers,
+//! documents and households. A mismatch is reported in the response, never as an error.
 
 use dancu_proto::registry::{
     BatchVerifyResponse, ReadOptions, ResolveIdentifierResponse, Subject, VerifyCredentialRequest,

@@ -1,10 +1,11 @@
-//! Selects fields of a record: either the fields that a caller lists, or the attribute set of an administrative procedure.
+//! Selects fields of a record: either the fields that a caller lists, or those that an administrative procedure needs.
 //!
-//! A selection contains the requested fields, plus `uid` and `record_revision` to identify the version.
+//! A selection contains the requested fields, plus `uid` and `record_revision`, which identify the record and its version.
 //!
-//! A procedure's attribute set lists the facts that applicants used to prove with documents and that the registry now provides.
-//! `data/procedures.json` defines the built-in procedures, which an operator can replace with `Policy.PutProcedure`.
-//! [`super::policy`] decides whether an agency may use a procedure.
+//! An *administrative procedure* is a government service for which people apply. Its *attribute set* lists the facts that
+//! applicants used to prove with documents and that the registry now provides. `data/procedures.json` defines the built-in
+//! procedures, which an operator can replace with the RPC `Policy.PutProcedure`. [`super::policy`] determines whether an agency
+//! may use a procedure.
 
 use std::sync::LazyLock;
 

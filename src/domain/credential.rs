@@ -1,15 +1,18 @@
-//! Determines whether a credential is in force on a given date.
+//! Determines whether a credential (a card, license or certificate) is in force on a given date.
 //!
-//! A record stores only the current state of a credential: its validity period, its status, and the date on which that status
-//! took effect. If these dates do not settle the question, the verdict is UNDETERMINED rather than a guess:
+//! A record stores only the current state of a credential: its validity period (`issued_on` to `expires_on`), its status, and
+//! the date on which that status took effect (`status_since`). If these dates do not settle the question, the verdict is
+//! UNDETERMINED rather than a guess:
 //!
-//! ```text
-//!              issued_on            status_since            expires_on
-//! on  NOT_YET_VALID | UNDETERMINED: an earlier status | as the status says | EXPIRED
-//! ```
+//! | the given date is | verdict |
+//! |---|---|
+//! | before `issued_on` | NOT_YET_VALID |
+//! | from `issued_on`, but before `status_since` | UNDETERMINED, because the earlier status is not stored |
+//! | from `status_since` to `expires_on` | IN_FORCE, SUSPENDED or REVOKED, according to the status |
+//! | after `expires_on` | EXPIRED, or REVOKED if the credential had been revoked by then |
 //!
-//! If a stored date lacks its day or month, the verdict for a day inside that month or year is also UNDETERMINED. To find an
-//! earlier status, read the record's history as of that time.
+//! A stored date may consist of only a year, or of a year and a month. If the given date falls within that year or month, the
+//! verdict is also UNDETERMINED. To find an earlier status, read the version of the record from that time.
 
 use std::cmp::Ordering;
 

@@ -1,8 +1,8 @@
 //! Translates records written under an earlier [cluster version](crate::level) to the current representation.
 //!
 //! Each row stores the cluster version under which it was written. If a later version represents a value differently, the row is
-//! translated on every read, both for decisions and for responses. The row on disk is not rewritten until the record changes.
-//! All nodes switch versions at the same log entry, so they read the same values at every revision.
+//! translated on every read, whether the read evaluates a write or serves a client. The row on disk is not rewritten until the
+//! record changes. All nodes switch versions at the same log entry, so they read the same values at every revision.
 //!
 //! | cluster version | change of representation |
 //! |---|---|

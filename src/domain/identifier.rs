@@ -1,15 +1,17 @@
 //! The numbers that identify a person: the 12-digit personal id and the 9-digit number of the former identity card (CMND).
 //!
-//! ```text
-//! 0 7 9 | 2      | 0 5    | 1 2 3 4 5 6
-//! place | century| birth  | any digits
-//!       | gender | year   |
-//! ```
+//! A personal id, such as 079205123456, has these parts. There is no check digit.
 //!
-//! Digits 1 to 3 are the code of the place of birth registration: one of the 63 provinces before the merger of 2025
-//! (001 to 096) or a country. The list of country codes is open, so anything but 000 passes. Digit 4 holds century
-//! and gender: 0 and 1 are men and women born 1900 to 1999, 2 and 3 those born 2000 to 2099, and so on to 2399.
-//! Digits 5 and 6 are the last two of the birth year. There is no check digit.
+//! | digits | in the example | meaning |
+//! |---|---|---|
+//! | 1 to 3 | 079 | place of birth registration |
+//! | 4 | 2 | century of birth, and gender |
+//! | 5 and 6 | 05 | last two digits of the birth year |
+//! | 7 to 12 | 123456 | any digits |
+//!
+//! The place is either one of the 63 provinces that existed before the 2025 merger (codes 001 to 096) or a foreign country. The
+//! list of country codes can grow, so any code except 000 is accepted. Digit 4 is 0 for men and 1 for women born from 1900 to
+//! 1999, 2 for men and 3 for women born from 2000 to 2099, and so on up to 2399.
 //!
 //! Source: decree 137/2015/ND-CP article 13 and circular 59/2021/TT-BCA article 4. The laws in force since 1 July
 //! 2024, law 26/2023/QH15 article 12 and decree 70/2024/ND-CP, only require 12 digits, and new numbers still have this

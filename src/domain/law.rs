@@ -11,19 +11,22 @@
 //! | If both parents have the same ethnicity, the child has it too. | law 91/2015/QH13 article 29 | 1 January 2017 |
 //! | The members of a household live at one lawful residence, and one of them is its head. | law 68/2020/QH14 article 10 | 1 July 2021 |
 //! | A temporary residence lasts at most [two years](TEMPORARY_YEARS) and can be extended any number of times. | law 68/2020/QH14 article 27 | 1 July 2021 |
-//! | There are 34 provinces and no districts. The earlier units are [abolished](MERGER). | decision 19/2025/QD-TTg | 1 July 2025 |
+//! | There are 34 provinces and no districts. The earlier administrative units are [abolished](MERGER). | decision 19/2025/QD-TTg | 1 July 2025 |
 //! | The law defines the contents of a record and the 12-digit personal id. | law 26/2023/QH15 articles 9 and 12 | 1 July 2024 |
 //! | Correcting the gender or birth year requires a new personal id. | decree 70/2024/ND-CP article 11 | 1 July 2024 |
 //! | A level 2 electronic identity account requires a valid card and an age of at least six. | decree 69/2024/ND-CP article 7 | 1 July 2024 |
 //!
-//! Where the law has exceptions that a record cannot show, a violation raises a plausibility warning, which an officer can
-//! confirm (see `command::doubt`).
+//! Some of these rules have legal exceptions, and a record cannot show whether an exception applies. A write that violates such
+//! a rule raises a plausibility warning, and succeeds once an officer confirms the warning (see `command::doubt`).
 //!
 //! # Not checked
 //!
-//! The following are known only from press reports: law 118/2025/QH15 on residence and identification (in force since 1 July
-//! 2026), decree 58/2026/ND-CP on earlier numbers (since 15 March 2026), and the civil status law that takes effect on
-//! 1 March 2027. If you have their texts, check this table against them.
+//! The table has not been checked against the following laws, which are known only from press reports. If you have their texts,
+//! please check it.
+//!
+//! * Law 118/2025/QH15 on residence and identification, in force since 1 July 2026.
+//! * Decree 58/2026/ND-CP on a person's earlier identification numbers, in force since 15 March 2026.
+//! * The civil status law that takes effect on 1 March 2027.
 
 use dancu_proto::registry::PartialDate;
 

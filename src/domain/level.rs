@@ -10,32 +10,32 @@
 //! | version | changes |
 //! |---|---|
 //! | 0 | The first release. |
-//! | 1 | A name may consist of a given name only. A residence file number may contain hyphens and slashes. |
+//! | 1 | A name may consist of a given name only. A household's residence file number may contain hyphens and slashes. |
 //! | | A household may have up to 1,000 members. |
 //! | | Ethnicity codes follow the 2008 list. |
 //! | | An electronic identity account of either level requires a valid card. A foreigner's residence card qualifies. |
-//! | | An audit log checkpoint stores its signature for witnesses. |
-//! | | An import matches people by name if one of the two records has no personal id. |
-//! | | A write that raises a plausibility warning is rejected until the warning is confirmed. |
-//! | | An agency's failed verification attempts can be reset. |
+//! | | An audit log checkpoint stores a signature that external witnesses can verify. |
+//! | | An import recognizes a registered person by name if the imported or the stored record has no personal id. |
+//! | | A write that looks like a mistake raises a plausibility warning, and is rejected until the sender confirms it. |
+//! | | An operator can reset the count of an agency's failed verification attempts. |
 //! | | Several policy changes can be applied atomically, and policies can be deleted. |
 //! | | A death, a marriage or a merge can be annulled, and a cancelled personal id can be revived. |
-//! | 2 | The log contains the rows that the leader decided, instead of commands that every node decides. |
+//! | 2 | The leader evaluates each command, and the log contains the resulting rows instead of the command. |
 //! | | Change feeds are available. |
-//! | | A new cluster can continue the registry of an earlier one. |
-//! | | Policies can permit statistics and the disclosure of accesses. |
+//! | | After a recovery or a restore, a new cluster can continue the registry of an earlier one. |
+//! | | Policies can permit reading statistics, and telling a person who has accessed their record. |
 //! | 3 | A spouse's record stores the marriage date. |
 //! | | The reply to a write lists its non-blocking plausibility warnings. |
-//! | | Agencies can identify people by tokens. |
-//! | | Every node reports its state to the other nodes (`raft::agreement`). |
+//! | | Agencies can identify people by tokens (agency-specific pseudonyms). |
+//! | | Every node reports a hash of its state to the other nodes, to detect divergence (`raft::agreement`). |
 //!
-//! In versions 0 and 1, every node decides each logged command itself, even a node that replays the log years later. The rules
+//! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. This includes rejection messages, which are stored with the reply and compared
-//! between nodes; [`as_released`] restores their original wording. From version 2 on, only the leader decides, so rules may differ
-//! between releases.
+//! between nodes; [`as_released`] restores their original wording. From version 2 on, only the leader evaluates commands, so
+//! rules may differ between releases.
 //!
-//! To add a version, add a row to this table and an arm to [`added`], raise [`HIGHEST`], and extend [`needed`] for each new kind
-//! of command.
+//! To add a version, add a row to this table and a match arm to [`added`], and raise [`HIGHEST`]. For each new kind of command,
+//! make [`needed`] return the version that the command requires.
 
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write_outcome::Outcome;

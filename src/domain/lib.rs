@@ -5,38 +5,36 @@
 //!
 //! # Each write is checked twice
 //!
-//! The service calls [`validate`] before it proposes a write, so that a malformed request fails immediately. Then
-//! [`command::decide`] checks the command again in log order, because log entries outlive the build that wrote them:
+//! First, the gRPC service calls [`validate`] before it proposes a write to Raft. A malformed request therefore fails
+//! immediately with one clear error, and nothing is replicated.
 //!
-//! ```text
-//! service   validate::create(..)?        early check: one clear error, nothing is replicated
-//!   |
-//!  raft     puts the commands in log order
-//!   |
-//! storage   decide(view, counters, command) -> Decision { effects, reply, counters }
-//!           one batch of rows <- effects      stored under the request id <- reply
-//! ```
+//! Second, storage calls [`command::decide`] for each command in log order. This function evaluates the command: it computes the
+//! rows to write and the reply. (In this crate, "decide" never refers to Raft consensus.) It repeats the validation, because a
+//! log entry may have been written by an earlier build. Storage then writes the rows in one batch, and stores the reply under
+//! the request id.
 //!
 //! In [cluster versions](level) 0 and 1, every node calls `decide` after the command is committed. From version 2 on, only the
 //! leader calls it, and the log replicates the resulting rows.
 //!
-//! `decide` reads through a [`command::View`] and returns the rows to write. It never writes them itself. The same rows and the
-//! same command produce the same [`command::Decision`], bit for bit, on every node. A rejection is also a decision: it is
-//! returned as the reply, changes nothing, and consumes neither a revision nor a uid. The only possible error is a failed read
-//! of the view, which is a local fault and is returned unchanged.
+//! `decide` reads the registry through a [`command::View`] and never writes anything itself. The same stored rows and the same
+//! command produce the same result ([`command::Decision`]), bit for bit, on every node. A rejection is a result too, not an
+//! error: it is returned as the reply, changes nothing, and advances no counter. The only possible error is a failed read of the
+//! view, which is a local fault and is returned unchanged.
 //!
 //! # The rules
 //!
-//! * A person's primary key is the uid. The registry assigns uids starting at 1 and never reuses them. Personal ids and CMND
-//!   numbers (those of the former 9-digit identity card) are secondary keys, which may change by law.
+//! * A person's primary key is the *uid*. The registry assigns uids starting at 1 and never reuses them. Personal ids (the
+//!   12-digit national numbers) and CMND numbers (those of the former 9-digit identity card) are secondary keys, because the law
+//!   allows a person's numbers to change.
 //! * A personal id belongs to one person forever. When a person gets a new id, the old one stays in the record as cancelled, and
 //!   lookups by the old id still find the person. It is never assigned to anyone else.
-//! * A CMND number may have several holders, because 50,000 numbers were issued twice. Such a number is an ambiguous key, and a
-//!   request that uses it is rejected.
+//! * A CMND number may belong to several people, because 50,000 numbers were issued twice. A request that identifies a person by
+//!   such a shared number is rejected as ambiguous.
 //! * The registry's revision counts changes. A write that changes nothing or is rejected consumes no revision. An all-or-nothing
 //!   batch consumes one revision for all of its writes.
-//! * Strings to be stored must be in NFC and are stored exactly as sent, without silent corrections. A claim (a value that a
-//!   caller wants verified) is compared but never stored, so it is normalized first.
+//! * Strings to be stored must be in Unicode normalization form NFC, and are stored exactly as sent, without silent corrections.
+//!   A claim (a value that a caller wants verified) is never stored, so it may be in any form and is normalized before the
+//!   comparison.
 //! * A verification reports whether each claim matches the record. It never returns the stored value.
 //!
 //! # The modules
@@ -46,16 +44,16 @@
 //! | [`identifier`] | the 12-digit personal id and the 9-digit CMND number |
 //! | [`date`] | dates that may lack a day or a month |
 //! | [`text`] | NFC, the characters allowed in a name, and keys of the name index |
-//! | [`validate`] | checks every limit stated in a proto comment |
-//! | [`command`] | decides writes |
+//! | [`validate`] | checks every limit that the comments in the .proto files state |
+//! | [`command`] | evaluates commands: computes the rows to write and the reply |
 //! | [`consistency`] | invariants between records |
 //! | [`law`] | the legal rules that the registry assumes, with their sources |
 //! | [`level`] | the cluster version: what the log may contain, and which rules apply |
 //! | [`matching`] | compares claims with a record |
 //! | [`editions`] | translates records written under an earlier cluster version |
-//! | [`credential`] | determines whether a credential is in force on a date |
-//! | [`units`] | administrative units before and after July 2025, and containment between them |
-//! | [`access`] | selects fields of a record, by name or by procedure |
+//! | [`credential`] | determines whether a card, license or certificate is in force on a date |
+//! | [`units`] | administrative units before and after July 2025, and which unit contains which |
+//! | [`access`] | selects the fields of a record that a caller lists, or that an administrative procedure needs |
 //! | [`policy`] | access control: which agency may read and change which fields |
 //! | [`feed`] | change feeds for agencies |
 //! | [`fields`] | sets of fields, for partial reads |
@@ -66,9 +64,9 @@
 //! # Deliberately absent
 //!
 //! * Request deduplication. Storage detects a repeated request id before it calls `decide`.
-//! * Checking unit, country or officer codes against lists. Only their format is checked, because a record may refer to an
-//!   abolished unit or a former country.
-//! * Phonetic or edit-distance matching of names. A verdict must be explainable; see [`matching`].
+//! * Checking the codes of administrative units, countries or officers against lists. Only their format is checked, because a
+//!   record may refer to an abolished unit or a former country.
+//! * Phonetic or edit-distance matching of names. The result of a verification must be explainable; see [`matching`].
 
 pub mod access;
 pub mod command;

@@ -1,6 +1,7 @@
 //! A test hook that simulates a build with different rules, as after a change in the law.
 //!
-//! Tests use it to run clusters that mix both builds. It has no effect without the `test-util` feature.
+//! Tests use it to run a cluster in which some nodes have the normal rules and others the changed ones. It has no effect without
+//! the `test-util` feature.
 
 #[cfg(feature = "test-util")]
 use std::cell::Cell;

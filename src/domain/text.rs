@@ -1,7 +1,8 @@
 //! Unicode normalization, and the characters allowed in names and other strings.
 //!
-//! Strings in writes must be in NFC. They are never corrected silently, because two systems that apply different corrections
-//! would disagree on a name. Claims, which are compared but not stored, are normalized by [`nfc_trimmed`].
+//! Strings in writes must be in normalization form NFC. They are never corrected silently, because two systems that apply
+//! different corrections would disagree on a name. Values that a caller submits for verification are compared but not stored, so
+//! [`nfc_trimmed`] normalizes them.
 //!
 //! A name consists of Latin letters, single spaces, hyphens, apostrophes and periods. It must not contain digits, symbols,
 //! control or invisible characters, or letters of other scripts, such as a Cyrillic "а". Three Latin letters that look like Đ

@@ -1,4 +1,5 @@
-//! Formats messages with `fluent-bundle`, and implements the function `LOOKUP` for catalogs.
+//! Formats messages with `fluent-bundle`. Also implements the Fluent function `LOOKUP`, with which a message translates the
+//! names of fields and enum values in its arguments.
 
 use fluent_bundle::concurrent::FluentBundle;
 use fluent_bundle::{FluentArgs, FluentResource, FluentValue};

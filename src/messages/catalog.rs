@@ -1,4 +1,4 @@
-//! A catalog with its messages in each language, and a message without arguments.
+//! The types `Catalog`, which holds a crate's messages in each language, and `Text`, which is a message without arguments.
 
 use std::sync::OnceLock;
 use std::{fmt, ptr};

@@ -1,17 +1,19 @@
 //! Localizable messages: an id and arguments, rendered from a [Fluent](https://projectfluent.org) catalog in the reader's language.
 //!
-//! Each crate that produces messages has its own catalog in `locales/`, from which `dancu-catalog` generates typed items. The catalog
-//! of this crate, [`api`], has the messages that cross the API. Nodes send their ids and arguments with the English text, so that a
-//! client can render them in another language. The ids and argument names in it are released; the wording is not.
+//! Each crate that produces messages has its own catalog in `locales/`, from which `dancu-catalog` generates typed items. This
+//! crate's catalog, [`api`], has the messages that nodes send to clients. A node sends a message's id and arguments along with
+//! the English text, so that the client can render it in another language. The ids and argument names are therefore part of the
+//! API and must stay stable, but the wording may change.
 //!
-//! ```text
-//! api::AtMostItems { max: 8 }.into()  ->  Message  ->  render(Language::Vi)   "nhiều nhất 8 mục"
-//!                                                  ->  id(), arguments()      to ErrorInfo or a Rejection
-//!                                                  ->  released()             the wording that earlier versions stored
-//! ```
+//! A typed item such as `api::AtMostItems { max: 8 }` converts into a `Message`, which has these methods:
 //!
-//! Catalogs can use one function. `LOOKUP($names)` replaces each of the comma-separated names, such as fields and enum values, with
-//! the message `word-NAME` of the API catalog if there is one. The options `prefix` and `separator` replace `"word-"` and `", "`.
+//! * `render(Language::Vi)` returns the text in that language, here "nhiều nhất 8 mục".
+//! * `id()` and `arguments()` return the values to send to a client, in a gRPC `ErrorInfo` or a `Rejection`.
+//! * `released()` returns the English wording that earlier releases stored.
+//!
+//! Messages can call one custom Fluent function. `LOOKUP($names)` translates a comma-separated list of names, such as fields or
+//! enum values. It replaces each name with the message `word-NAME` of the API catalog, if that message exists. The option
+//! `prefix` overrides `"word-"`, and the option `separator` overrides `", "`.
 //!
 //! This crate must not know the protocol or the current language: callers pass the language in.
 

@@ -1,7 +1,9 @@
 //! A message with its arguments, and its flat form for the wire.
 //!
-//! The flat form is the id and a list of named strings. An argument that is a message itself appears as its English text. Its own id
-//! and arguments follow under the names `NAME-message_id` and `NAME-ARGUMENT`, which a client may ignore.
+//! The flat form is the message id and a list of named strings, one for each argument. An argument can itself be a message, and
+//! its string is then its English text. The list also has the id and the arguments of that nested message, which a client may
+//! ignore. For example, if the argument `cause` is a message with the argument `max`, the list has `cause`, `cause-message_id`
+//! and `cause-max`.
 
 use std::fmt::{self, Display};
 

@@ -1,11 +1,11 @@
-//! The wording of the API's messages in the releases that had no message ids. `released.ftl` must never change.
+//! The English wording that the API's messages had in the releases before message ids were introduced. This wording is in
+//! `released.ftl`, which must never change. It is needed for two conversions:
 //!
-//! It is needed in both directions:
-//!
-//! * Up to cluster version 1, every node decides each command itself, stores the rejection and compares its state with the others.
-//!   A node that replays such a log must produce the same bytes as the release that wrote it: [`Message::released`].
-//! * Rejections that those releases stored or sent have only their English text. [`Message::recognize`] finds the id and the arguments
-//!   by pattern matching.
+//! * From a message to the old wording ([`Message::released`]). Up to cluster version 1, every node evaluates each command
+//!   itself, stores the text of any rejection, and compares its state with the other nodes. A node that replays such a log must
+//!   therefore produce the same bytes as the release that wrote it.
+//! * From the old wording to a message ([`Message::recognize`]). Rejections that those releases stored or sent have only their
+//!   English text, so the id and the arguments are recovered by pattern matching.
 
 use std::cmp::Reverse;
 use std::sync::LazyLock;

@@ -1,4 +1,5 @@
-//! Rendering, the flat form and the released wording, on a small catalog and on the catalog of the API.
+//! Tests the rendering of messages, their form on the wire, and the wording of earlier releases. The tests use both a small test
+//! catalog and the API's catalog.
 
 use super::*;
 

@@ -1,9 +1,10 @@
-//! Constructs rejections, and names and describes error reasons and plausibility warnings ([`Doubt`]).
+//! Constructs rejections. Also provides the names and descriptions of error reasons and of plausibility warnings ([`Doubt`]),
+//! which flag a write that looks like a mistake.
 //!
-//! A [`Rejection`] is a deterministic decision about a request, the same on every node. A machine fault is never a rejection.
+//! A [`Rejection`] is a deterministic refusal of a request, the same on every node. A machine fault is never a rejection.
 //!
-//! A text for people crosses the API twice: in English, and as a [`LocalizableMessage`]. [`localizable`] and [`received`] convert
-//! between that form and a [`Message`].
+//! The API sends each human-readable text in two forms: in English, and as a [`LocalizableMessage`] (a message id with
+//! arguments). [`localizable`] converts a [`Message`] to the second form, and [`received`] converts it back.
 
 use std::ptr;
 use std::sync::LazyLock;

@@ -5,10 +5,11 @@
 //! omitted field. An unknown field is an error, so that a misspelled one is never silently ignored. Validating the values is left
 //! to the registry.
 //!
-//! `build.rs` implements [`Fields`] and [`Words`] for all messages and enums. The handwritten parts are:
+//! `build.rs` implements the trait [`Fields`] for all messages, and the trait [`Words`] for all enums. The handwritten parts
+//! are:
 //!
 //! * `json/date.rs`: partial dates.
-//! * `json/person_key.rs`: person keys, written as an object with one key or as a single string.
+//! * `json/person_key.rs`: the identifier of a person, written as a single string or as an object with one member.
 //! * `json/read.rs`: parsing, with errors that identify the field.
 
 use std::fmt;

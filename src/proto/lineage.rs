@@ -1,5 +1,6 @@
-//! Queries on a cluster's lineage: the predecessors that it was recovered or restored from, and which of their revisions were
-//! lost. Each [`Fork`] records where one predecessor ended.
+//! Queries on a cluster's *lineage*. A recovery or a restore from backup starts a new cluster, and the lineage lists the earlier
+//! clusters that it descends from. Each [`Fork`] records where the history of one earlier cluster ended, and thus which of its
+//! revisions were lost.
 
 use crate::store::{Fork, Lineage, LogId};
 

@@ -1,5 +1,9 @@
-//! The deprecated methods `Lineage::read` and `Lineage::write`. Only this crate can define them, and it cannot depend on storage,
-//! so they duplicate its file format: `[format 1][CRC-32 of format and message, big endian][message]`. Nodes do not use them.
+//! The deprecated methods `Lineage::read` and `Lineage::write`, which access a file that lists a cluster's predecessors. Nodes
+//! do not use them.
+//!
+//! Only this crate can define methods on `Lineage`, and it cannot depend on the storage code, so the methods duplicate storage's
+//! file format. The file has three parts: the format number 1, a big-endian CRC-32 of the other two parts, and the protobuf
+//! message.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};

@@ -1,5 +1,5 @@
-//! Makes enums usable as values of command-line options, with help text. The orphan rule allows these implementations only in
-//! this crate.
+//! Makes protobuf enums usable as values of command-line options, with help text. Rust's orphan rule allows these trait
+//! implementations only in this crate, which defines the enums.
 
 use std::sync::LazyLock;
 

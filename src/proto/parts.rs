@@ -1,8 +1,8 @@
-//! Limits the number of nested messages ("parts") in a request. An empty person takes two bytes on the wire and a kilobyte in
-//! memory, so decoding a request of a few megabytes could take gigabytes.
+//! Limits the number of nested messages ("parts") in a request. An empty `Person` message takes two bytes on the wire and a
+//! kilobyte in memory, so decoding a request of a few megabytes could take gigabytes.
 //!
-//! The encoded bytes are therefore checked before decoding. The descriptors identify the repeated message fields. In JSON, each
-//! object counts as a message.
+//! The nested messages are therefore counted in the encoded bytes, before decoding. The protobuf descriptors tell which fields
+//! are lists of messages. In a JSON request, each object counts as a message.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -1,4 +1,5 @@
-//! A fake gRPC server that follows a script: it performs one [`Act`] per call, and succeeds once the script is exhausted.
+//! A fake gRPC server that follows a script. Each step ([`Act`]) says how to handle one call, for example by failing or hanging.
+//! After the last step, all calls succeed.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

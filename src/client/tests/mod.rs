@@ -1,7 +1,8 @@
-//! Tests the client against servers that fail in every way that it must handle.
+//! Tests the client against servers that produce every kind of failure that the client must handle.
 //!
-//! Each server is a real tonic server on its own port. It follows a script of one [`Act`] per call, and succeeds once the script
-//! is exhausted. It records the request ids, so that a test can check how often and with which id the client called.
+//! Each server is a real tonic server on its own port. It follows a script in which each step ([`Act`]) says how to handle one
+//! call. After the last step, all calls succeed. The server records the request ids, so that a test can check how often and with
+//! which id the client called.
 
 mod fake;
 mod messages;

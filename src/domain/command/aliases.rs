@@ -1,16 +1,16 @@
 //! The secondary indexes that map identifiers to people, and the life cycle of their entries.
 //!
-//! ```text
-//! personal id   free --> active (one holder) --> cancelled (the same holder, forever); active again when revived
-//!               free ---------------------------> cancelled (a new record that lists cancelled ids)
-//! CMND number   any number of holders, added and removed
-//! credential    one holder at a time, added and removed
-//! household     up to 1,000 holders: its members
-//! name          any number of holders; finds people who have no number
-//! ```
+//! A person whom an index entry points to is a *holder* of its key.
 //!
-//! Every key except the personal id is an [`Alias`]. A record's content determines its aliases ([`aliases_of`]), so a change to
-//! a record adds and removes exactly the difference between the old and the new set.
+//! * A **personal id** has one holder, forever. It becomes active when it is assigned, and can later be cancelled and revived.
+//!   If a new record lists cancelled ids, those ids are cancelled without ever having been active.
+//! * A **CMND number** (the number of the former identity card) can have any number of holders.
+//! * A **credential** (a card, license or certificate) has one holder at a time.
+//! * A **household number** has up to 1,000 holders, who are the members of the household.
+//! * A **name with a birth date** can have any number of holders. This index finds people who have no identifying number.
+//!
+//! Every key except the personal id is an [`Alias`]. A record's content determines its aliases ([`aliases_of`]). When a record
+//! changes, the aliases that it no longer has are removed from the indexes, and its new ones are added.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,9 +1,9 @@
-//! Audit log checkpoints. A checkpoint is the size and root hash that a node reports for its audit log, replicated to all
-//! members.
+//! Stores audit log checkpoints. Each node keeps its own append-only audit log. A checkpoint is the signed size and root hash of
+//! that log, and is replicated to all nodes.
 //!
-//! An audit log is append-only. A node's first checkpoint also fixes its signing key. Replicas do not verify signatures;
-//! verifiers do, using the key stored here. Only someone who has the log itself can check that a later checkpoint extends an
-//! earlier one.
+//! A node's first checkpoint also fixes the key that signs its later ones. The nodes do not verify the signatures when they
+//! store a checkpoint. Whoever verifies an audit log does that, using the key stored here. Checking that a later checkpoint
+//! extends an earlier one requires the log itself.
 
 use dancu_messages::{Message, api};
 use dancu_proto::registry::{Checkpoint, ErrorReason};

@@ -1,14 +1,15 @@
 //! Consistency rules between a changed record and the rest of the registry. They apply to every kind of write.
 //!
-//! * A household has at most one head and at most 1,000 members. The other members are read only when a person joins the
-//!   household or becomes its head.
-//! * A link between relatives must be stored in both records. A parent must be born before the child, and must have the right
-//!   gender when the link is created. A later gender correction keeps the link.
-//! * A death ends the marriage and locks the electronic identity account. A person with a spouse or an unlocked account can
-//!   therefore become DECEASED only through a death event, and a dead person cannot be added with an unlocked account.
+//! * A household has at most one head and at most 1,000 members. This check reads the other members' records only when a person
+//!   joins the household or becomes its head.
+//! * A link between two registered relatives must be stored in both records. A parent must be born before the child. When the
+//!   link is created, a mother must not be male and a father must not be female, but a later correction of the gender does not
+//!   remove the link.
+//! * A death event ends the person's marriage and locks their electronic identity account. No other write may therefore mark a
+//!   person as DECEASED who has a spouse or an unlocked account. Nor can a dead person be added with an unlocked account.
 //! * Births and deaths must not be in the future, and documents must be issued between the birth date and today.
 //!
-//! `aliases.rs` ensures that a personal id or credential belongs to one person.
+//! `aliases.rs` ensures that each personal id and each document belongs to only one person.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! The contexts of a command and of each write in it, and the result of a write.
+//! The inputs for evaluating a command and each write in it, such as the sender and its permissions, and the result of one
+//! write.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Adds a person.
 //!
-//! An import may contain people who are already registered. They are matched by personal id, or else by name, birth date and
-//! gender. Two people can share those three values, so such a match counts as the same person only if the rest of the content
-//! is equal too. If the content differs, the write is rejected, because only the sender can resolve the ambiguity.
+//! An import may contain people who are already registered. They are recognized by personal id, or else by name, birth date and
+//! gender. Two people can share those three values, so a match on them counts as the same person only if the rest of the two
+//! records is equal too. Otherwise the write is rejected, because only the sender can tell whether it is the same person.
 
 use std::sync::Arc;
 

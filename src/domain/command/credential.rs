@@ -1,8 +1,6 @@
-//! Issues and updates credentials, and changes their status.
+//! Issues and updates credentials (a person's cards, licenses and certificates), and changes their status.
 //!
-//! ```text
-//! VALID <--> SUSPENDED      both --> REVOKED (final)
-//! ```
+//! The status can change between VALID and SUSPENDED in both directions, and from either to REVOKED, which is final.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

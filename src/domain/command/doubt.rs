@@ -1,23 +1,28 @@
 //! Plausibility warnings (`Doubt` in the code, `DOUBTFUL` on the wire). A warning indicates that a write is probably a mistake,
-//! although it may be correct. The write is rejected until the request context confirms the warning.
+//! although it may be correct. The write is rejected until the sender resends it and confirms the warning in the request
+//! context.
 //!
-//! Some warnings only mark a write as [unusual](is_unusual). Such writes are often correct, and the first releases accepted them.
-//! These warnings block a write only if an officer is present to confirm them (`RequestContext.interactive`). Otherwise the
-//! write is applied and the reply lists them.
+//! Some warnings are milder and only mark a write as [unusual](is_unusual). Such writes are often correct, and dancu's first
+//! releases accepted them. These warnings block a write only if the request says that an officer is present to confirm them
+//! (`RequestContext.interactive`). Otherwise the write is applied, and the reply lists the warnings.
 //!
 //! | warning | raised for |
 //! |---|---|
 //! | `BIRTH_DATE`, `GENDER`, `NAME` | a merge of two records whose values for this field suggest different people |
 //! | `RECORDED_ALREADY` | a new person who seems to be registered already (`duplicates.rs`) |
-//! | `PARENT_AGE` | a parent-child link that is new, or where a birth date changed |
-//! | `BIRTH_INTERVAL` | a child who is new or whose birth date changed |
-//! | `LATER_MARRIAGE`, `LATER_CHANGES` | an annulment (`annul/`), which raises no other warnings |
-//! | all others | a specific event; see that event's file |
+//! | `PARENT_AGE` | an implausible age of a parent; checked when parent and child are linked or a birth date changes |
+//! | `BIRTH_INTERVAL` | siblings born implausibly close together; checked when a child is added or its birth date changes |
+//! | `LATER_MARRIAGE`, `LATER_CHANGES` | an annulment of an event after which the records changed again (`annul/`) |
+//! | all others | one specific kind of event; see that event's file |
+//!
+//! An annulment raises only the two warnings listed for it.
 //!
 //! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
-//! that it specifies. Warnings exist from cluster version 1 on, and those after `LATER_CHANGES` in the enum from version 2 on.
+//! that it specifies. The warnings up to `LATER_CHANGES` in the `Doubt` enum exist from cluster version 1 on, and the others
+//! from version 2 on.
 //!
-//! Names are compared with the profile in [`crate::matching`], so changing that profile changes these rules.
+//! Names are compared with the string matching rules in [`crate::matching`], so a change there also changes which writes raise a
+//! warning.
 
 use std::collections::BTreeSet;
 

@@ -1,15 +1,11 @@
 //! The unit of work of one write. A draft is the working copy of a record that the write refers to or changes.
 //!
-//! ```text
-//! key -> find -> draft: the row before the write, the record after it
-//!                  |  each operation edits the drafts that it needs
-//!                  v
-//! finish.rs: checks the changed drafts and produces the rows to write
-//! ```
+//! A write looks up each person by key and gets a draft, which holds both the stored row and the record as it will be after the
+//! write. The write's operation edits the drafts. `finish.rs` then checks the changed drafts and produces the rows to write.
 //!
-//! A record that a request refers to must be in use, that is, neither deactivated nor merged. The records of relatives need not
-//! be. A divorce, a death or a merge also removes links from records that are out of use, so that a link is always stored in
-//! both records.
+//! A record that a request refers to must be *in use*, that is, neither deactivated nor merged into another record. The records
+//! of the person's relatives need not be in use. A link between relatives must always be stored in both records or in neither,
+//! so a divorce, a death or a merge also removes links from records that are no longer in use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

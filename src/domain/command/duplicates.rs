@@ -2,10 +2,11 @@
 //! submitted twice. There are two cases:
 //!
 //! * A **child of registered parents** is a suspected duplicate if the mother has a child with the same name and gender, or if
-//!   either parent has a child with the same name who was born at about the same time. Twins have different names. If they have
-//!   not been named yet, the second birth must be confirmed.
-//! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date, and the
-//!   gender, parents and CMND numbers do not differ. A person who has a personal id is identified by that id instead.
+//!   either parent has a child with the same name who was born at about the same time. Twins are not suspected, because their
+//!   names differ. If they have not been named yet, the sender must confirm that the second birth is not a duplicate.
+//! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date, and the two
+//!   do not differ in gender, parents or the numbers of former identity cards (CMND). A person who has a personal id is
+//!   identified by that id instead.
 
 use std::collections::BTreeSet;
 

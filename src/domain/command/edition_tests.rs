@@ -1,5 +1,5 @@
-//! Tests that commands of an earlier cluster version keep their results, and that records written then work under the current
-//! rules.
+//! Tests that commands logged under an earlier cluster version still produce their original results, and that records written
+//! under such a version work with the current rules.
 
 use ErrorReason::{EventConflict, FieldInvalid, IdentifierTaken, NameCharset};
 use dancu_proto::registry::person_key::Key;

@@ -1,8 +1,8 @@
-//! Opens, locks and unlocks an electronic identity account, and changes its level.
+//! Opens, locks and unlocks an electronic identity account, and changes its assurance level (1 or 2).
 //!
-//! Decree 69/2024/ND-CP article 7 grants an account to citizens with a valid identity card, and to foreigners with a
-//! permanent or temporary residence card: level 1 at any age, level 2 from six years on. A card counts unless it is
-//! certainly not in force on the day.
+//! Decree 69/2024/ND-CP article 7 grants an account to citizens with a valid identity card, and to foreigners with a permanent
+//! or temporary residence card. Level 1 is available at any age, and level 2 from the age of six. If the record does not show
+//! whether a card is valid on the day of the change, the card counts as valid.
 
 use dancu_messages::{Text, api};
 use dancu_proto::error::reject;

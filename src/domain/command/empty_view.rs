@@ -1,4 +1,4 @@
-//! A view of an empty registry, for deciding on a record without reading any other.
+//! A read-only view of an empty registry. It is used to evaluate the addition of a record without reading any other record.
 
 use std::convert::Infallible;
 use std::sync::Arc;

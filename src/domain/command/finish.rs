@@ -1,12 +1,12 @@
 //! The last stage of a write: checks the changed drafts (working copies of records) and turns them into the rows to write.
 //!
-//! ```text
-//! changed drafts -> validation of each record (validate::person)
-//!                -> later changes that the sender did not see (lost_update.rs)
-//!                -> consistency with the rest of the registry (checks.rs)
-//!                -> plausibility warnings (doubt.rs)
-//!                -> effects: PutPerson and the changed index entries (aliases.rs)
-//! ```
+//! The steps are, in order:
+//!
+//! 1. Validate each record on its own (`validate::person`).
+//! 2. Reject the write if it would overwrite a change that the sender has not seen (`lost_update.rs`).
+//! 3. Check consistency with the rest of the registry (`checks.rs`).
+//! 4. Raise plausibility warnings if the write looks like a mistake (`doubt.rs`).
+//! 5. Produce the rows to write: the changed records, and their changed index entries (`aliases.rs`).
 
 use std::collections::BTreeSet;
 

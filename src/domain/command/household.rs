@@ -1,5 +1,5 @@
-//! Updates a household after an event. Roles are relative to the head, so an event can change those of members it does not
-//! mention.
+//! Updates a household after an event. Each member's role, such as spouse or child, is relative to the head of the household. An
+//! event can therefore change the roles of members whom it does not mention.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Tests how moves and changes of the head affect the rest of a household.
+//! Tests how the other members of a household are affected when someone moves or the household gets a new head.
 
 use HouseholdRole::{Child, Head, OtherRelative, Parent, Sibling, Spouse, Unrelated, Unspecified};
 use dancu_proto::registry::event::Event as Life;

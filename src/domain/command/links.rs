@@ -1,5 +1,6 @@
-//! Helpers for links. A link is a relation that the registry maintains in the records of both people. A relation without a uid
-//! is not a link: it only states what a document says about a relative.
+//! Helpers for links. A *link* is a family relation that the registry maintains in the records of both people, each of which
+//! holds the other's uid (internal record id). A relation without a uid is not a link: it only repeats what a document says
+//! about a relative.
 
 use dancu_proto::registry::{PartialDate, Person, RelatedPerson, RelationKind};
 

@@ -1,15 +1,13 @@
 //! Prevents lost updates when two officers edit the same person. A write is rejected if it would replace a value that changed
 //! after the sender read the record.
 //!
-//! ```text
-//! revision   12                    14                        the write, by a sender who saw revision 12
-//! name       Hoa                   Hoà Bình                  Hòa        rejected: the name has changed since
-//! address    Số 1                  Số 1                      Số 2       applied: the address has not changed since
-//! ```
+//! For example, the sender reads a record at revision 12, and someone else changes the name at revision 14. If the sender then
+//! changes the name, the write is rejected. If the sender changes only the address, the write is applied.
 //!
-//! `RequestContext.seen_revision` is the revision that the sender read. Unlike an update's `expected_record_revision`, it covers
-//! every person that the write changes, and it ignores concurrent changes to other fields. Links to children never conflict,
-//! because a birth only adds one.
+//! The sender passes the revision that it read in `RequestContext.seen_revision`. An update can also specify
+//! `expected_record_revision`, but that protects only one record and fails on any change to it. `seen_revision` covers every
+//! person that the write changes, and ignores concurrent changes to other fields. A person's links to their children never
+//! conflict, because a birth only adds a link and replaces none.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -1,4 +1,4 @@
-//! Tests marriages that are recorded late, spouses who are only stated by documents, and impossible dates.
+//! Tests marriages that are recorded late, impossible dates, and spouses whom a record mentions without linking to their record.
 
 use ErrorReason::{EventConflict, PersonInactive};
 use MaritalStatus::{DivorcedOrWidowed, Married};

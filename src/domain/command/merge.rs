@@ -1,7 +1,8 @@
 //! Merges two records of one person.
 //!
-//! The survivor keeps its content, and takes over the duplicate's personal ids, CMND numbers, credentials and links.
-//! The duplicate keeps only its name and dates, and can be read by its uid.
+//! One record, the *survivor*, keeps its content. It takes over the personal ids, former identity card (CMND) numbers, documents
+//! and family links of the other record, the *duplicate*. The duplicate also loses its household and its electronic identity
+//! account. It keeps its other fields, such as its name and dates, and can still be read by its uid (internal record id).
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -1,40 +1,41 @@
-//! Decides commands: a pure function from a command and the state of the registry to a [`Decision`].
+//! Evaluates commands. A command is a request to change the registry. The pure function `decide` computes the changes that a
+//! command causes, and applies none of them. In this crate, to *decide* a command means this evaluation, not Raft consensus.
 //!
-//! ```text
-//!  View (rows)  Counters   Command
-//!       \          |         /
-//!        +------ decide ----+
-//!                  |
-//!    Decision { effects: rows to write, in order
-//!               reply:   stored under the request id, and returned again if the request is retried
-//!               counters: their new values }
-//! ```
+//! The inputs of `decide` are the command, a `View` (read access to the stored rows), and the `Counters` (such as the revision).
+//! Its result is a [`Decision`], which has three parts:
+//!
+//! * The *effects* are the rows to write, in order.
+//! * The *reply* is stored under the request id, and is returned again if the request is retried.
+//! * The *counters* have their new values.
+//!
+//! There are three kinds of command:
 //!
 //! * A **write** adds a person, replaces a record or some of its fields, records a life event, merges two records, deactivates a
-//!   record, or changes a personal id, a credential or an account. It is atomic across all records that it touches, and its
-//!   outcome is either `Written` or `Rejected`.
-//! * A **write set** contains several writes. With EACH, the writes are decided in order, each one sees the effects of the
-//!   previous ones, and a rejection does not stop the rest. With ALL_OR_NOTHING, all changes share one revision, and each person
-//!   may appear only once. If one write is rejected, nothing is written: that write reports its reason, and the others report
-//!   BATCH_ABORTED.
+//!   record, or changes a personal id, a credential or an electronic identity account. It is atomic across all records that it
+//!   touches, and its outcome is either `Written` or `Rejected`.
+//! * A **write set** contains several writes, and has one of two modes. In mode EACH, the writes are evaluated in order, each
+//!   one sees the effects of the previous ones, and a rejection does not stop the rest. In mode ALL_OR_NOTHING, all changes
+//!   share one revision, each person may appear only once, and nothing is written if any write is rejected. The rejected write
+//!   then reports its reason, and the others report BATCH_ABORTED.
 //! * The **other commands** change no record and consume no revision. They allocate and retire node ids, store a checkpoint of a
-//!   node's append-only audit log, store a node's receipt key, or update access control: policies, consents, guess budgets and
-//!   call quotas.
+//!   node's audit log, store the key with which a node signs verification receipts, or update access control: policies,
+//!   consents, call quotas and guess budgets (limits on failed verification attempts).
 //!
-//! A command is marked `licensed` if it comes from an agency that authenticated with its certificate. The whole command is
-//! rejected if the agency's policies do not permit one of its writes.
+//! A command has the flag `licensed` if it comes from an agency that authenticated with its certificate. Such a command is
+//! rejected as a whole if it contains any write that the agency's policies do not permit.
 //!
-//! The revision counts changes, and the `record_revision` of a changed record is the counter's value after that change. Two
-//! changes to one person never share a revision, but all people changed by one event or one all-or-nothing batch do. If the
-//! record already has the requested content, the reply has `changed: false` and no counter advances.
+//! The revision is a counter of changes. A changed record stores the counter's new value as its `record_revision`. Two changes
+//! to one person never share a revision, but all people changed by one event or one all-or-nothing write set get the same
+//! revision. If the record already has the requested content, the reply has `changed: false` and no counter advances.
 //!
-//! A personal id that is removed from `personal_id` moves to `cancelled_personal_ids`, so that lookups by it still find the
-//! person. An update cannot remove it from that list (see [`aliases`]).
+//! When a person's personal id is removed or replaced, it moves to the record's list `cancelled_personal_ids`, so that a lookup
+//! by the old id still finds the person. An update cannot remove an id from that list (see [`aliases`]).
 //!
 //! # Terms
 //!
 //! * A **link** is a relation that the registry stores in the records of both people. A **stated** relation only repeats what a
 //!   document says about a relative, who may not be registered.
+//! * A **credential** is a card, license or certificate that was issued to a person.
 //! * A **residence file** is the number that identifies a household.
 //! * A record is **in use** unless it has been deactivated or merged into another record.
 //! * A **plausibility warning** (`Doubt`) marks a write that is probably a mistake but may be correct.
@@ -54,9 +55,11 @@
 //! | `annul/` | annuls a death, a marriage or a merge, and revives a personal id |
 //! | `merge.rs`, `status.rs` | merge duplicate records; deactivate or reactivate a record |
 //! | `numbers.rs`, `credential.rs`, `eid.rs` | generated personal ids, credentials, and electronic identity accounts |
-//! | `context.rs` | the context and the result of a write |
-//! | `drafts.rs`, `finish.rs` | working copies of the records that a write changes; their checks and effects |
-//! | `links.rs`, `protected_fields.rs` | links; fields that callers may not write |
+//! | `context.rs` | the inputs and the result of evaluating a write |
+//! | `drafts.rs` | working copies of the records that a write changes |
+//! | `finish.rs` | checks those copies and turns them into effects |
+//! | `links.rs` | helpers for links |
+//! | `protected_fields.rs` | fields that callers may not write |
 //! | `checks.rs` | consistency rules between a changed record and the rest of the registry |
 //! | `lost_update.rs` | rejects a write that would overwrite a value that changed after the sender read it |
 //! | `doubt.rs` | plausibility warnings |
@@ -67,14 +70,15 @@
 //! | `checkpoint.rs` | checkpoints of the nodes' audit logs |
 //! | `receipt_key.rs` | the keys with which nodes sign receipts |
 //! | `recovery.rs` | starts a cluster that continues the registry of an earlier one |
-//! | `overlay.rs` | a view with pending effects on top |
-//! | `empty_view.rs`, `shared_key.rs` | support for adding people in any order: an empty view, and which people may conflict |
+//! | `overlay.rs` | a view that includes effects that have not been written yet |
+//! | `empty_view.rs` | a view of an empty registry |
+//! | `shared_key.rs` | determines which new people may conflict, so that all others can be added in any order |
 //!
 //! # Deliberately absent
 //!
 //! * Deduplication. Storage looks up the request id and calls `decide` only for a new one.
-//! * History compaction. It depends only on the tables, so storage performs it without a decision.
-//! * A clock. Storage sets `Counters::time_ms` from the batch, and a decision only copies it.
+//! * History compaction. It depends only on the stored tables, so storage performs it without calling `decide`.
+//! * A clock. Storage copies the timestamp of the batch of commands to `Counters::time_ms`, and `decide` uses that value.
 
 mod adoption;
 mod aliases;

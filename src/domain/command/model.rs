@@ -1,4 +1,4 @@
-//! An in-memory registry for tests. It applies effects and checks the invariants after every command.
+//! An in-memory registry for tests. It applies the changes that each command computes, and then checks the invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;

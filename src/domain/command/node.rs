@@ -1,7 +1,8 @@
 //! Allocates node ids from a replicated counter, so that no two nodes ever have the same id.
 //!
-//! When a node leaves, its row remains. Its id is never reused, but its name becomes available again. These commands come from
-//! the cluster itself, so their context may lack an agency and is not validated.
+//! When a node leaves, its row remains. Its id is never reused, but its name becomes available again.
+//!
+//! The cluster itself issues these commands, so their request context need not specify an agency and is not validated.
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;

@@ -1,12 +1,12 @@
 //! Generates and cancels personal ids.
 //!
-//! ```text
-//! SHA-256( entropy of the command | position of the write | attempt ) -> 000001..=999999 -> unused? -> the number
-//! ```
+//! The first six digits of a personal id encode the place of registration, the gender and the birth year. The last six are
+//! random, from 000001 to 999999. They come from a SHA-256 hash of three values: random bytes that the leader adds to the
+//! command, the position of the write in the command, and the number of the attempt.
 //!
-//! Every node that decides the command tries the same numbers in the same order, and takes the first one that has never been
-//! assigned. If all random attempts fail because nearly all numbers for a place, gender and year are taken, a linear search from
-//! one more random position looks for a free number nearby.
+//! Every node that evaluates the command therefore tries the same ids in the same order, and takes the first one that has never
+//! been assigned. If nearly all ids with the same first six digits are taken, all random attempts may fail. The node then
+//! searches consecutive ids, starting at one more random position.
 
 use dancu_messages::api;
 use dancu_proto::error::{reject, text_of};

@@ -1,7 +1,9 @@
-//! A view with pending effects on top. It shows the registry as it will be once those effects are written.
+//! An overlay is a read-only view of the registry that includes pending *effects*, that is, rows that have been computed but not
+//! yet written. It shows the registry as it will be once those rows are written.
 //!
-//! A write set uses an overlay so that each write sees the effects of the previous ones. Storage uses one while it collects the
-//! effects of a log entry into a single batch of rows. The leader stacks one [`Layer`] for each entry that is not yet applied.
+//! A command with several writes uses an overlay so that each write sees the effects of the previous ones. Storage uses an
+//! overlay while it collects the effects of a log entry into a single batch of rows. The leader stacks one [`Layer`] of effects
+//! for each log entry that is not yet applied.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

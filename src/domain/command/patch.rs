@@ -1,8 +1,9 @@
-//! Update masks: which paths callers may write, and how each is copied from the patch to the record. Fields marked `kept` (see
-//! proto/dancu/options.proto) cannot be patched.
+//! Update masks. A mask lists the paths of the fields that a patch changes. This file defines which paths callers may use, and
+//! how each field is copied from the patch to the record. Fields that the registry maintains cannot be patched. They have the
+//! protobuf option `kept` (see proto/dancu/options.proto).
 //!
-//! A path replaces its whole field: lists are replaced, not extended, and a message that is missing from the patch is
-//! removed from the record. A name may also be patched by its parts.
+//! A path replaces its whole field: a list is replaced, not extended, and a nested message that is missing from the patch is
+//! removed from the record. The parts of a name, such as the given name, can also be patched individually.
 
 use dancu_proto::json::{Field, Fields as _};
 use dancu_proto::registry::{Person, PersonName};

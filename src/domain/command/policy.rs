@@ -1,4 +1,5 @@
-//! Access control commands, which change policies, consents, guess budgets and call quotas.
+//! Access control commands, which change policies, consents, call quotas and guess budgets (limits on failed verification
+//! attempts).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

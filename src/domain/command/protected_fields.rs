@@ -1,7 +1,8 @@
-//! Protects the fields that the registry maintains when a caller replaces a record.
+//! When a caller replaces a record, this module protects the fields that the registry maintains, such as the record's status and
+//! its links to relatives.
 //!
-//! Each of these fields has its own operation, so an update or a patch cannot change it. The request must either omit the field
-//! or repeat its current value.
+//! Only a dedicated operation can change such a field. An update or a patch must either omit the field or repeat its current
+//! value.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

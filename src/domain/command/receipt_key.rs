@@ -1,8 +1,9 @@
-//! The keys with which nodes sign receipts. Each node has one current key, which is replicated before it signs its first receipt.
+//! The keys with which nodes sign receipts. A receipt is a signed record of the results of a verification. Each node has one
+//! current key, and replicates it before signing the first receipt with it.
 //!
-//! A new key's validity starts when the previous key's ends. Both times come from the node's own clock, which also timestamps
-//! its receipts, so only one key can have signed a given receipt. Keys are never removed, because receipts are kept long after
-//! their key is replaced.
+//! A new key becomes valid at the time when the previous key stops being valid. That time comes from the node's own clock, which
+//! also timestamps the node's receipts, so a receipt's timestamp determines which key must have signed it. Keys are never
+//! removed, because receipts are kept long after their key is replaced.
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;

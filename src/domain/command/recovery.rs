@@ -1,12 +1,11 @@
 //! Starts a cluster that continues the registry of an earlier one, after a permanent loss of quorum or a restore from backup.
 //!
-//! ```text
-//! old     .. 8,811 8,812 | 8,813 8,814                        the changes after 8,812 are lost
-//! new     .. 8,811 8,812 | 1,000,000,008,813 ..               no revision is ever reused
-//! ```
+//! The new cluster skips one trillion revisions, so that no revision is ever reused. For example, suppose that the old cluster
+//! reached revision 105, but only the changes up to revision 100 survived. Revisions 101 to 105 are lost, and the first change
+//! in the new cluster gets revision 1,000,000,000,101.
 //!
-//! The new cluster does not serve agencies until an operator confirms the recovery. Withdrawals and suspensions after the last
-//! surviving revision are lost too, so the access that they revoked is valid again.
+//! The lost changes may have revoked access, for example by withdrawing a consent or suspending an agency. That access would be
+//! valid again, so the new cluster does not serve agencies until an operator confirms the recovery.
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;

@@ -1,4 +1,4 @@
-//! Replaces a record, or the fields in an update mask.
+//! Replaces a whole record, or only the fields that an update mask lists.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

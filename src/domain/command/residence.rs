@@ -1,12 +1,14 @@
-//! Records a move, which gives people a new address. A move of the permanent residence can also change their household, which
-//! is identified by a residence file number:
+//! Records a move, which gives people a new address. A move of the permanent residence can also change their household. A
+//! household is identified by its *residence file number*.
 //!
-//! ```text
-//! with a file number      they join or found that household; if the head changes, the others' roles are updated
-//! without a file number   the same home, entered again          they stay in their household
-//!                         all members move                      the household moves with them
-//!                         some members move elsewhere           they leave the household
-//! ```
+//! If the move specifies a file number, the people join that household, or found it if it does not exist. If the household gets
+//! a new head, the roles of the other members are updated, because roles are relative to the head.
+//!
+//! If the move specifies no file number, there are three cases:
+//!
+//! * The new address is the home where the people already live. They stay in their household.
+//! * All members of the household move. The household moves with them.
+//! * Only some members move, to a different home. They leave the household.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Decides a single write, and a set of writes.
+//! Evaluates a command that contains one write or a set of writes: computes the rows to store and the outcome of each write.
 
 use std::collections::BTreeSet;
 

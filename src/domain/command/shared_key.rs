@@ -1,8 +1,12 @@
 //! Determines which new people may conflict with each other because they share an index key.
 //!
-//! When a person is added, the rules read only these other records: the holders of the new record's numbers, the members of its
-//! household, and namesakes if either side has no personal id. People who share no such key can be added in any order, each as
-//! if into an empty registry.
+//! When a person is added, the rules read the records of only three groups of people:
+//!
+//! * people who have one of the new person's identifying numbers,
+//! * members of the new person's household, and
+//! * people with the same name and birth date, if they or the new person have no personal id.
+//!
+//! New people who share none of these keys can be added in any order, each as if the registry were empty.
 
 use dancu_proto::registry::{HouseholdRole, Person};
 

@@ -1,9 +1,9 @@
-//! Finds the record of a person's spouse. A marriage event links the two records, but an imported record only states what a
-//! document says about the spouse.
+//! Finds the record of a person's spouse. A marriage event links the two spouses' records. An imported record has no such link,
+//! and only repeats what a document says about the spouse.
 //!
-//! A document identifies the spouse by personal id, CMND number or name. A spouse identified only by name must live in the same
-//! household. Two people are a couple if each record is consistent with the other person. A record that says MARRIED without
-//! stating a spouse also counts as consistent.
+//! A document identifies the spouse by personal id, by former identity card (CMND) number, or by name. A spouse who is
+//! identified only by name must live in the same household. Two people count as a couple if the spouse described in each record
+//! matches the other person. A record that says MARRIED without describing a spouse also counts as a match.
 
 use dancu_proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
 

@@ -1,5 +1,5 @@
-//! Tests events as sent by clients of the first releases. Those clients cannot confirm the plausibility warnings added later, so
-//! only contradictions between records may block their writes.
+//! Tests events as sent by clients of dancu's first releases. Those clients cannot confirm the plausibility warnings that were
+//! added later, so such a warning may block their write only if the write would make records contradict each other.
 
 use Gender::{Female, Male};
 use HouseholdRole::{Head, Spouse, Unrelated, Unspecified};

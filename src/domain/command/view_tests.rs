@@ -1,4 +1,4 @@
-//! Tests with a failing view, and tests of overlays.
+//! Tests commands when reading the registry fails, and tests overlays (views of the registry that include pending changes).
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Decides one write: dispatches on its kind.
+//! Evaluates one write: computes the rows that it changes, or rejects it, without storing anything. Each kind of write, such as
+//! a creation, a merge or a life event, is passed to the module that implements it.
 
 use dancu_messages::api;
 use dancu_proto::registry::event::Event as Life;

@@ -1,4 +1,4 @@
-//! The part of a record that the consistency rules need, and kinship between two people.
+//! Extracts the fields of a record that the consistency rules need, and determines how two people are related.
 
 use dancu_proto::registry::{
     Address, HouseholdRole, MaritalStatus, PartialDate, Person, RelatedPerson, RelationKind,

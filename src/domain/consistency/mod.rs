@@ -1,17 +1,16 @@
 //! Invariants between records. Tests check them after each random event, and the same checks can audit a whole registry after
 //! it has been loaded.
 //!
-//! ```text
-//! records, in any order --> Records::put --> Records::findings          checks everyone
-//!                                        --> Records::findings_about    checks the given people and their relatives
-//! ```
+//! Add the records in any order with `Records::put`. Then `Records::findings` checks everyone, and `Records::findings_about`
+//! checks the given people and their relatives.
 //!
-//! Each invariant is a [`Rule`]. Some rules are *certain*: a correct registry never violates them, so an event that would
-//! violate one is either rejected or also updates the other records. The remaining rules have real or legal exceptions, such as
-//! twins born days apart. An event that violates one of those raises a plausibility warning (`command::doubt`), and the
-//! violation is still reported here after an officer has confirmed it.
+//! Each invariant is a [`Rule`]. Some rules are *certain*, which means that a correct registry never violates them. If an event
+//! would violate a certain rule, the registry either rejects the event or updates the other records to match. The remaining
+//! rules have exceptions in real life or in law, such as twins born days apart. An event that violates such a rule raises a
+//! plausibility warning, which an officer must confirm (`command::doubt`). This module still reports the violation afterwards.
 //!
-//! A [`Finding`] identifies a person only by uid, so it is safe to print and log.
+//! A violation is reported as a [`Finding`]. It identifies a person only by uid (internal record id), so it is safe to print and
+//! log.
 //!
 //! | file | contents |
 //! |---|---|
@@ -21,8 +20,10 @@
 //!
 //! # Deliberately absent
 //!
-//! * Rules within one field or record, which every write checks (`validate`), and checks of the indexes (`command::aliases`).
-//! * Distinguishing adopted from biological children. A record does not say which a child is, so no rule about births is certain.
+//! * Rules within one field or record. Every write checks those (`validate`).
+//! * Checks of the indexes (`command::aliases`).
+//! * Distinguishing adopted from biological children. A record does not say whether a child is adopted, so every rule about
+//!   births has exceptions.
 
 mod facts;
 mod home;

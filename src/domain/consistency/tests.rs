@@ -1,5 +1,5 @@
-//! Tests each rule with a set of records that violates only that rule, and checks that the synthetic population violates no
-//! certain rule.
+//! Tests each rule with a set of records that violates only that rule. Also checks that the synthetic population satisfies all
+//! rules that allow no exceptions.
 
 use RelationKind::{Child, Father, Mother, Spouse};
 use dancu_proto::registry::{

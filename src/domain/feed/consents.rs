@@ -1,4 +1,5 @@
-//! Determines which consents apply to a change feed, and which of them may have begun or ended between two scans.
+//! A change feed can be limited to people who have consented. This module determines which consents apply to such a feed, and
+//! which of them may have begun or ended since the feed last checked them.
 
 use dancu_proto::registry::{ConsentRecord, Feed, FeedMoment};
 

@@ -1,30 +1,29 @@
-//! Change feeds: computes the part of each change that an agency receives.
+//! A change feed streams changes to records to an agency. This module computes which part of each change the agency receives.
 //!
-//! ```text
-//! feed + the agency's current permissions ─> Scope ─┐
-//! a person's record before and after a change ──────┴─> an item: the feed's fields, "left", or nothing
-//! ```
+//! A [`Scope`] combines the feed's definition with the agency's current permissions. Given a person's record before and after a
+//! change, the scope returns the item to send, if any. A new scope is built for each message on the stream. If an operator
+//! changes a policy, suspends the agency or narrows the feed, that therefore takes effect with the next message.
 //!
-//! A new [`Scope`] is built for each message, so a policy change, a suspension or a narrower feed takes effect with the next
-//! message. A person is *in* scope if the agency's permissions cover their province and their record has not been merged:
+//! A person is *in scope* if the agency's permissions cover their province and their record has not been merged into another.
 //!
-//! | before the change | after the change, and now | item sent |
+//! | in scope before the change | in scope after the change | item sent |
 //! |---|---|---|
-//! | in | in | the feed's fields, if one of them changed |
-//! | out | in | the feed's fields |
-//! | in | out | `left`, without values |
-//! | out | out | nothing |
+//! | yes | yes | the fields that the feed selects, if one of them changed |
+//! | no | yes | the fields that the feed selects |
+//! | yes | no | a notice that the person has left the scope (`left`), without field values |
+//! | no | no | nothing |
 //!
-//! A consumer that is catching up receives old changes under today's permissions. The person's current record must therefore be
-//! in scope too, so that the earlier values of someone who has since moved away are not sent.
+//! A consumer that is catching up receives old changes under today's permissions. A person therefore counts as in scope after a
+//! change only if their current record is in scope too. This keeps the feed from sending the earlier values of someone who has
+//! since moved away.
 //!
-//! If the feed's legal basis is CONSENT, each person's consents also limit the fields. Consents begin and end without a change to
-//! the record, some merely because time passes, so they are scanned periodically (`consents.rs`).
+//! If the feed's legal basis is CONSENT, it sends only the fields to which each person has consented. Consents begin and end
+//! without a change to the record, some merely because time passes, so they are scanned periodically (`consents.rs`).
 //!
 //! # Known limit
 //!
-//! A temporary residence also expires without a change to the record. The consumer keeps such a person until the record next
-//! changes.
+//! A person may be in scope only because of a temporary residence. Its expiry does not change the record, so the consumer is not
+//! told that the person has left until the record next changes.
 
 mod consents;
 mod scope;

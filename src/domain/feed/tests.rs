@@ -1,4 +1,4 @@
-//! Tests which item a feed produces for each kind of change.
+//! Tests what a change feed sends for each kind of change.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

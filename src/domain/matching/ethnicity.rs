@@ -1,7 +1,8 @@
 //! The names and codes (01 to 55) of the ethnicities.
 //!
-//! The codes follow the 2008 list (decision 1019/QD-TCTK of the General Statistics Office), which annex E of QCVN 109:2017/BTTTT
-//! uses for MaDanToc: <http://qcvn109.gov.vn/noi-dung/phu-luc-e-tham-khao-danh-muc-dan-toc-viet-nam.html>.
+//! The codes follow the 2008 list (decision 1019/QD-TCTK of the General Statistics Office). The national technical regulation
+//! QCVN 109:2017/BTTTT uses that list for its ethnicity code, `MaDanToc`, in annex E:
+//! <http://qcvn109.gov.vn/noi-dung/phu-luc-e-tham-khao-danh-muc-dan-toc-viet-nam.html>.
 //!
 //! Cluster version 0 uses the 1979 list (decision 121-TCTK/PPCD), in which 37 ethnicities have a different code.
 //! [`crate::editions`] translates records written under that version.

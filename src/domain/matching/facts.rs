@@ -1,6 +1,6 @@
 //! Compares enumerated attributes, such as gender and marital status.
 //!
-//! A stored value of UNKNOWN matches the claim UNKNOWN, and makes any other claim NOT_AVAILABLE.
+//! If the stored value is UNKNOWN, a caller's claim that it is UNKNOWN matches. Any other claim gets the verdict NOT_AVAILABLE.
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::claim::Value;

@@ -1,4 +1,5 @@
-//! The result of comparing one claim, and validation of a claim's string value and required strength.
+//! The result of comparing one claim (a value that a caller wants verified) with a record. Also validates a claim's string value
+//! and its required match strength, which says how closely two strings must agree.
 
 use std::borrow::Cow;
 

@@ -1,27 +1,31 @@
-//! Compares claims with a record. A claim is a value that a caller wants verified. The verdict never contains the stored value.
+//! Compares claims with a record. A *claim* is a value that a caller wants verified, such as a name or a birth date. The result
+//! for each claim is a *verdict*, which never contains the stored value.
 //!
-//! ```text
-//! this build does not know the attribute                                 UNSUPPORTED
-//! the claim is malformed, or has the wrong type for the attribute        INVALID_INPUT
-//! the record has no value, or one too imprecise to decide                NOT_AVAILABLE
-//! the claim equals the record's value, or is true of it                  MATCH
-//! otherwise                                                              NO_MATCH
-//! ```
+//! | condition | verdict |
+//! |---|---|
+//! | This build does not know the claimed attribute. | UNSUPPORTED |
+//! | The claim is malformed, or has the wrong type for the attribute. | INVALID_INPUT |
+//! | The record has no value, or its value is too imprecise to compare. | NOT_AVAILABLE |
+//! | The claim equals the record's value, or follows from it, as a minimum age does. | MATCH |
+//! | None of the above applies. | NO_MATCH |
 //!
-//! The first row that applies wins, so a malformed claim is INVALID_INPUT whatever the record contains. If all parts of a claim
-//! must match, the verdicts take precedence in the order NO_MATCH, NOT_AVAILABLE, MATCH. If a match with any one of several
-//! values is enough, the order is reversed.
+//! The first row that applies wins, so a malformed claim is INVALID_INPUT whatever the record contains.
 //!
-//! Strings match with a strength (see `profile`), and each claim specifies the strength that it requires. The default is
-//! CANONICAL. A caller may require EXACT, or a weaker strength if its policies permit that. The verdict reports the actual
-//! strength even if it is too weak.
+//! Some claims need several comparisons. If all of them must match, as for the parts of an address, the verdict is the worst
+//! result: NO_MATCH is worse than NOT_AVAILABLE, which is worse than MATCH. If one match is enough, as for a person with several
+//! addresses, the verdict is the best result.
+//!
+//! The *strength* of a match says how closely two strings agree. From strongest to weakest, the strengths are EXACT, CANONICAL
+//! (ignores differences such as case), VARIANT (also accepts spelling variants) and FOLDED (also ignores diacritics). Each claim
+//! specifies the strength that it requires, by default CANONICAL. Any caller may require EXACT, but a weaker strength needs
+//! permission from a policy. The verdict reports the actual strength even if that is below the required one.
 //!
 //! A verdict may have a note that explains the expected format or why the result is undetermined. A note never repeats a value
 //! from the claim or the record.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `profile` | compares two strings: EXACT, CANONICAL, VARIANT, FOLDED |
+//! | `profile` | defines the strengths, and compares two strings |
 //! | `names` | compares full names and their parts |
 //! | `codes` | compares numbers and codes, and ethnicities by name |
 //! | `dates` | compares birth dates and ages |

@@ -1,9 +1,12 @@
 //! Compares full names, parts of names, and a person's other names.
 //!
-//! Some systems store a name as one string, and those that store three parts split it in different places. For example, a name
-//! with a compound family name may be "Nguyễn Phúc | Minh | An" in one system and "Nguyễn | Phúc Minh | An" in another. Adjacent
-//! parts that are claimed together are therefore also compared joined, and they match if either comparison does. A part that is
-//! claimed alone is compared only with the same part of the stored name.
+//! Some systems store a name as one string. Others store the family, middle and given names separately, but split them in
+//! different places. For example, a name with a compound family name may be "Nguyễn Phúc | Minh | An" in one system and "Nguyễn
+//! | Phúc Minh | An" in another.
+//!
+//! If a caller submits adjacent parts of a name for verification, they are therefore compared twice: part by part, and joined
+//! into one string. They match if either comparison succeeds. A part that is submitted alone is compared only with the same part
+//! of the stored name.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,5 @@
-//! Compares addresses by country, by administrative unit in either edition, and by detail if the claim has one.
+//! Compares a claimed address with a stored one: the country, the administrative unit, and the house and street (`detail`) if
+//! the caller provides them. Each address may use the units from before or after the 2025 merger of provinces.
 
 use std::borrow::Cow;
 

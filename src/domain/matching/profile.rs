@@ -1,36 +1,38 @@
-//! Match strengths for strings, as defined by [`PROFILE`]. Each strength is a class with its own normalized key. Two strings
-//! match in a class if their keys for that class are equal.
+//! Match strengths, which say how closely two strings agree. [`PROFILE`] names this set of rules. Each strength has its own way
+//! of normalizing a string, and two strings match at that strength if their normalized forms are equal. From strongest to
+//! weakest:
 //!
-//! ```text
-//! EXACT      code points after NFC and trimming
-//! CANONICAL  lower case; single spaces; one form of apostrophe; the tone mark of open oa, oe and uy on the
-//!            second vowel
-//! VARIANT    also: i for y if it is the only vowel of a syllable; no apostrophes; a space for a hyphen
-//! FOLDED     letters and digits alone, without diacritics: domain::text::fold
-//! ```
+//! * **EXACT** applies Unicode NFC and trims the string.
+//! * **CANONICAL** also converts to lower case, collapses spaces, and uses one form of apostrophe. In a syllable that ends in
+//!   "oa", "oe" or "uy", it moves the tone mark to the second vowel (see below).
+//! * **VARIANT** also removes apostrophes and replaces hyphens with spaces. It replaces "y" with "i" if that is the only vowel
+//!   of a syllable.
+//! * **FOLDED** keeps only letters and digits, and removes diacritics (see the `text` module).
 //!
-//! Each key is derived from the one above it, so strings that match in one class match in all weaker classes, and each class is
-//! an equivalence relation. Words stay separate down to VARIANT, because "Ngọc Hân" and "Ngọ Chân" are different names.
+//! Each normalized form is derived from the previous one, so strings that match at one strength also match at all weaker ones.
+//! Matching at each strength is an equivalence relation. Only FOLDED ignores the boundaries between words, because "Ngọc Hân"
+//! and "Ngọ Chân" are different names.
 //!
 //! # The tone of an open syllable
 //!
-//! A syllable consists of an onset, one or more vowels, and an optional coda. The tone mark is placed on one vowel. If a syllable
-//! ends in oa, oe or uy and has no other vowel, the older spelling marks the first vowel (hòa, khỏe, thúy) and the newer one
-//! marks the second (hoà, khoẻ, thuý). Both spellings are the same word and get the same key.
+//! A Vietnamese syllable consists of optional initial consonants, one or more vowels, and optional final consonants. It is
+//! *open* if it has no final consonant. The tone mark is placed on one vowel. If a syllable ends in "oa", "oe" or "uy" and has
+//! no other vowel, the older spelling marks the first vowel (hòa, khỏe, thúy) and the newer one marks the second (hoà, khoẻ,
+//! thuý). Both spellings are the same word and have the same CANONICAL form.
 //!
-//! In all other syllables the position of the tone mark is fixed: if there is a coda (Hoàn, Huỳnh), if there are three vowels
-//! (Ngoáy, Khuỷu), if a vowel has its own diacritic (Huế, Thuở), or if the first vowel letter belongs to the onset, like the u
-//! of qu (Quý) and the i of gi.
+//! In all other syllables the position of the tone mark is fixed. That includes syllables with a final consonant (Hoàn, Huỳnh),
+//! with three vowels (Ngoáy, Khuỷu), or with a vowel that has its own diacritic (Huế, Thuở). It also includes those whose first
+//! vowel letter is part of the initial consonant, like the "u" of "qu" (Quý) and the "i" of "gi".
 //!
 //! # i and y
 //!
-//! As the only vowel of a syllable, i and y are interchangeable (Quí and Quý, Lí and Lý, Kì and Kỳ). Among several
-//! vowels they are not (Mai and May, Thúi and Thúy, Kiên), nor is the i of gi (Gìn).
+//! As the only vowel of a syllable, "i" and "y" are interchangeable (Quí and Quý, Lí and Lý, Kì and Kỳ). They are not
+//! interchangeable in a syllable with several vowels (Mai and May, Thúi and Thúy, Kiên), or in the initial consonant "gi" (Gìn).
 //!
 //! # Single consonants
 //!
-//! No word in the languages of these names is a single consonant, so a consonant that stands alone belongs to the next word: H
-//! Hen matches H'Hen, and K' Brêu matches K'Brêu. Y Blim keeps its space, because Y is a vowel.
+//! No word in the languages of these names is a single consonant, so a consonant that stands alone belongs to the next word. "H
+//! Hen" therefore matches "H'Hen", and "K' Brêu" matches "K'Brêu". "Y Blim" keeps its space, because "Y" is a vowel.
 
 use dancu_proto::registry::MatchStrength;
 use unicode_normalization::UnicodeNormalization;

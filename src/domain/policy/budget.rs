@@ -1,11 +1,12 @@
 //! An agency's guess budget for each person, and its daily call quota.
 //!
-//! The guess budget limits failed verification attempts, so that an agency cannot discover a value by guessing. Each distinct
-//! wrong claim about a person counts once, because repeating it reveals nothing new. Correct claims do not count, and each agency
-//! has its own budgets.
+//! The guess budget limits failed verification attempts within a time window, so that an agency cannot discover a stored value
+//! by guessing. Each distinct wrong value for a person counts once, because repeating it reveals nothing new. Correct values do
+//! not count, and each agency has its own budgets.
 //!
-//! Once an agency exceeds the budget, all of its verifications of that person fail until the window ends or an operator resets
-//! the budget. Correct claims must fail too, or a successful response would reveal that the claim is correct.
+//! Once an agency exceeds the budget, all of its verifications of that person fail until the time window ends or an operator
+//! resets the budget. Verifications of correct values must fail too. Otherwise a successful response would reveal that the value
+//! is correct.
 
 use dancu_proto::registry::{Agency, Claim, GuessBudget, HouseholdRole};
 use dancu_proto::store::{CallsRow, GuessRow};

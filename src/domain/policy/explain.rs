@@ -1,4 +1,5 @@
-//! Explains an access decision: runs the checks of a call in order, with the same code, and lists their results.
+//! Explains why a call would be allowed or denied. Runs the same access checks as the real call, in order, and lists their
+//! results.
 
 use dancu_proto::registry::{
     ConsentRecord, ErrorReason, ExplainRequest, ExplainResponse, ExplainStep, MatchStrength, Rejection,

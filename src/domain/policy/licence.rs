@@ -1,4 +1,5 @@
-//! The permissions of a call ([`Licence`]): the fields, attributes and operations that it may use.
+//! The permissions of a call ([`Licence`]): the fields that it may read or write, the attributes that it may verify, and the
+//! operations that it may use.
 
 use std::sync::Arc;
 

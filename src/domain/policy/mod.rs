@@ -1,17 +1,18 @@
-//! Access control: decides which fields an agency may read, verify and write. A single function computes the permissions of a
-//! call, represented by a [`Licence`], and it denies by default:
+//! Access control: determines which fields an agency may read, verify and write. Everything is denied by default. A single
+//! function computes the permissions of a call, represented by a [`Licence`], in these steps:
 //!
-//! ```text
-//! agency in the certificate -> known, and not suspended?
-//! purpose, basis, procedure -> which of its policies cover the call? ---+--> Licence
-//! consent, if that is the legal basis -> valid? ------------------------+      |  may_read, may_verify, may_write, may
-//!                                                                              |  covers (province), of_person (consent)
-//!                                                                              v
-//!                                                       the read is served or the write decided, or the call is rejected
-//! ```
+//! 1. The agency in the client certificate must be known, and must not have been suspended by an operator.
+//! 2. The call states its purpose, its legal basis, and possibly the administrative procedure (government service) that it
+//!    serves. The agency's policies that cover these values are combined.
+//! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
-//! For a read, the serving node checks the permissions against the same state that it reads the data from. For a write, the check
-//! is part of the deterministic decision. [`explain()`] uses the same code to describe the result.
+//! The call is then checked against the `Licence`, and is rejected if a check fails. For example, `may_read` checks the fields
+//! to read, `covers` checks that the person lives in a permitted province, and `of_person` checks that the person is the one who
+//! consented.
+//!
+//! For a read, the serving node takes the permissions and the data from the same state of the registry. For a write, the check
+//! is part of the command's deterministic evaluation (`command::decide`). [`explain()`] uses the same code to describe why a
+//! call would be allowed or denied.
 //!
 //! | file | contents |
 //! |---|---|
@@ -20,10 +21,10 @@
 //! | `writes.rs` | the permissions that a write needs |
 //! | `papers.rs` | permissions by document type |
 //! | `refusal.rs` | limits what a rejected write reveals |
-//! | `check.rs` | validates agencies, procedures, policies and consents |
+//! | `check.rs` | validates agencies, administrative procedures, policies and consents |
 //! | `change.rs` | turns policy changes into rows |
-//! | `explain.rs` | explains an access decision |
-//! | `budget.rs` | guess budgets and daily call quotas |
+//! | `explain.rs` | explains why a call would be allowed or denied |
+//! | `budget.rs` | guess budgets, which limit failed verification attempts, and daily call quotas |
 //! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
 //! # Deliberately absent

@@ -1,8 +1,9 @@
 //! Permissions by document type (`papers` in the code). For example, permission to read driving licenses does not extend to
 //! health certificates.
 //!
-//! Each policy lists the document types to which all of its permissions apply. Several policies are combined separately for each
-//! kind of access: one policy that reads driving licenses and another that verifies passports do not permit reading a passport.
+//! Each policy lists document types, and all of its permissions apply to those types. If an agency has several policies, their
+//! types are combined separately for each kind of access. For example, if one policy permits reading driving licenses and
+//! another permits verifying passports, the agency may not read passports.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -1,24 +1,27 @@
 //! Limits what a rejected write reveals.
 //!
-//! The message "a man marries from 20" reveals an age, and "must be the spouse of the first" reveals a marriage. A rejection is
-//! therefore information about people, and an agency must not learn more from it than it could by reading:
+//! A rejection can reveal personal data. If a marriage is rejected because the man is under 20, the sender learns about his age.
+//! If a divorce is rejected because the two people are not spouses, the sender learns about their marriages. An agency must not
+//! learn more from a rejection than it could by reading, so what it receives depends on its permissions:
 //!
-//! | case | the agency receives |
-//! |---|---|
-//! | The agency may read all fields on which the rejection can depend. | The full reason. |
-//! | It may not, but there is a public reason: an invalid request, an unknown person, a taken number or a newer version. | That public reason. |
-//! | It may not, and there is no public reason. | A generic message. The attempt counts against the agency's guess budget for each person in the write. |
+//! * If the agency may read all fields on which the rejection can depend, it receives the real reason.
+//! * Otherwise, it receives a *public reason* if one applies. These are the reasons that any sender may learn: the request is
+//!   invalid, the person is unknown, an identifying number is already taken, or the record has a newer version.
+//! * If no public reason applies, the agency receives a generic message. The write then counts against the agency's *guess
+//!   budget* (its limit on failed verification attempts) for each person in the write.
 //!
-//! The public reason is recomputed regardless of the real one. Otherwise, a write that is bound to fail because of a taken number
-//! would reveal whether all earlier checks had passed. An all-or-nothing batch is treated as a single write, because knowing that
-//! one of its writes passed reveals as much as knowing that one failed.
+//! The public reason is computed separately, regardless of which check really failed first. Otherwise, an agency could
+//! deliberately include a taken number, and learn from the reported reason whether all earlier checks had passed. An
+//! all-or-nothing batch is treated as a single write, because reporting which of its writes failed would reveal that the earlier
+//! ones passed.
 //!
 //! # Known limits
 //!
 //! * The fact that a write was rejected is still information, which is why it counts against the guess budgets.
-//! * The fact that a write was applied is information too. Such a write is recorded in the history.
-//! * Adding a person who is already registered counts against the budget only if the request contains nothing else that could
-//!   cause a rejection, such as a household. Otherwise the remaining budget would reveal which of the two was the cause.
+//! * The fact that a write was applied is information too, but such a write leaves a trace in the record's history.
+//! * An attempt to add a person who is already registered counts against the budget only if the request contains nothing else
+//!   that could cause a rejection, such as a household. If it always counted, the remaining budget would reveal whether the
+//!   existing record or that other content caused the rejection.
 
 use std::collections::BTreeSet;
 

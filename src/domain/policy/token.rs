@@ -1,33 +1,32 @@
-//! Tokens: pseudonyms for people that are valid for only one agency.
+//! Tokens are pseudonyms for people. Each token is valid for only one agency, and is the person's uid (internal record id)
+//! encrypted with that agency's key. In this definition, `||` is concatenation:
 //!
 //! ```text
-//! tag     HMAC-SHA-256(key, 0 | uid), its first 8 bytes
-//! hidden  HMAC-SHA-256(key, 1 | tag), its first 8 bytes, XOR uid
-//! token   "person_", and tag and hidden in 26 letters and digits (Crockford's base 32)
+//! tag    = first 8 bytes of HMAC-SHA-256(key, 0x00 || uid)
+//! hidden = uid XOR first 8 bytes of HMAC-SHA-256(key, 0x01 || tag)
+//! token  = "person_" || base32(tag || hidden)      Crockford's base 32, which gives 26 letters and digits
 //! ```
 //!
 //! This is deterministic authenticated encryption in the style of SIV (Rogaway and Shrimpton, 2006). It must be deterministic so
 //! that an agency always gets the same token for a person. The registry therefore stores one key for each agency, and no tokens.
 //!
-//! | event | probability |
-//! |---|---|
-//! | A forged token is accepted. | 2^-64 for each attempt |
-//! | Two of n people have the same tag, so their tokens reveal the XOR of their uids. | n² / 2^65, or 3 % for a billion people |
+//! A forged token is accepted with a probability of 2^-64 for each attempt. If two people have the same tag, their tokens reveal
+//! the XOR of their uids. Among n people, the probability of such a pair is n² / 2^65, which is 3 % for a billion people.
 //!
 //! Tokens are case-insensitive. O is read as 0, and I and L are read as 1.
 //!
 //! # Key life cycle
 //!
-//! The leader generates the key when a policy first grants the agency the TOKEN operation. Later policy changes keep the key, so
-//! that a mistake in a policy does not cost an agency the tokens of its customers. While none of the agency's policies permits
-//! TOKEN, its tokens are rejected, and they work again once the permission is restored. The key is deleted when the agency has no
-//! policies left.
+//! The leader generates the key when a policy first permits the agency to use tokens (the TOKEN operation). Later policy changes
+//! keep the key, so that a mistake in a policy does not permanently invalidate the tokens that the agency has stored. While none
+//! of the agency's policies permits TOKEN, its tokens are rejected, and they work again once the permission is restored. The key
+//! is deleted when the agency has no policies left.
 //!
 //! # Token-only agencies
 //!
-//! An agency identifies people only by tokens if it has tokens and none of its policies permits reading personal ids. Such an
-//! agency can neither learn nor use uids, because uids are sequential and are the same for all agencies. Record revisions would
-//! reveal as much, so they are hidden too.
+//! If an agency has tokens and none of its policies permits reading personal ids, it identifies people only by tokens. Such an
+//! agency can neither learn nor use uids. Uids are sequential, so it could guess them, and they are the same for all agencies,
+//! so two agencies could use them to link their tokens. Record revisions would allow the same linking, so they are hidden too.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,20 +1,15 @@
 //! Assigns the people of the synthetic population to households.
 //!
-//! Each block of 21 consecutive people forms six households of 1, 2, 3, 4, 5 and 6 people, in a random order for each block. The
-//! index alone therefore determines the household. Dead people belong to no household. The head is the first living adult, or
-//! the first living person if there is no adult, and the ages of the others determine their roles. All members have the same
-//! address, usually in the province where the head was born.
+//! People are numbered by an index. Each block of 21 consecutive people forms six households of 1, 2, 3, 4, 5 and 6 people, in a
+//! random order for each block. A person's index alone therefore determines their household. Dead people belong to no household.
+//! All members have the same address, usually in the province where the head was born.
 //!
-//! ```text
-//! parents of the head      a couple, or one of them     name ─┐
-//!        │                                                    │ family name, ethnicity
-//! brothers and sisters ── head ── spouse                <─────┤ and origin come from
-//!                             │                               │ the head, or the husband
-//!                          children                      <────┘
-//! ```
+//! The head is the first living adult, or the first living person if there is no adult. The other members get a role that fits
+//! their age, such as the head's spouse, child, sibling or parent. A member whose randomly chosen role conflicts with the rest
+//! of the household gets the role OTHER_RELATIVE. Spouses, parents and children list each other in their records (`kin.rs`).
 //!
-//! These people list each other as relatives in their records (`kin.rs`). A member who cannot have the role that was drawn for
-//! them gets the role OTHER_RELATIVE.
+//! Children have the family name, ethnicity and place of origin of their father. The head's father and siblings have those of
+//! the head.
 
 use dancu_proto::registry::{
     AbsenceDeclaration, Address, Gender, HouseholdRole, MaritalStatus, PartialDate, Person,

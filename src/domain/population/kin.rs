@@ -1,6 +1,7 @@
-//! Generates the relatives in the synthetic population's records: parents, spouse, children and representatives.
+//! Generates the relatives in the synthetic population's records: parents, spouse, children and legal representatives.
 //!
-//! They are stated by name and number, as in a document. They are not links, which only events create.
+//! A record describes each relative by name and identifying number, as a document would. It has no link to the relative's
+//! record, because only events such as a birth or a marriage create links.
 
 use dancu_proto::registry::{Gender, Person, RelatedPerson, RelationKind};
 

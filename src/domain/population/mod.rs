@@ -5,23 +5,22 @@
 //!
 //! # How identifiers stay unique
 //!
-//! ```text
-//! index --permutation of 2^27, by the seed--> slot
+//! There are 2^27 (134,217,728) indexes and as many *slots*. A permutation that depends on the seed maps each index to a slot.
+//! The slots are divided into consecutive *groups*, one for each combination of province, birth year and gender. A group's size
+//! is proportional to the number of communes in its province, and to the share of its year in an age pyramid from 1930 to 2025.
 //!
-//! slots   | province 001                                        | province 002 ...
-//!         | 1930 m | 1930 f | 1931 m | ...  one group each      |
-//!                     ^ offset inside its group -> the last six digits
-//! ```
+//! A person's group determines the first six digits of their personal id, which encode province, gender and birth year. The last
+//! six digits come from the slot's offset within the group. The offset is multiplied by a number coprime to a million, modulo a
+//! million, so different offsets give different digits.
 //!
-//! The slots are divided among groups of one province, birth year and gender, in proportion to their weights: provinces
-//! by their number of communes, years by an age pyramid from 1930 to 2025. So a person's slot determines place, year
-//! and gender. The offset inside the group, multiplied by a number coprime to a million, gives the last six digits. No
-//! group is longer than half a million; the upper half of the digits is used for cancelled ids, in the group of the
-//! next province. So every id, active or cancelled, is unique among all 2^27 people (134,217,728). CMND numbers are
-//! derived from the offset inside the province in the same way.
+//! No group has more than half a million slots, so the offsets from half a million up are free. They are used for cancelled ids:
+//! a person's cancelled id has such an offset in the corresponding group of the next province. Every id, active or cancelled, is
+//! therefore unique in the population. The numbers of former identity cards (CMND) are derived in the same way, from the slot's
+//! offset within its province.
 //!
-//! The populations of seeds 1 to 7 can share one registry, because their household and credential numbers are disjoint. Their
-//! personal ids can collide, but rarely while the populations are small: about once for 100,000 people of each.
+//! The populations of seeds 1 to 7 can share one registry, because their household and document numbers are disjoint. Their
+//! personal ids can collide, but rarely while the populations are small: two populations of 100,000 people have about one
+//! collision.
 //!
 //! # Content
 //!
@@ -31,18 +30,18 @@
 //! * 20 % have a CMND number (two in seven of those born up to 2006).
 //! * 0.3 % have a cancelled personal id as well as its replacement.
 //! * 3 % are deceased, and one in a thousand of the others is declared missing.
-//! * Below index 10,000,000, one pair in every 200 people shares a CMND number from 271450001 to 271500000, the range that was
-//!   issued twice, provided that both are old enough to have one.
-//! * [`Population::claim_name`] returns the name as a caller would type it: 3 % put the tone mark on the other vowel (hòa, hoà),
-//!   and 1 % use combining marks (NFD).
+//! * Among the first 10,000,000 people, each block of 200 has one pair who share a CMND number, provided that both are old
+//!   enough to have one. These numbers are from 271450001 to 271500000, the range that was issued twice in reality.
+//! * [`Population::claim_name`] returns a name as a caller would type it. In 3 % of the names the tone mark is on the other
+//!   vowel (hòa, hoà), and 1 % use combining marks (Unicode NFD).
 //!
 //! | file | contents |
 //! |---|---|
 //! | `household.rs` | households and the roles of their members |
 //! | `fate.rs` | deaths, missing people, and migration |
 //! | `life.rs` | ethnicity, religion, blood type, marital status, contacts |
-//! | `kin.rs` | parents and spouses, as stated by documents |
-//! | `papers.rs` | credentials, the electronic identity account, provenance |
+//! | `kin.rs` | relatives, such as parents and spouses |
+//! | `papers.rs` | documents, the electronic identity account, and the sources of a record's values (provenance) |
 //!
 //! The population is as of the end of 2025. An age is the difference between two years, ignoring months and days.
 //!

@@ -1,5 +1,5 @@
-//! Deterministic integer functions: a random generator, a permutation of the indexes, and a spread of offsets over a
-//! range.
+//! Deterministic integer functions for the synthetic population: a random number generator, a permutation of the people's
+//! indexes, and a function that scatters consecutive numbers over a range without collisions.
 
 use super::PEOPLE;
 

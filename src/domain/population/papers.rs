@@ -1,7 +1,9 @@
-//! Generates credentials, electronic identity accounts and provenance for the synthetic population.
+//! Generates credentials (cards, licenses and certificates), electronic identity accounts and provenance (the sources of a
+//! record's values) for the synthetic population.
 //!
-//! Each credential type uses its own permutation of the indexes as numbers, so numbers are unique within a type. As on real
-//! cards, the number of an identity card is the holder's personal id.
+//! A credential's number is derived from its holder's index in the population, by a different permutation for each credential
+//! type. Numbers are therefore unique within a type. As on real cards, the number of an identity card is the holder's personal
+//! id.
 
 use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, EidAccountState, EidLevel, EidState, MaritalStatus,

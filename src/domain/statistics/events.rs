@@ -1,7 +1,7 @@
-//! Counts births, deaths, marriages and moves in the changes of a month.
+//! Counts the births, deaths, marriages and moves of a month from that month's changes to records.
 //!
-//! The registry stores records and not events, so a change is recognized by its effect: see `PopulationEvent` in
-//! `proto/dancu/registry/v1/statistics.proto`.
+//! The registry stores versions of records, not events, so an event is recognized by the difference between two versions. See
+//! `PopulationEvent` in `proto/dancu/registry/v1/statistics.proto`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,49 +1,54 @@
 //! Statistics: counts of people and events by province, gender and age.
 //!
-//! ```text
-//! records ──> Population: people by territory, gender and month of birth ──> a table for any month and grouping
-//! changes ──> Population, moved to another revision; Events: births, deaths, marriages and moves of a month
-//! ```
+//! A [`Population`] counts the living people by territory, gender and month of birth. `Events` counts the births, deaths,
+//! marriages and moves of a month from that month's changes to records. All tables that callers receive are computed from these
+//! counts.
 //!
-//! A territory is a province from before the 2025 merger, or the merged province if only that is known. A [`Population`] takes a
-//! few megabytes regardless of the number of people. It supports every grouping and both editions of the provinces. Applying the
-//! changes between two revisions moves it from one to the other, in either direction.
+//! In 2025, Viet Nam merged 63 provinces into 34, so the list of provinces has two *editions*. A *territory* is one of the 63
+//! former provinces, or one of the 34 merged provinces if an address is known no more precisely. Counts by territory can
+//! therefore be summed for either edition.
+//!
+//! A `Population` takes a few megabytes regardless of the number of people, and supports every grouping. It describes the
+//! registry at one revision. Applying the changes between that revision and another moves it forward or backward to the other
+//! revision.
 //!
 //! # Small counts
 //!
 //! A small count can reveal something about an individual. So can the difference between two large counts, such as the total
-//! minus all other groups, one edition minus the other, or one month minus the next. A caller without permission for exact
-//! counts therefore gets only sums of rounded *base cells*:
+//! minus all other groups, a province in one edition minus its parts in the other, or one month minus the next. A caller without
+//! permission for exact counts therefore gets only sums of rounded *base cells*. A base cell is the finest unit of counting:
 //!
-//! ```text
-//! population   territory, gender, five years of age     at the start of a month
-//! events       kind, territory, gender                  for a whole month; moves by both territories, without gender
+//! * For the population, it counts the people of one territory, gender and five-year age group at the start of a month.
+//! * For events, it counts the events of one kind, territory and gender in a whole month. Moves are counted by the territories
+//!   of origin and destination instead, without gender.
 //!
-//! people in the cell   0 ..= 9   10 ..= 14   15 ..= 24   25 ..= 34
-//! counted as                 0          10          20          30
-//! ```
+//! A base cell with fewer than ten people counts as 0. Any other is rounded to the nearest multiple of ten: 10 to 14 people
+//! count as 10, 15 to 24 as 20, and so on.
 //!
-//! Every table, for any grouping, edition, month or total, is a function of these cells, so all tables together reveal no more
-//! than the cells do. A small cell reveals only that it has fewer than ten people, and it is 0 on every date. Any other cell
-//! reveals a range of at least five values. Nothing else is published, so differencing gains nothing, and all tables add up.
+//! Every table, for any grouping, edition, month or total, is computed from these rounded cells, so all tables together reveal
+//! no more than the cells do. A small cell reveals only that it has fewer than ten people, and it stays 0 however its count
+//! changes below ten. Any other cell reveals only a range of at least five values. Subtracting one table from another therefore
+//! reveals nothing further, and all tables add up.
 //!
 //! The cost is that totals omit the small cells. A national registry has few of them, but in a small registry every cell may be
 //! small.
 //!
 //! # Exact counts
 //!
-//! Exact counts are available to agencies that are permitted the `statistics` operation. An agency that may also read the counted
-//! fields ([`FIELDS`], [`EVENT_FIELDS`]) learns nothing new from any count. For other agencies, these restrictions keep counts
-//! from substituting for that read permission:
+//! Exact counts are available to agencies whose policies permit the `statistics` operation. An agency that may also read the
+//! counted fields ([`FIELDS`], [`EVENT_FIELDS`]) learns nothing new from any count. Other agencies must not be able to infer
+//! those fields from counts, so three restrictions apply to them:
 //!
-//! | query that would reveal an individual's data | restriction |
-//! |---|---|
-//! | two consecutive revisions or points in time | Only starts of months and completed months can be queried. |
-//! | the same population with ages as of two different days | Ages are always as of the day of the count. |
-//! | a cell with one person, or a total minus all its other cells | A base cell with fewer than ten people is 0 in every table. |
+//! * The population can be counted only at the start of a month, and events only for completed months. Otherwise, the difference
+//!   between the counts at two consecutive revisions would reveal one person's change.
+//! * Ages are always computed for the day of the count. Otherwise, counting the same population with ages as of two different
+//!   days would reveal birth dates.
+//! * A base cell with fewer than ten people counts as 0 in every table. Otherwise, a cell with one person could be read
+//!   directly, or computed from a total and all its other cells. For exact counts, a base cell covers one year of age instead of
+//!   five.
 //!
-//! The base cells are those above, but with single years of age. The remaining risk is the difference between two months, in
-//! which more than one person normally changes. `docs/access-control.md` documents this limit.
+//! One risk remains. If only one record changed between two monthly counts, their difference reveals the change. Normally, more
+//! than one record changes in a month. `docs/access-control.md` documents this limit.
 //!
 //! | file | contents |
 //! |---|---|
@@ -55,7 +60,7 @@
 //! # Deliberately absent
 //!
 //! * Random noise. All callers get the same counts, and repeated requests would average the noise out.
-//! * Published counts for communes, single years of age or single days. Their cells would be too small.
+//! * Rounded counts for communes, single years of age or single days. Their cells would be too small.
 
 mod events;
 mod month;

@@ -1,4 +1,5 @@
-//! Counts living people by territory (province), gender and month of birth.
+//! Counts living people by province (as a `Territory`, which covers the provinces both before and after their merger in 2025),
+//! gender and month of birth.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,4 +1,5 @@
-//! Tests that tables equal naive counts, add up in both editions, and reveal no individual.
+//! Tests that statistics tables agree with counting the records one by one, that they add up for the provinces both before and
+//! after the 2025 merger, and that they reveal nothing about an individual.
 
 use UnitEdition::{V34, V63};
 use dancu_proto::registry::{

@@ -1,4 +1,5 @@
-//! Containment between addresses, and conversion of addresses between the two editions of administrative units.
+//! Determines whether the administrative unit of one address contains that of another. Also converts addresses between the two
+//! *editions* of the list of units, from before and after the 2025 merger of provinces.
 
 use dancu_proto::registry::{Address, Person, UnitEdition};
 

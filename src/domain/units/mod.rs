@@ -1,60 +1,61 @@
-//! Viet Nam's administrative units, and containment between them. The list of units has two *editions*, from before and after
-//! the merger of 2025:
+//! Viet Nam's administrative units (provinces, districts and communes), and which unit contains which. The list of units has two
+//! *editions*, from before and after the merger of 2025. Each is named after its number of provinces:
 //!
-//! ```text
-//! edition  until / from            province        district        commune
-//! V63      until 30 June 2025      63, 2 digits    696, 3 digits   10,035, 5 digits
-//! V34      from 1 July 2025        34, 2 digits    none            3,321, 5 digits
-//! ```
+//! | edition | valid | provinces | districts | communes |
+//! |---|---|---|---|---|
+//! | V63 | until 30 June 2025 | 63 | 696 | 10,035 |
+//! | V34 | from 1 July 2025 | 34 | none | 3,321 |
 //!
-//! Every province of V63 became part of one province of V34. 442 communes of V63 were split over two to five communes
-//! of V34. Five districts, all islands, had no communes and became one commune each.
+//! A code has two digits for a province, three for a district, and five for a commune.
+//!
+//! Every V63 province became part of one V34 province. Of the V63 communes, 442 were each split among two to five V34 communes.
+//! Five districts, all islands, had no communes and became one commune each.
 //!
 //! # Parts
 //!
-//! Both editions divide the same territory. A *part* is the intersection of one commune of V63 and one of V34: there
-//! are 10,571. A unit of any level and edition is a set of parts, so conversion and containment are set operations:
+//! Both editions divide the same territory. A *part* is the area that one V63 commune and one V34 commune have in common. There
+//! are 10,571 parts. Every unit of either edition is a set of parts, so conversion and containment are set operations:
 //!
-//! ```text
-//! convert(unit, to)        the units of `to` that the parts of `unit` lie in
-//! covers(claimed, held)    Covers        all parts of `held` are parts of `claimed`
-//!                          Apart         none of them is
-//!                          Undetermined  some are: `held` is larger than `claimed`, or is a commune that was split
-//! ```
+//! * `convert(unit, to)` returns the units of edition `to` that contain the parts of `unit`.
+//! * `covers(claimed, held)` tests whether the unit that a caller claims contains the unit that a record holds. It returns
+//!   `Covers` if all parts of `held` are in `claimed`, and `Apart` if none is. It returns `Undetermined` if only some are, which
+//!   happens if `held` is larger than `claimed` or is a commune that was split.
 //!
-//! The parts are numbered twice, once in the order of each edition's hierarchy. A unit is therefore a contiguous range in its own
-//! edition's numbering and a sorted list in the other's. Comparing two units only compares range bounds and does not allocate.
+//! The parts are numbered twice, once in the order of each edition's hierarchy. A unit is therefore a contiguous range in its
+//! own edition's numbering, and a sorted list in the other edition's. Comparing two units only compares range bounds and does
+//! not allocate.
 //!
 //! # Codes
 //!
-//! A code is only meaningful with its edition. 15, 24, 44, 52, 80, 82 and 91 name different provinces in V63 and V34,
-//! and nearly all 3,321 commune codes of V34 meant a different area in V63.
+//! A code is only meaningful with its edition. The codes 15, 24, 44, 52, 80, 82 and 91 denote different provinces in V63 and
+//! V34, and nearly all 3,321 commune codes of V34 meant a different area in V63.
 //!
-//! In V63, a three-digit code means either a district or, as in a personal id, a province with a leading zero. For 42 of the 63
-//! provinces, that form is also the code of a district: 024 is both the city of Hà Giang and the province of Bắc Giang. **The
-//! district takes precedence:** [`find`] returns the district if it exists, and otherwise the province. A record may have meant
-//! either, so [`covers`] and [`in_edition`] give only results that hold for both interpretations. To specify a province
-//! unambiguously, use two digits.
+//! In V63, a three-digit code can denote a district, or a province whose code is padded with a leading zero, as it is in a
+//! personal id. For 42 of the 63 provinces, the padded code is also the code of a district: 024 is both the city of Hà Giang (a
+//! district) and the province of Bắc Giang. **The district takes precedence:** [`find`] returns the district if it exists, and
+//! otherwise the province. A record may have meant either, so [`covers`] and [`in_edition`] give only results that hold for both
+//! interpretations. To specify a province unambiguously, use two digits.
 //!
-//! A code that is not in its edition's list (a unit that was abolished earlier) covers itself and is undetermined against all
-//! other codes. [`covers_former`] can infer the province of most former communes.
+//! A code may be missing from its edition's list because the unit was abolished earlier. Comparing such a code with itself gives
+//! `Covers`, and with any other code `Undetermined`. [`covers_former`] can infer the province of most former communes.
 //!
 //! # Reliability of the table
 //!
-//! The names, codes and hierarchy come from the official lists and are complete. The mapping between communes comes from a public
-//! project that extracted it from the state map publisher's website about the merger (SOURCES.md in src/domain/data). It has not
-//! been checked against the text of the resolutions. 31 parts of the source were removed, because it confused communes that have
-//! the same name. Tests show that the mapping is consistent:
+//! The names, codes and hierarchy come from the official lists and are complete. The mapping from V63 communes to V34 communes
+//! comes from a public project, which extracted it from the state map publisher's website about the merger (see SOURCES.md in
+//! src/domain/data). The mapping has not been checked against the legal resolutions that enacted the merger. The source confused
+//! some communes that have the same name, so 31 of its parts were removed. Tests show that the mapping is consistent:
 //!
-//! * The provinces agree with the merger.
+//! * Each V63 commune maps to communes of the V34 province that its own province was merged into.
 //! * Every commune of both editions has at least one part.
 //! * A V34 commune overlaps the V63 commune whose code it took over.
 //! * No V34 commune spans two V63 provinces.
 //!
-//! The table was also compared by name with a second, independent public list. The two agree on 9,799 of 10,016 V63 communes, and
-//! for 201 others the second list has fewer parts. Of the 9,569 communes that this table maps to a single V34 commune, the second
-//! list maps 12 to an additional commune and one to a different commune. So both lists confirm nearly all `Covers` and `Apart`
-//! results, and no error is known in the rest. `Undetermined` may be returned more often than necessary.
+//! The mapping was also compared, by commune name, with a second, independent public list. The two agree on 9,799 of 10,016 V63
+//! communes. For another 201, the second list gives fewer V34 communes. Of the 9,569 communes that this mapping assigns to a
+//! single V34 commune, the second list assigns 12 to an additional commune and one to a different commune. So both sources
+//! confirm nearly all `Covers` and `Apart` results, and no error is known in the rest. `Undetermined` may be returned more often
+//! than necessary.
 //!
 //! # Deliberately absent
 //!

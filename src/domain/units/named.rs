@@ -1,14 +1,16 @@
 //! Finds the administrative unit in a free-text address, such as "Số 12, phường Hoàn Kiếm, Hà Nội".
 //!
-//! ```text
-//! the rest | commune | district, before July 2025 | province | country        parsed from the end
-//! ```
+//! The address is parsed from its end, and is expected to have its components in this order: other text such as the house and
+//! street, the commune, the district (only in addresses from before July 2025), the province, and the country.
 //!
 //! A name may start with the *kind* of unit, such as "phường" (ward) or "xã" (rural commune).
 //!
-//! * A current commune takes precedence over one from before July 2025, unless the address includes the latter's district.
-//! * If a name is unique in its province, either kind is accepted, because communes become wards while lists keep the old kind.
-//! * If a name matches several units, the result is the larger unit that contains them, and the name stays in the rest.
+//! * If a name matches both a current commune and one from before July 2025, the current one is chosen, unless the address
+//!   includes the district of the former one.
+//! * If a name is unique in its province, it is accepted with either kind, because rural communes become wards while lists keep
+//!   the old kind.
+//! * If a name matches several units, the result is the larger unit that contains them all. The ambiguous name then remains part
+//!   of the other text.
 
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 

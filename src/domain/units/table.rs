@@ -1,4 +1,4 @@
-//! The administrative units of both editions, parsed once from the data files.
+//! The administrative units from before and after the 2025 merger of provinces, parsed once from the data files.
 
 use std::collections::HashMap;
 use std::ops::Range;

@@ -1,12 +1,12 @@
-//! Maps an address to a *territory* for statistics. A territory is a small integer that determines the province in both editions
-//! of the administrative units, so one set of counts serves both.
+//! Maps an address to a *territory* for statistics. The list of administrative units has two editions: V63 has the 63 provinces
+//! from before the 2025 merger, and V34 has the 34 merged ones. A territory is a small integer that determines the province in
+//! both editions, so one set of counts serves both.
 //!
-//! ```text
-//! address                             territory             in V63          in V34
-//! commune of V63 or V34, province of V63    24 of V63       24 Bắc Giang    24 Bắc Ninh
-//! province of V34 with several parts        24 of V34       24 of V34       24 Bắc Ninh
-//! unknown or abroad                         NONE            -               -
-//! ```
+//! * Most addresses determine a V63 province, which is then their territory. That is true of any commune and of any V63
+//!   province. For example, the territory Bắc Giang is reported as Bắc Giang in V63, and as part of Bắc Ninh in V34.
+//! * If an address gives only a V34 province that was merged from several V63 provinces, its territory is that V34 province. It
+//!   is reported as the V34 province in both editions.
+//! * If an address is unknown or abroad, its territory is `NONE`.
 //!
 //! The count for a V34 province is the sum of its V63 provinces, plus the people for whom only the V34 province is known.
 

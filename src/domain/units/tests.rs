@@ -1,4 +1,6 @@
-//! Tests the data files, the seven codes that mean a different province in each edition, and containment against its definition.
+//! Tests the data files of administrative units, and the seven codes that denote different provinces before and after the 2025
+//! merger. Also checks that the code that determines whether one unit contains another agrees with the definition of
+//! containment.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 

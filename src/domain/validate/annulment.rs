@@ -1,4 +1,4 @@
-//! Validates annulment requests: the people concerned and the grounds.
+//! Validates requests to annul a mistaken event: the people concerned, and the grounds for the annulment.
 
 use dancu_messages::api;
 use dancu_proto::registry::{

@@ -1,12 +1,12 @@
 //! Validates messages: every limit stated in a comment of `proto/dancu/registry/v1`, and the rules between fields of
 //! one message.
 //!
-//! Each check takes a message and returns a [`Rejection`] with the dotted path of the field at fault, as in
-//! `person.birth_date` or `person.old_id_numbers[1]`. Paths begin at the write (`CreatePerson`, `UpdatePerson`,
-//! `PatchPerson`) or at the request, so that the early check in the service and the later one in
-//! [`super::command::decide`] name a field in the same way.
+//! Each check takes a message. If the message is invalid, the check returns a [`Rejection`] with the dotted path of the field at
+//! fault, as in `person.birth_date` or `person.old_id_numbers[1]`. Paths are relative to the write (`CreatePerson`,
+//! `UpdatePerson`, `PatchPerson`) or to the request. A write is validated twice, first by the gRPC service and later by
+//! [`super::command::decide`], which evaluates it, and both report the same path.
 //!
-//! * `request.rs`: contexts, keys, read options, counts.
+//! * `request.rs`: request contexts, person keys, read options, counts.
 //! * `person/`: a record and its parts.
 //! * `write.rs`: one write, or a batch of them.
 //! * `event.rs`, `annulment.rs`: one life event; an annulment.

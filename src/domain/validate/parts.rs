@@ -1,4 +1,4 @@
-//! Checks that are shared by plain writes and life events.
+//! Checks that apply both to life events, such as a birth, and to other writes.
 
 use dancu_messages::api;
 use dancu_proto::registry::{ErrorReason, NewPersonalId, PartialDate, Person, PersonKey, Rejection};

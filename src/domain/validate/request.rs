@@ -1,4 +1,4 @@
-//! Validates the common parts of requests: contexts, keys, read options, counts.
+//! Validates the common parts of requests: request contexts, person keys, read options and counts.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

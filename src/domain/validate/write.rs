@@ -1,7 +1,7 @@
 //! Validates one write, or a batch.
 //!
-//! The *frame* of a write is everything except the person records in it. [`super::super::command::decide`] uses this module to
-//! check only the frame, because it validates each resulting record separately before storing it.
+//! The *frame* of a write is everything except the person records in it. When [`super::super::command::decide`] evaluates a
+//! write, it uses this module to check only the frame, because it validates each resulting record separately.
 
 use dancu_messages::api;
 use dancu_proto::registry::change_credential::Change;

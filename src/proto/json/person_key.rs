@@ -1,4 +1,5 @@
-//! Parses person keys, which are written either as a single string or as a JSON object with one key.
+//! Parses person keys. A person key is any identifier of a person, written as a single string or as a JSON object with one
+//! member.
 //!
 //! | as a string | as an object |
 //! |---|---|

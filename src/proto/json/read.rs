@@ -1,4 +1,5 @@
-//! Parses the JSON form. Errors identify the field by its API path, and never quote the input, which may be personal data.
+//! Parses protobuf messages from JSON. An error identifies the field by its path, such as `person.birth_date`. It never quotes
+//! the input, which may be personal data.
 
 use dancu_messages::{Message, api};
 use serde::de::DeserializeOwned;

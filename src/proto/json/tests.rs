@@ -1,4 +1,4 @@
-//! Tests the field types that do not occur in a person or an event. `dancu_ui::json` tests the others.
+//! Tests the JSON form of the field types that do not occur in a person or an event. `dancu_ui::json` tests the others.
 
 use prost_types::FieldMask;
 use serde::de::DeserializeOwned;

@@ -1,8 +1,8 @@
-//! Annuls a merge, which splits the surviving record into the original two.
+//! Annuls the merge of a duplicate record into a surviving record, so that there are two separate records again.
 //!
-//! The duplicate gets back what it contributed to the survivor. A child has only one mother and one father, and a person has only
-//! one spouse, so for links that changed after the merge, the relatives' current records take precedence. A child who has been
-//! adopted since keeps the new parents, and a marriage that has ended stays ended for the duplicate too.
+//! The duplicate gets back what the merge moved to the survivor. Family relations are the exception if they changed after the
+//! merge: the relatives' current records then take precedence, because a person has only one mother, one father and one spouse.
+//! For example, a child who has since been adopted keeps the new parents, and a marriage that has since ended is not restored.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

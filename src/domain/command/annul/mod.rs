@@ -1,26 +1,33 @@
 //! Corrects mistaken events: annuls a death, a marriage or a merge, and revives a cancelled personal id.
 //!
+//! For example, a death is recorded by mistake and annulled later:
+//!
 //! ```text
-//! revision   12                         15                   17                     21
-//! history    married, head of HS1  ->   DECEASED, alone  ->  address corrected  ->  married, head of HS1, new address
-//!            state to restore           the mistake          a later change, kept   the annulment; cites revision 15
+//! revision   event               record afterwards
+//! 12                             alive, married, head of a household
+//! 15         mistaken death      DECEASED, without spouse or household
+//! 17         address corrected   the same, with the new address
+//! 21         death annulled      as at revision 12, but with the new address
 //! ```
 //!
-//! History is never rewritten. An annulment creates new versions, which record the annulled event and the grounds
-//! (`PersonRow.annuls`). The state to restore comes from the record's history, which is the same on all nodes (`history.rs`).
+//! History is never rewritten. An annulment creates new versions of the records. Each new version states which event was
+//! annulled and on what grounds (`PersonRow.annuls`). The state to restore comes from the record's history, which is the same on
+//! all nodes (`history.rs`).
 //!
-//! Later changes win: a field is restored only if it has not changed since the mistake. Where keeping the later change may be
-//! wrong, for example if the widow has remarried, the annulment raises a plausibility warning (`doubt.rs`). Where the later
-//! change contradicts the state to restore, the annulment is rejected with a message that says what to do first.
+//! Later changes win: a field is restored only if it has not changed since the mistake. Sometimes keeping the later change may
+//! be wrong, for example if the widow has remarried. The annulment then raises a plausibility warning, which the sender must
+//! confirm (`doubt.rs`). If the later change contradicts the state to restore, the annulment is rejected with a message that
+//! says what to do first.
 //!
 //! Repeating an annulment under a new request id changes nothing.
 //!
 //! # Deliberately absent
 //!
-//! * Annulling events that another write can correct. A divorce is corrected by a marriage, and a birth by `SetPersonStatus`. A
-//!   move, a correction or an adoption is corrected by another event of the same kind.
-//! * Annulling a marriage that was recorded after a spouse's death. Such a marriage leaves no link, so use an update to correct
-//!   the marital status. Annulling the death does not restore that marriage either.
+//! * Annulling events that another write can correct. To correct a mistaken divorce, record a marriage. To correct a mistaken
+//!   birth, deactivate the record with `SetPersonStatus`. To correct a move, a correction or an adoption, record another event
+//!   of the same kind.
+//! * Annulling a marriage that was recorded after one spouse had died. Such a marriage does not link the two records, so use an
+//!   update to correct the marital status. Annulling the death does not restore that marriage either.
 //! * Annulling two mistakes oldest first. The most recent one must be annulled first.
 
 mod death;

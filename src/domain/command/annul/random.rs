@@ -1,7 +1,7 @@
-//! Property test that annuls events among thousands of random ones.
+//! A property test that records thousands of random events and annuls some of them.
 //!
-//! Most events are annulled immediately, which must restore the previous state, and are then recorded again, which must succeed
-//! as before. Some are annulled much later, which must leave the registry consistent.
+//! Most annulments directly follow their event and must restore the previous state. The test then records the event again, which
+//! must succeed as it did the first time. Other annulments come much later, and must leave the registry consistent.
 
 use std::sync::Arc;
 

@@ -1,15 +1,23 @@
 //! Runs the matching specification, which consists of the scripts in `matching/spec/`. Each case has its input above `---` and
 //! the expected output below. `UPDATE_GOLDENFILES=1` regenerates the output; review the diff before committing it.
 //!
-//! | command | means |
-//! |---|---|
-//! | `agree ONE OTHER` | the match strength of two strings, in both directions |
-//! | `record ATTRIBUTE=VALUE ..` | a person with only these values; used until the next `record` |
-//! | `claim ATTRIBUTE=VALUE .. [require=STRENGTH]` | claims made together about that person |
+//! A script can use these commands:
 //!
-//! Values are written `1990-05-17`, `1990` (dates), `01@v63, Số 12` (addresses; `FR, Lyon` abroad), `18 on 2008-05-17`
-//! (ages), or as the word of an enum. `locked=yes` locks the account of a record. In the output, invisible letters and
-//! lookalikes are escaped.
+//! * `agree ONE OTHER` prints how closely two strings agree (their match strength), compared in both directions.
+//! * `record ATTRIBUTE=VALUE ..` defines a person who has only these values. It applies until the next `record`. `locked=yes`
+//!   locks the person's electronic identity account.
+//! * `claim ATTRIBUTE=VALUE .. [require=STRENGTH]` verifies these values together against that person, optionally with a
+//!   required match strength.
+//!
+//! Values are written as follows:
+//!
+//! * A date is `1990-05-17` or `1990`.
+//! * An address is `01@v63, Số 12`: the code of an administrative unit, the edition of the list of units, and the house or
+//!   street. An address abroad is `FR, Lyon`.
+//! * An age on a given day is `18 on 2008-05-17`.
+//! * An enum value is its name.
+//!
+//! The output escapes invisible characters, and letters that look like other letters.
 
 use std::error::Error;
 use std::fmt::Write as _;

@@ -3,8 +3,8 @@
 //! * `mod.rs`: the record as a whole, names, numbers, birth and death.
 //! * `address.rs`: addresses, residences and absence.
 //! * `family.rs`: relations, marital status, household.
-//! * `traits.rs`: ethnicity, religion, contacts, extensions.
-//! * `papers.rs`: credentials, the electronic identity account, provenance.
+//! * `traits.rs`: ethnicity, religion, contacts, and additional information (extensions).
+//! * `papers.rs`: documents (credentials), the electronic identity account, and the sources of the record's values (provenance).
 
 mod address;
 mod family;

@@ -1,4 +1,5 @@
-//! Validates credentials, the electronic identity account and provenance.
+//! Validates a record's credentials (cards, licenses and certificates), its electronic identity account, and its provenance (the
+//! sources of its values).
 
 use dancu_messages::api;
 use dancu_proto::registry::{

@@ -1,4 +1,4 @@
-//! Validates ethnicity, religion, blood type, contacts and extensions.
+//! Validates a record's ethnicity, religion, blood type, contacts and additional information (extensions).
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::extension::Value;
