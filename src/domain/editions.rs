@@ -6,7 +6,7 @@
 //!
 //! | cluster version | change of representation |
 //! |---|---|
-//! | 1 | Ethnicity codes follow the 2008 list instead of the 1979 list. A person's ethnicity is unchanged; only its code differs. |
+//! | 1 | Ethnicity codes follow the 2008 list instead of the 1979 list. Only the code changes, not the ethnicity. |
 
 use dancu_proto::registry::Person;
 use dancu_proto::store::PersonRow;

@@ -1,4 +1,5 @@
-//! Localizable messages: an id and arguments, rendered from a [Fluent](https://projectfluent.org) catalog in the reader's language.
+//! Localizable messages. Each has an id and arguments, and is rendered in the reader's language from a
+//! [Fluent](https://projectfluent.org) catalog.
 //!
 //! Each crate that produces messages has its own catalog in `locales/`, from which `dancu-catalog` generates typed items. This
 //! crate's catalog, [`api`], has the messages that nodes send to clients. A node sends a message's id and arguments along with
