@@ -3,10 +3,10 @@
 //! - Background work runs on its own threads, at a lower priority than the threads that serve calls.
 //! - It proceeds in short steps. While calls are in flight, it pauses after each step for up to nine times the step's CPU time.
 //!   Time spent waiting for a disk or a CPU does not count. No lock may be held during a pause. See [`Pace`].
-//! - Only work that can wait pauses. The backup's log segments have a deadline, and writes may depend on a voter's snapshot. See
-//!   [`Pace::urgent`].
-//! - It syncs files after every megabyte, because the fsync of a call has to wait for all data written to the disk before it. See
-//!   [`SYNC_EVERY`].
+//! - Urgent work never pauses. For example, the backup must archive new log entries by a deadline, and writes may be blocked
+//!   until a voter has received a snapshot. See [`Pace::urgent`].
+//! - Background work syncs its files after every megabyte, because an fsync on behalf of a client call has to wait for all data
+//!   that was written to the disk before it. See [`SYNC_EVERY`].
 
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,19 +1,15 @@
 //! Coalesces writes to a connection, like TCP_CORK. Responses that several tasks write at about the same time go out in
 //! one write.
 //!
-//! ```text
-//! task 1 responds -> transport: buffer, flush ─ yields once to tasks that are ready
-//! task 2 responds -> transport: buffer
-//! task 3 responds -> transport: buffer
-//!                    transport: flush ─ one write for all three
-//! ```
+//! Each call on an HTTP/2 connection is a separate task, and so is the connection. Tokio runs the most recently woken task first,
+//! so the connection's task would run after every response and write each one separately. Each write costs a system call, a
+//! packet and a wake-up of the receiver.
 //!
-//! Each call on an HTTP/2 connection is a separate task, and so is the connection. Tokio runs the most recently woken task
-//! first, so the connection would write each response separately, at the cost of one system call, one packet and one wake-up
-//! of the receiver each. To avoid this, the first flush yields once to the tasks that are ready. There is no timer, so nothing
-//! is delayed when no other task is ready.
+//! To avoid this, writes are buffered, and the first flush yields once to the other tasks that are ready. Those tasks add their
+//! responses, and the connection then sends all of them in one write. There is no timer, so nothing is delayed when no other task
+//! is ready.
 //!
-//! A [`Gate`] can hold buffered data back until another operation completes.
+//! A [`Gate`] can hold buffered data back until another operation completes, such as the sync of an audit record.
 
 use std::io;
 use std::pin::Pin;

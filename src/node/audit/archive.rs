@@ -1,8 +1,8 @@
-//! A central node's copies of the other nodes' audit logs, and the index over all logs.
+//! The copies of other nodes' audit logs that a central (voting) node keeps, and the index over all logs.
 //!
 //! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. Each fetch starts
-//! at the end of the copy, so every record is stored exactly once even if either node fails in between. The copy must match
-//! the checkpoints that the originating node signed.
+//! at the end of the copy, so every record is stored exactly once even if either node fails between fetches. The copy must match
+//! the originating node's *checkpoints*, in which that node signs the size and Merkle root of its log.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,19 +1,22 @@
 //! Checkpoints, in which a node signs the size and Merkle root of its audit log.
 //!
+//! The node signs the following text with its Ed25519 key. Each line ends with a line feed, which is signed too.
+//!
 //! ```text
 //! dancu.audit.checkpoint/1
-//! CLUSTER-ID
-//! NODE-ID
-//! SIZE
-//! ROOT (hex)
-//! TIME (ms)
+//! <cluster id>
+//! <node id>
+//! <number of records>
+//! <Merkle root, in hexadecimal>
+//! <time, in milliseconds since 1970>
 //! ```
 //!
-//! The node signs this text, including the line feed after each line, with its Ed25519 key. For public witnesses it also
-//! signs a second format (see [`note`]). The private key is generated at the first start, is stored in the file `key` next to
-//! the log, and never leaves the node. The cluster stores the public key with the node's last checkpoint and accepts no other
-//! key. Checkpoints are also appended to the file `checkpoints` next to the log, so that the directory can be verified
-//! without the cluster.
+//! The node also signs the checkpoint in a second format (see [`note`]) for public *witnesses*: independent services that cosign
+//! a checkpoint if it is consistent with the earlier ones.
+//!
+//! The private key is generated at the first start, is stored in the file `key` next to the log, and never leaves the node. The
+//! cluster stores the public key with the node's last checkpoint and accepts no other key for that node. Checkpoints are also
+//! appended to the file `checkpoints` next to the log, so that the directory can be verified without the cluster.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;

@@ -1,5 +1,6 @@
 //! Audit log errors. While its audit log is unusable, a node serves no lookups, because the people concerned could never learn of
-//! an unrecorded read. The node keeps voting and accepting writes. Only a full disk resolves without an operator.
+//! an unrecorded read. The node keeps voting and accepting writes. After a full disk, it recovers automatically once there is
+//! space. Any other error requires an operator.
 
 use std::path::PathBuf;
 

@@ -1,15 +1,17 @@
 //! The Merkle tree of RFC 9162, section 2, which gives one hash for a whole log and short proofs. All functions are pure.
 //!
 //! ```text
-//! leaf   = SHA-256(0x00 | record)                      root of no leaves = SHA-256()
-//! node   = SHA-256(0x01 | left | right)                left holds the largest power of two below the number of leaves
-//!
-//!            root(7)
-//!           /       \
-//!        (0..4)    (4..7)        A *subtree* (level, index) covers the 2^level leaves from index * 2^level on. Once complete
-//!        /   \     /    \        it never changes, so its hash is stored; all other hashes follow from complete subtrees.
-//!      0-1  2-3  4-5     6
+//! hash of a leaf         = SHA-256(0x00 | record)
+//! hash of an inner node  = SHA-256(0x01 | left hash | right hash)
+//! root of an empty tree  = SHA-256 of no bytes
 //! ```
+//!
+//! The left child of a node with n leaves holds the largest power of two that is less than n. For example, a tree of 7 leaves has
+//! 4 on the left and 3 on the right, and those 3 are split into 2 and 1.
+//!
+//! A *subtree* is identified by a level and an index. It covers 2^level leaves, starting at leaf `index * 2^level`. Once all of
+//! these leaves exist, the subtree is complete and never changes, so its hash is stored. All other hashes are computed from those
+//! of complete subtrees.
 //!
 //! | proof | proves that |
 //! |---|---|

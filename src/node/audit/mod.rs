@@ -1,14 +1,13 @@
 //! The audit trail. Every access is recorded durably before its response leaves the node.
 //!
-//! ```text
-//! service: read, compare ─> record ─> this node's log: one fsync for many records ─> the connection releases the responses
-//!                                        |
-//!                                        └─ a Merkle tree over the records: one hash for the whole log
-//! ```
+//! The service first computes the response to a read or verification, and appends an audit record to this node's log. One fsync
+//! makes many records durable, and the connection holds each response back until then. A Merkle tree over the records gives one
+//! hash for the whole log.
 //!
-//! Each node keeps its own log of the requests that it served. Recording never waits for another machine, so a partitioned
-//! provincial node can continue to serve and record. A record is identified by its node and its zero-based position in that
-//! node's log. Each record contains its own position, so dropped, swapped and moved records are detected.
+//! Each node keeps its own log of the requests that it served. Recording never waits for another machine, so a provincial
+//! (non-voting) node can continue to serve and record during a network partition. A record is identified by its node and its
+//! zero-based position in that node's log. Each record contains its own position, so dropped, swapped and moved records are
+//! detected.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -16,21 +15,22 @@
 //! | `log` | a log on disk |
 //! | `merkle` | the Merkle tree over a log's records, and its proofs (RFC 9162) |
 //! | `checkpoint` | signed root hashes of a log, and the node's signing key |
-//! | `note` | checkpoints in the format that public witnesses use |
-//! | `archive` | on central nodes, copies of the other nodes' logs and the index over all logs |
+//! | `note` | checkpoints in the format that independent cosigning services (witnesses) use |
+//! | `archive` | on central (voting) nodes, copies of the other nodes' logs and the index over all logs |
 //! | `verify` | offline verification of a log |
 //! | `error` | the errors of a log |
 //!
-//! **Fail closed.** A log that cannot be opened or written is closed. The node then serves no lookups, is not ready, and reports
-//! the reason (`AUDIT_UNAVAILABLE`, `dancu_audit_closed`). It keeps voting and accepting writes. If the disk was full, the node
-//! reopens the log once there is space. Any other error requires an operator and a restart.
+//! **Fail closed.** If the log cannot be opened or written, the node serves no lookups and fails its readiness check. It reports
+//! the problem with the error `AUDIT_UNAVAILABLE` and the metric `dancu_audit_closed`. It keeps voting and accepting writes. If
+//! the disk was full, the node reopens the log once there is space. Any other error requires an operator and a restart.
 //!
-//! **On disk**, the logs are in `DATA/audit/ID/`, which only the owning user can access. See [`log`].
+//! **On disk**, each log is in `audit/<node id>/` in the data directory, and only the owning user can access it. See [`log`].
 //!
 //! Deliberately absent:
 //!
-//! * Records of applied writes, which are in the history of the changed person records.
-//! * Records of requests rejected before they were read (overload, malformed protobuf), which revealed no data.
+//! * Audit records for successful writes, because the history of the changed person already shows them.
+//! * Audit records for requests that were rejected before they were decoded (overload, malformed protobuf), because those
+//!   requests revealed no data.
 //! * The identity numbers by which people were looked up, which are personal data.
 
 pub mod archive;

@@ -1,16 +1,21 @@
-//! Checkpoints in the format that public witnesses cosign: a C2SP tlog-checkpoint (<https://c2sp.org/tlog-checkpoint>) inside a
-//! C2SP signed note (<https://c2sp.org/signed-note>).
+//! Audit log checkpoints (signed sizes and Merkle roots) in the format that public witnesses use. A *witness* is an independent
+//! service that cosigns a checkpoint if it is consistent with the earlier ones. The format is a C2SP tlog-checkpoint
+//! (<https://c2sp.org/tlog-checkpoint>) inside a C2SP signed note (<https://c2sp.org/signed-note>):
 //!
 //! ```text
-//! dancu/CLUSTER-ID/audit/NODE-ID       the origin, and the name of the node's key
-//! SIZE
-//! ROOT (base64)
+//! dancu/<cluster id>/audit/<node id>
+//! <number of records>
+//! <Merkle root, in base64>
 //!
-//! — NAME SIGNATURE (base64)            Ed25519 over the three lines, after the four bytes of the key's id
+//! — <key name> <key id and signature, in base64>
 //! ```
 //!
-//! The node uses the same key for this text and for that of [`super::checkpoint`]. The first line tells the two apart. A witness
-//! appends its own signature lines. A verifier must obtain the key from another source, as one line of the form `NAME+ID+KEY`.
+//! The first line identifies the log (its *origin*), and is also the name of the node's key. The last line has the four-byte id
+//! of that key, followed by the Ed25519 signature of the first three lines. A witness appends its own signature lines.
+//!
+//! The node signs this format and dancu's own format ([`super::checkpoint`]) with the same key. Their first lines differ, so one
+//! cannot be mistaken for the other. A verifier must obtain the public key from another source, as one line of the form
+//! `<key name>+<key id>+<key>`.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,14 +1,14 @@
-//! Verifies an audit log offline. Checks every record against the Merkle tree and the signed checkpoints, and reports the
-//! first bad record.
+//! Verifies an audit log offline and reports the first bad record. The log is checked against its stored Merkle tree and its
+//! *checkpoints*, in which the node has signed the log's size and Merkle root.
 //!
-//! | checked | requirement | reported otherwise |
-//! |---|---|---|
-//! | record n | intact, from this node, at position n, and with the stored hash | record n |
-//! | checkpoint | a valid signature, and the root of the records before it | the first record after the last good checkpoint |
-//! | end of the log | at least as many records as were acknowledged and signed | the first missing record |
+//! - Each record must be intact, come from the log's node, state its own position, and match its hash in the tree. Otherwise that
+//!   record is reported.
+//! - Each checkpoint must have a valid signature, and its root must match the records that it covers. Otherwise the first record
+//!   after the last good checkpoint is reported.
+//! - The log must have at least as many records as were acknowledged or signed. Otherwise the first missing record is reported.
 //!
-//! If an attacker edits a record and recomputes all later hashes, the next signed checkpoint does not match. If the attacker also
-//! has the signing key, the log still does not match the last checkpoint, which the cluster stores.
+//! If an attacker edits a record and recomputes all later hashes, the next signed checkpoint does not match. An attacker who also
+//! has the signing key can forge the local checkpoints, but not the last checkpoint that the cluster has stored.
 
 use std::collections::VecDeque;
 use std::path::Path;

@@ -1,17 +1,21 @@
-//! Writes log segments and base backups to an *archive*, which is the backup of one cluster for one backup key. `pruning` deletes
-//! them again.
+//! Writes log segments and base backups to an *archive*, which holds the backups of one cluster that are encrypted for one backup
+//! key. The `pruning` module deletes outdated ones.
 //!
-//! ```text
-//! object        order of writes
-//! log segment   log/..  ->  newest                   the entries are durable before `newest` refers to them
-//! base backup   refs/..  ->  missing files/..  ->  base/..  ->  files/.. that another node deleted in the meantime
-//! ```
+//! A log segment is written to `log/`. Only when it is durable does the node update the object `newest`, which records how far
+//! the log has been archived.
+//!
+//! A base backup is a snapshot of the state, and is written in this order:
+//!
+//! 1. The list of the snapshot's files is written to `refs/`.
+//! 2. The files are uploaded to `files/`.
+//! 3. The snapshot's manifest is written to `base/`.
+//! 4. Any files that another node's pruning has deleted in the meantime are uploaded again.
 //!
 //! If the process is killed between two steps, everything that could be restored before can still be restored.
 //!
-//! A node cannot decrypt what it has archived, so it cannot verify an old file. A base backup therefore uploads all of its files,
-//! which also repairs those that it shares with older base backups. It skips only the files that an interrupted attempt has
-//! uploaded since the last complete base backup.
+//! A node has only the public backup key, so it cannot decrypt and verify a file that it archived earlier. Step 2 therefore
+//! uploads even the files that older base backups already have, which repairs any damaged copies. It skips only the files that an
+//! interrupted attempt has uploaded since the last complete base backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -1,20 +1,15 @@
-//! The archiver ([`Archiver`]), which a node runs every few seconds to keep its archive up to date. It uploads log segments and
-//! base backups, merges small segments, and deletes outdated objects.
+//! The archiver ([`Archiver`]), which a node runs every few seconds to keep its backup archive up to date.
 //!
-//! It never reads this machine's wall clock, because a wrong clock would make it report a stale backup as fresh, or delete a good
-//! one.
+//! - It uploads the new Raft log entries as a small log segment.
+//! - It merges every 360 small segments into one. It reads their entries from the node's own log, because the node cannot decrypt
+//!   the archive. The small segments are deleted at the following merge.
+//! - It uploads a base backup (a snapshot of the state), by default every week. A base backup is due immediately if the newest
+//!   entries cannot be restored, or if a test restore (a *drill*) has failed. See `catalog::Tail`.
+//! - It deletes outdated objects. See `Catalog::outdated` and the `pruning` module.
 //!
-//! ```text
-//! log    [..........................][.][.][.][.]     a new segment every few seconds
-//!         merged from the node's log                  360 small segments become one; they are deleted at the next merge
-//! base   due every week, and immediately if the newest entries cannot be restored or a drill has failed
-//! ```
-//!
-//! | decision | based on |
-//! |---|---|
-//! | whether a base backup is due | `catalog::Tail` |
-//! | what may be deleted | `Catalog::outdated`, `pruning` |
-//! | how fresh the archive is | the last time at which the voters confirmed that the node was up to date |
+//! The archiver never reads this machine's wall clock, because a wrong clock would make it report a stale backup as fresh, or
+//! delete a good one. It measures the archive's freshness by the last time at which the voters confirmed that the node was up to
+//! date.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

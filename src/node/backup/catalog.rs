@@ -1,11 +1,8 @@
 //! The catalog of an archive: its base backups and log segments, as derived from their object names. The catalog determines what
 //! can be restored, how to restore it, and what is outdated. This module is pure and does no I/O.
 //!
-//! ```text
-//! bases       B1 . . . . . . B2              B3
-//! log          [1..4][5..9][10..12]           [17..20]
-//!             |--------- range --------|     |- range -|       no point in the gap between two ranges can be restored
-//! ```
+//! A base backup and the consecutive log segments after it form a restorable *range*. If log entries are missing, the range ends
+//! there, and the next range begins at the next base backup. No point in the gap between two ranges can be restored.
 
 use std::collections::BTreeSet;
 use std::fmt;

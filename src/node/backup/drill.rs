@@ -1,11 +1,11 @@
 //! Restore drills. A drill restores the backup into a scratch directory, compares the result with the running cluster's state at
-//! the same log entry, and discards it.
+//! the same log entry, and discards the restored state.
 //!
-//! The result is stored in the archive, so that `dancu backup status` can show it. It is signed with the backup key, so access to
-//! the backup location alone is not enough to forge one.
+//! The outcome is stored in the backup archive, so that `dancu backup status` can show it. It is signed with the private backup
+//! key, so access to the backup location alone is not enough to forge an outcome.
 //!
-//! The restored state is encrypted with a master key that exists only in memory, so whatever a killed drill leaves on disk is
-//! unreadable.
+//! The restored state is encrypted at rest with a master key that exists only in memory. If the drill's process is killed, the
+//! values that it leaves on disk therefore cannot be decrypted.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -2,11 +2,13 @@
 //! an object of any size can be written and read with little memory.
 //!
 //! ```text
-//! [DANCUBK][version u8 = 1][public key 32]   then chunks of 64 KiB, each with a tag of 16 bytes; the last one may be shorter
-//!
-//! key     HKDF-SHA-256(shared secret, salt = public key, info = name of the object)
-//! nonce   [number of the chunk u64 BE][0 0 0][1 for the last chunk, else 0]
+//! object   ["DANCUBK"][version u8 = 1][ephemeral public key, 32 bytes][chunk][chunk]..
+//! chunk    [64 KiB of ciphertext, or less in the last chunk][tag, 16 bytes]
+//! nonce    [chunk number u64 BE][three zero bytes][u8: 1 for the last chunk, otherwise 0]
 //! ```
+//!
+//! The AES key is derived with HKDF-SHA-256 from the X25519 shared secret of the ephemeral key and the backup key. The salt is
+//! the ephemeral public key, and the info parameter is the name of the object.
 //!
 //! Decryption fails if a chunk was moved, dropped or repeated, or if the object was truncated or renamed. This is the STREAM
 //! construction (Hoang, Reyhanitabar, Rogaway, Vizár: "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance").

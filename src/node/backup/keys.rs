@@ -2,11 +2,14 @@
 //! private key.
 //!
 //! ```text
-//! dancu-backup-private-<32 bytes><check>    a seed, from which an X25519 key and an Ed25519 key are derived
-//! dancu-backup-public-<64 bytes><check>     the X25519 key encrypts objects; the Ed25519 key verifies drill results
+//! dancu-backup-private-<seed, 32 bytes><checksum>
+//! dancu-backup-public-<two public keys, 64 bytes><checksum>
 //! ```
 //!
-//! Both keys are written in hexadecimal and end with a checksum, because the private key may be typed in from paper.
+//! Two key pairs are derived from the seed. The X25519 pair encrypts and decrypts backup objects. The Ed25519 pair signs and
+//! verifies the results of test restores (drills).
+//!
+//! Both strings are written in hexadecimal and end with a checksum, because the private key may be typed in from paper.
 
 use std::fmt;
 

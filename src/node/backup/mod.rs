@@ -1,20 +1,24 @@
 //! Backup and point-in-time recovery. Nodes archive base backups and the Raft log to a directory or an S3-compatible object
 //! store, from which the state at any point in time can be restored.
 //!
+//! The backup location has one *archive* for each cluster and backup key, in the directory `<cluster id>.<key id>/`. In the names
+//! of its objects, `<index>`, `<first>` and `<last>` are Raft log indexes.
+//!
 //! ```text
-//! TO/<cluster id>.<key id>/                  an archive: one for each cluster and backup key
-//!     base/<index>-<revision>-<time>         a base backup: a snapshot's manifest and the keys that decrypt its values
-//!     files/<sha-256>                        a snapshot file; base backups share the files that did not change
-//!     refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
-//!     log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the chain hash after the last one
-//!     newest                                 how far the log has been archived, and when; plaintext
-//!     drills/<time>                          the signed result of a restore drill; plaintext
+//! object                                 content
+//! base/<index>-<revision>-<time>         a base backup: a snapshot's manifest and the keys that decrypt its values
+//! files/<sha-256>                        a snapshot file; base backups share the files that did not change
+//! refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
+//! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the state after them
+//! newest                                 how far the log has been archived, and when; plaintext
+//! drills/<time>                          the signed result of a test restore (a drill); plaintext
 //! ```
 //!
-//! Replaying the log verifies itself. The state after each entry has a chain hash over all entries and rows up to that entry (see
-//! `storage::state`), and each segment records the hash that the cluster had. A restored state with a different hash is rejected,
-//! unless no quorum had confirmed the recorded hash. A base backup and the log after it are therefore sufficient, and there are
-//! no incremental backups.
+//! A restore verifies the state while it replays the log. Every state has a *chain hash*, a running hash over all applied entries
+//! and their rows (see `storage::state`). Each segment records the hash that the archiving node had after the segment's last
+//! entry. If the restored state has a different hash, the restore fails. The exception is a recorded hash that no quorum had
+//! confirmed, because the archiving node itself may have diverged. A base backup and the log after it are therefore sufficient,
+//! and there are no incremental backups.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -28,7 +32,7 @@
 //! | `archiver` | the task that a node runs every few seconds |
 //! | `condition` | checks the health of an archive |
 //! | `restore` | rebuilds the state at a recovery target |
-//! | `withdrawn` | keeps a restore of an earlier state from reviving what was withdrawn since |
+//! | `withdrawn` | keeps a restore of an earlier state from reviving consents and permissions that were withdrawn since |
 //! | `trial` | checks at startup that the node can write to the backup location |
 //! | `drill` | performs a test restore and compares it with the running cluster |
 //!
@@ -36,11 +40,11 @@
 //! encrypted object. The name is bound to the content: a renamed object cannot be decrypted.
 //!
 //! # Deliberately absent
-//! - Proof of who wrote an object. Anyone with write access to the backup location can encrypt for the public key. A drill
-//!   compares the backup with the running cluster. Where this matters, give the nodes a store in which objects cannot be
-//!   overwritten.
-//! - Audit logs. Each central node holds the audit logs of all nodes (`crate::audit`), and `dancu audit export` copies them
-//!   elsewhere.
+//! - Proof of who wrote an object. Anyone with write access to the backup location can encrypt a forged object with the public
+//!   key. A drill guards against this by comparing the backup with the running cluster. If forgery is a concern, give the nodes a
+//!   store in which objects cannot be overwritten.
+//! - Audit logs. Each central (voting) node holds the audit logs of all nodes (`crate::audit`), and `dancu audit export` copies
+//!   them elsewhere.
 //! - Compression. The files of a base backup are already compressed.
 
 mod archive;

@@ -1,15 +1,12 @@
-//! The backup location ([`Place`]): a directory, or a bucket in an S3-compatible object store. Apart from `s3`, this is the only
-//! module that performs operations through the `object_store` crate.
+//! The backup location ([`Place`]): a directory, or a bucket in an S3-compatible object store. Only this module and the `s3`
+//! module perform operations through the `object_store` crate.
 //!
 //! A disk that is not mounted looks like an empty directory. A backup directory therefore has a marker file, which a node checks
-//! before each write. When the node opens the directory:
+//! before each write. If the marker is missing when the node opens the directory, there are three cases:
 //!
-//! | marker | situation | result |
-//! |---|---|---|
-//! | present | any | The directory is used. |
-//! | missing | The directory already has the archive, written by a release without markers. | The marker is created. |
-//! | missing | The node has never written to this location. | The marker is created. |
-//! | missing | The node has written there before. | The node reports that the disk is not mounted. |
+//! - The directory already has this cluster's backups, written by a release without markers. The node creates the marker.
+//! - The node has never written to this location. It creates the marker.
+//! - Otherwise, the node has written there before, so it reports that the disk is not mounted.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,12 +1,16 @@
 //! Retention: deletes the objects of an archive that no restore needs any more.
 //!
-//! ```text
-//! prune    deletes outdated base/.., then refs/.., then log/..    by the registry's time, never by a machine's clock
-//! sweep    deletes files/.. that no list refers to, and refs/.. without a base backup, once two sweeps in a row agree
-//! ```
+//! A base backup consists of a manifest in `base/`, a list of its files in `refs/`, and the files themselves in `files/`, which
+//! base backups may share. Log segments are in `log/`. There are two operations:
+//!
+//! - *Pruning* deletes outdated manifests, then their file lists, and then outdated log segments. It measures age by the
+//!   timestamps in the registry's log, never by this machine's clock.
+//! - A *sweep* deletes files that no list refers to, and lists that have no manifest. It deletes an object only if the previous
+//!   sweep also found it unused.
 //!
 //! Another node may be writing a base backup at the same time. That node writes its file list before any file, and checks at the
-//! end that all files are still there (see `archive`). The files that it needs are therefore either spared or uploaded again.
+//! end that all files are still there (see the `archive` module). The files that it needs are therefore either spared or uploaded
+//! again.
 
 use std::collections::BTreeSet;
 

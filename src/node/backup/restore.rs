@@ -1,11 +1,8 @@
-//! Point-in-time recovery: rebuilds the state at a recovery target from an archive. A base backup is installed like a snapshot
-//! from another node, and the log after it is applied as a node would apply it.
+//! Point-in-time recovery: rebuilds the state at a recovery target from a backup archive.
 //!
-//! ```text
-//! base backup ---> StateStore::receive, install
-//! log segments --> StateStore::apply ..          after each segment, compare the chain hash with the cluster's
-//!                                     | target
-//! ```
+//! 1. A base backup is installed like a snapshot from another node (`StateStore::receive` and `install`).
+//! 2. The log segments after it are applied up to the target, as a node would apply them (`StateStore::apply`). After each
+//!    segment, the running hash of the restored state is compared with the hash that the segment recorded.
 //!
 //! Later segments are downloaded while one is applied. An interrupted restore can be rerun on the same state store, and resumes
 //! where it stopped.

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` | Required, unless a credentials file is specified. |
 //! | `AWS_SESSION_TOKEN` | The session token, if the credentials have one. |
-//! | `AWS_SHARED_CREDENTIALS_FILE`, `AWS_PROFILE` | A file with those three values. It is reread for each request, so they may expire. |
+//! | `AWS_SHARED_CREDENTIALS_FILE` | A file with the three values above. It is reread for each request, so it can be refreshed. |
+//! | `AWS_PROFILE` | The profile to use from that file. |
 //! | `AWS_REGION` | Defaults to `us-east-1`. |
 //! | `AWS_ENDPOINT_URL` | The endpoint of a store other than Amazon's. |
 //!

@@ -1,8 +1,8 @@
 //! The source of a restore: the archive of one cluster, the private key that decrypts it, and the objects found to be unusable.
 //!
-//! Objects can substitute for each other. The log leads from an older base backup to the state of a damaged one, and two nodes
-//! may have archived the same entries. So if an object cannot be read or decrypted, it is excluded and the restore is planned
-//! again with the remaining objects.
+//! One object can often substitute for another. If a base backup is damaged, replaying the log on an older base backup yields the
+//! same state. If a log segment is damaged, another node may have archived the same entries. So an object that cannot be read or
+//! decrypted is excluded, and the restore is planned again with the remaining objects.
 //!
 //! Several archives in one backup location may be related. A cluster that was restored or recovered writes its own archive, which
 //! continues that of its predecessor.

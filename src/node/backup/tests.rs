@@ -1,5 +1,5 @@
-//! Tests with a registry whose log is archived as it grows. Any point in time must restore to the state that the registry had
-//! then, even if the process that wrote the archive was killed.
+//! Tests with a registry whose log is archived as it grows. Restoring to any point in time must yield the state that the registry
+//! had then, even if the process that wrote the archive was killed.
 
 mod gray;
 mod judge;

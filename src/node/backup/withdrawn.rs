@@ -1,14 +1,20 @@
-//! Keeps a point-in-time recovery from reviving what was withdrawn after the recovery target. The following is taken from the
-//! newest archived state, whichever state is restored.
+//! Keeps a point-in-time recovery from reviving consents and permissions that were withdrawn after the recovery target.
 //!
-//! - Node ids and receipt keys are registered again, so no id is assigned twice and receipts stay valid.
-//! - Token keys are copied, so agencies keep their tokens and invalidated tokens stay invalid.
-//! - Agencies are suspended again; consents, procedures and an agency's policies are withdrawn again; and policies and feeds are
-//!   deleted again.
-//! - Suspended or revoked credentials, and changed agencies, procedures, policies and feeds, are only reported, because only an
-//!   operator can tell which changes were mistakes.
+//! Whichever state is restored, it is compared with the newest archived state, and these later changes are carried over:
 //!
-//! All but the last kind are applied as log entries on top of the restored state, and commands are decided by the usual rules.
+//! - Node ids and the public keys for receipts are registered again, so no id is assigned twice and signed receipts stay valid.
+//! - The keys behind tokens (each agency's pseudonyms for people) are copied, so agencies keep their tokens and invalidated
+//!   tokens stay invalid.
+//! - Agencies that were suspended are suspended again.
+//! - Consents and administrative procedures that were withdrawn are withdrawn again.
+//! - Policies that were taken away from an agency are taken away again.
+//! - Policies and change feeds that were deleted are deleted again.
+//!
+//! These changes are applied as log entries on top of the restored state, and their commands are evaluated by the usual rules.
+//!
+//! Two kinds of changes are only reported, because only an operator can tell which of them were mistakes: the suspension or
+//! revocation of a person's document (credential), and any other edit to an agency, procedure, policy or feed.
+//!
 //! The newest state may belong to a successor of the restored cluster and may lack some rows altogether. A missing row counts as
 //! withdrawn.
 

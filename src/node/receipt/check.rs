@@ -1,4 +1,4 @@
-//! Verifies receipts. This needs only the receipt and the cluster's key set, and returns a verdict for any input.
+//! Verifies receipts. This needs only the receipt and the cluster's public keys. Any input, however malformed, yields a result.
 
 use std::collections::BTreeMap;
 

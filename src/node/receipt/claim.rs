@@ -1,4 +1,5 @@
-//! Encodes claims as JSON for disclosures, and enum values as strings for the receipt's payload.
+//! Encodes values for a receipt. A claim (a statement about a person that an agency wants verified) becomes JSON, which the
+//! receipt's holder can disclose separately. An enum value becomes a string in the receipt's signed payload.
 
 use dancu_proto::json::{self, Words, named};
 use dancu_proto::registry::claim::Value as Claimed;

@@ -1,4 +1,4 @@
-//! The content of a receipt: the payload of its JWS.
+//! The content of a receipt: the payload of its JSON Web Signature (JWS).
 
 use dancu_proto::registry::AttestedAnswer;
 use serde::{Deserialize, Serialize};

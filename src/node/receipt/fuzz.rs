@@ -1,4 +1,4 @@
-//! Fuzz targets for receipts and key sets. See `crate::testing::fuzz`.
+//! Fuzz targets for receipts and for the sets of public keys that verify them. See `crate::testing::fuzz`.
 
 use super::keys::{Key, KeySet, thumbprint};
 use super::{Refused, check};

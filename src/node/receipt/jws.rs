@@ -1,5 +1,5 @@
-//! Signs and parses a JWS in compact serialization. This is a minimal subset of JOSE: Ed25519 is the only algorithm, and the
-//! header may contain neither keys nor critical extensions.
+//! Signs and parses a JSON Web Signature (JWS, RFC 7515) in compact serialization. Only a minimal subset of the standard is
+//! supported: Ed25519 is the only algorithm, and the header may contain neither keys nor critical extensions.
 
 use base64::Engine as _;
 use ring::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};

@@ -1,13 +1,15 @@
-//! The receipt keys of all nodes with their validity periods, published as a JSON Web Key Set (RFC 7517, RFC 8037).
+//! The public keys that verify each node's receipts, with their validity periods. They are published as a JSON Web Key Set
+//! (RFC 7517, RFC 8037):
 //!
 //! ```text
 //! {"cluster_id": "..", "keys": [{"kty": "OKP", "crv": "Ed25519", "x": "..", "kid": "..", "use": "sig", "alg": "EdDSA",
 //!                                "node_id": 4, "since_ms": 1764310000123, "until_ms": 1764400000456}, ..]}
 //! ```
 //!
-//! `cluster_id`, `node_id`, `since_ms` and `until_ms` (absent while the key is in use) are extensions, which is safe because
-//! RFC 7517 requires readers to ignore unknown members. A verifier that uses another library must check by itself that the
-//! receipt's time is within the key's validity period.
+//! `since_ms` and `until_ms` delimit the validity period, and `until_ms` is absent while the key is in use. These two members,
+//! `cluster_id` and `node_id` are dancu's extensions. Adding them is safe because RFC 7517 requires readers to ignore unknown
+//! members. A general-purpose library ignores them too, so a verifier that uses one must itself check that the receipt's time is
+//! within the key's validity period.
 
 use base64::Engine as _;
 use dancu_proto::store::ReceiptKeysRow;

@@ -1,44 +1,47 @@
 //! Receipts: signed verification results that can be shown to third parties and verified without dancu.
 //!
-//! ```text
-//! Verify { receipt } ─> response ─> the position of its audit record ─> Signer::sign ─> JWS ───────┐
-//!                                                                                                  ├─ Receipt
-//! key, request, record_revision, claims ─ each with a salt ─> disclosures, hashed into the JWS ────┘
-//! ```
+//! In a `Verify` request, an agency submits *claims* about a person, such as a name, and gets a *verdict* for each claim. If the
+//! request sets `receipt`, the node also signs the verdicts together with the position of the request's audit record. Like any
+//! response, one with a receipt is sent only after its audit record is durable.
 //!
-//! Like any response, one with a receipt is sent only after its audit record is durable.
+//! A receipt is a selective disclosure JWT (SD-JWT, RFC 9901) of the form `JWS~DISCLOSURE~..~`. The signed part is a JSON Web
+//! Signature (JWS, RFC 7515) in compact form. Personal values are not in the JWS. Each is in a separate *disclosure*, and the JWS
+//! contains only the hashes of the disclosures.
 //!
-//! A receipt is an SD-JWT (RFC 9901): `JWS~DISCLOSURE~..~`. The JWS (compact, RFC 7515) has the header
-//! `{"alg":"EdDSA","kid":"..","typ":"dancu-receipt+sd-jwt"}`. Its payload is a JSON object:
+//! The JWS has the header `{"alg":"EdDSA","kid":"..","typ":"dancu-receipt+sd-jwt"}`. RFC 9864 has a newer name for this
+//! algorithm, `Ed25519`, but most libraries support only `EdDSA`. The payload is a JSON object with these members:
 //!
-//! | member | content |
-//! |---|---|
-//! | `version` | 2. Version 1 lacks `iss` and `iat`, and is issued while any member of the cluster supports only that. |
-//! | `iss`, `iat` | the registered claims of RFC 7519, for JOSE libraries: `cluster_id`, and `time_ms` in whole seconds |
-//! | `cluster_id`, `node_id`, `time_ms` | the serving node, and the time by its clock in milliseconds since 1970 |
-//! | `agency`, `procedure` | the agency in the certificate; the procedure code, if the request has one |
-//! | `revision`, `consistency`, `staleness_bound_ms` | the position and freshness of the read, as in `ResponseMeta` |
-//! | `all_match`, `verdicts` | the codes, in the order of the claims: `attribute`, `verdict`, `strength`, `precision` |
-//! | `audit` | the `node_id` and `position` of the response's audit record, for `dancu audit prove NODE/POSITION` |
-//! | `_sd`, also in each of `verdicts` | hashes of disclosures; `_sd_alg` names SHA-256 |
+//! * `version` is 2. Nodes issue version 1, which lacks `iss` and `iat`, as long as any node of the cluster supports only that.
+//! * `cluster_id` and `node_id` identify the serving node, and `time_ms` is the time by its clock in milliseconds since 1970.
+//! * `iss` and `iat` repeat the cluster id and the time (in whole seconds) under the names that JWT libraries expect (RFC 7519).
+//! * `agency` is the agency in the caller's certificate.
+//! * `procedure` is the code of the administrative procedure for which the agency asked, if the request has one.
+//! * `revision`, `consistency` and `staleness_bound_ms` are the revision that was read, the read mode, and an upper bound on the
+//!   staleness of the data, as in the response.
+//! * `all_match` is true if every claim matched.
+//! * `verdicts` has one object for each claim, in order. It holds the `attribute` that was compared, the `verdict`, how closely
+//!   two strings matched (`strength`), and the `precision` to which two dates were compared.
+//! * `audit` holds the `node_id` and `position` of the audit record, for `dancu audit prove NODE/POSITION`.
+//! * `_sd` lists hashes of disclosures. Each object in `verdicts` has its own `_sd` too. `_sd_alg` specifies SHA-256.
 //!
 //! A **disclosure** is the base64url encoding of `["SALT", "NAME", VALUE]`. Its hash is the base64url encoding of the SHA-256
 //! of exactly those characters, so no canonical form is needed. The salt has 16 random bytes. Without it, anyone who has the
 //! JWS could recover a personal id by trying all 12-digit numbers. The receipt's holder passes on only the disclosures that a
-//! third party may see. A receipt has these:
+//! third party may see. A receipt has these disclosures:
 //!
-//! * `subject`: the key by which the person was looked up.
-//! * `request_sha256`: the hash of the `VerifyRequest` as the node understood it, encoded as protobuf. It covers context, subject
-//!   and options, in that order, but not `receipt`. Each message has its fields in field number order and omits default values.
-//! * `record_revision`, which is hidden because it would reveal that two receipts are about the same person.
-//! * One `claim` for each verdict.
+//! * `subject` is the identifier by which the person was looked up.
+//! * `request_sha256` is the hash of the `VerifyRequest` as the node understood it, encoded as protobuf. It covers the request's
+//!   context, subject and options, in that order, but not the field `receipt`. Each message has its fields in field number order
+//!   and omits default values.
+//! * `record_revision` is the revision of the person's last change. It is kept out of the JWS because it would reveal that two
+//!   receipts are about the same person.
+//! * `claim` is the claim that a verdict refers to. There is one for each verdict.
 //!
-//! RFC 9864 has a newer name for EdDSA with this curve, `Ed25519`, but most libraries support only the older one.
-//!
-//! **Keys.** Each node has its own Ed25519 key (`DATA/receipts/key`), and the private key never leaves the node. The cluster must
-//! accept the public key before the node issues its first receipt, and it stores every key ever used with its validity period.
-//! `kid` is the RFC 7638 thumbprint. Every node publishes all keys at [`KEYS_PATH`]. A receipt whose time is outside its key's
-//! period is invalid. A receipt within the period stays valid forever, even after the key is rotated or the node is removed.
+//! **Keys.** Each node has its own Ed25519 key (`receipts/key` in the data directory), and the private key never leaves the node.
+//! The node must register the public key with the cluster before it issues its first receipt. The cluster stores every key ever
+//! used, with its validity period, and every node publishes all keys at [`KEYS_PATH`]. The header's `kid` is the key's RFC 7638
+//! thumbprint. A receipt whose time is outside its key's period is invalid. A receipt within the period stays valid forever, even
+//! after the key is rotated or the node is removed.
 //!
 //! | module | responsibility |
 //! |---|---|

@@ -1,13 +1,11 @@
 //! This node's key for signing receipts. It is generated at the first start, rotated at an operator's request, and used for
 //! nothing else.
 //!
-//! ```text
-//! generated or rotated ──> stored on disk ──> accepted by the cluster ──> signs receipts until the next rotation
-//! └───────────────────── no receipts are issued ────────────────────┘
-//! ```
+//! A new key is first stored on disk and then registered with the cluster. The node issues no receipts until the cluster has
+//! accepted the key, and then signs with it until the next rotation.
 //!
-//! The key's validity period and the receipts use the same clock. A new key's period starts after the last receipt signed
-//! with the previous key, even if the clock was set back, so every receipt falls within its key's period.
+//! A receipt is valid only if its time falls within its key's validity period, so both are taken from the same clock. A new key's
+//! period starts after the last receipt signed with the previous key, even if the clock was set back.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

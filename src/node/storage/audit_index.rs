@@ -1,20 +1,26 @@
 //! The index of the audit logs. It finds the accesses to one person's record, or all accesses, ordered by time.
 //!
-//! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and ingested into
-//! RocksDB as one sorted file, together with the position up to which each log is indexed. Rows that a crash loses are indexed
-//! again.
+//! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and then ingested into
+//! RocksDB as one sorted file. The same file records how far each node's log has been indexed, so if a crash loses buffered rows,
+//! their audit records are indexed again. The files are numbered consecutively.
+//!
+//! A row points to an audit record by its timestamp, its node, and its position in that node's log. There are two kinds of rows:
+//!
+//! - A *person row* links one audit record to one person. Its bucket is the person's uid modulo the number of buckets.
+//! - A *time row* covers consecutive records that one node created in the same millisecond. Its bucket is the second in which
+//!   they were created, and the newest second sorts first.
 //!
 //! ```text
-//! key (numbers are big-endian u64)      value
-//! "f"                                   number of files written
-//! "g" file                              latest timestamp in that file
-//! "n" node                              position of the next record to index
-//! "p" bucket of a uid, file             person rows: uid, timestamp, node, position
-//! "t" second (newest first), file       time rows: record count, timestamp, node, position of the last record
+//! key (numbers are big-endian u64)   value
+//! "f"                                the number of files written
+//! "g", file number                   the latest timestamp in that file
+//! "n", node id                       the position of the next record to index in that node's log
+//! "p", bucket, file number           person rows, each (uid, timestamp, node id, position)
+//! "t", bucket, file number           time rows, each (record count, timestamp, node id, position of the last record)
 //! ```
 //!
 //! The index is written constantly and read rarely, so rows are sorted only by bucket. All rows of one file that share a bucket
-//! form one value, and a search for a person reads the whole bucket. With a billion accesses, that is 2 MB per search.
+//! form one value, and a search for a person reads the whole bucket. With a billion accesses, a search reads 2 MB.
 
 #[cfg(test)]
 mod tests;

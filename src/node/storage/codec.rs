@@ -1,14 +1,14 @@
 //! Encodes and decodes the values that are stored on disk. No other module does this.
 //!
+//! A *seal* is a frame with a checksum. It has nothing to do with the constant [`SEALED`], which is the format byte (2) of a
+//! value that is encrypted at rest. The `sealing` module defines the layout of those values. The layouts defined here are:
+//!
 //! ```text
 //! function   layout                                  used for
-//! encode     [format u8 = 1][protobuf]               table rows, because RocksDB checksums its own blocks
+//! encode     [format u8 = 1][protobuf]               table rows, which need no checksum because RocksDB checksums its blocks
 //! seal       [format u8 = 1][crc32 u32 BE][bytes]    log entries and small files, which are checksummed end to end
-//! (SEALED)   [format u8 = 2]..                       encrypted values: see `sealing`
-//! pack       bincode, always inside a seal           the durability watermark only
+//! pack       bincode, always inside a seal           only `raft.mark`, the file that records what this node has acknowledged
 //! ```
-//!
-//! In this module, a *seal* is a frame with a checksum. It has nothing to do with encryption, which [`SEALED`] denotes.
 //!
 //! The format byte comes first so that a newer dancu may change everything after it: an older version then reports an unknown
 //! format instead of misreading the value. The checksum is CRC-32 (IEEE) over the format byte and the payload. Everything that is

@@ -1,12 +1,13 @@
 //! The node's data directory: creates it, locks it for one process, and records which node it belongs to.
 //!
 //! ```text
-//! LOCK       flock, held for the life of the process; the kernel releases it however the process ends
-//! IDENTITY   format = 2              see `identity`
+//! file       content                 notes
+//! LOCK       none                    held with flock for the life of the process; the kernel releases it on any exit
+//! IDENTITY   format = 2              the format version of the data directory; see the `identity` module
 //!            cluster_id = "5f0c..."
 //!            node_id = 3
 //!            name = "hanoi-1"
-//!            crc32 = "1a2b3c4d"      over all bytes before this line
+//!            crc32 = "1a2b3c4d"      the checksum of all bytes before this line
 //! ```
 //!
 //! A node without an IDENTITY file is *waiting*: it belongs to no cluster and may not vote. It receives its identity once, when a

@@ -1,6 +1,6 @@
-//! Storage errors. Each one affects only this machine: the node stops serving, and the other nodes still have every acknowledged
-//! write. Each message says what happened, what is safe and what to do next. Messages may contain file names, sizes and log
-//! positions, but never the content of a record.
+//! Storage errors. Each error affects only this machine: the node stops serving, and the other nodes still have every
+//! acknowledged write. Each message says what happened, what is safe and what to do next. Messages may contain file names, sizes
+//! and log positions, but never the content of a record.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,9 +1,9 @@
 //! Crash-safe file operations: after a power failure, a file or directory is either complete or absent.
 //!
 //! A new file is durable once both the file and its directory are synced. A small file is written under a name that ends with
-//! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes it appear atomically. A directory
-//! is also renamed to such a temporary name before it is deleted. At startup, the node deletes everything with a temporary name
-//! from the state's directories.
+//! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes the file or directory appear
+//! atomically. Before a directory is deleted, it is also renamed to a temporary name. At startup, the node deletes everything
+//! with a temporary name from the directories of its state machine.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};

@@ -1,9 +1,11 @@
-//! The upgrade hold, `DATA/LEVEL_HELD`. While this file exists, the node advertises support only for the current cluster version
-//! (`level`), which keeps the cluster from raising it.
+//! The upgrade hold: the file `LEVEL_HELD` in the data directory, which keeps the cluster version from being raised.
+//!
+//! The cluster version (`level` in identifiers) determines what the Raft log may contain, and is raised only when all nodes
+//! support a newer one. While the file exists, this node advertises no support for versions above the current one.
 //!
 //! `dancu cluster upgrade --hold` creates the file, and `--now` deletes it. A hold is not a log entry, because it must work while
-//! the cluster has nodes that do not support holds. The file survives restarts, and also a downgrade to an earlier release, which
-//! ignores it.
+//! the cluster has nodes that do not support holds. The file survives restarts. It also survives a downgrade to an earlier
+//! release, although that release ignores it.
 
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};

@@ -1,15 +1,14 @@
-//! `DATA/incarnations`: random ids that reveal when a data directory was replaced by an older copy of itself.
+//! The file `incarnations` in the data directory: random ids that reveal when the directory was replaced by an older copy.
 //!
-//! ```text
-//! c2 starts     c2 keeps running  an old image is restored    the other members know r3
-//! r1 r2  -----> r1 r2 r3 r4
-//!    \--- image r1 r2 ----------> r1 r2 r5                     r3 is missing: this directory has a different history
-//! ```
+//! A node generates an incarnation id at each start and every ten minutes while it runs. It stores the id durably and then sends
+//! it to the other members, each of which stores the newest id that it has received from this node. If a member has an id that
+//! this directory lacks, the directory was restored from an old disk image, or it is a copy that ran alongside the original. The
+//! directory may then be missing entries that the node has acknowledged. For example:
 //!
-//! A node generates an incarnation id at each start and every ten minutes while it runs. It stores the id durably before it sends
-//! it to the other members, and each of them stores the newest id that it has received. If the directory lacks that id, it was
-//! restored from an old image, or it is a copy that ran alongside the original. It may then be missing entries that the node has
-//! acknowledged.
+//! 1. The directory has the ids A and B when a disk image is taken.
+//! 2. The node keeps running, generates C, and sends C to the other members.
+//! 3. The image is restored. The node starts and generates D, so the directory has A, B and D.
+//! 4. The other members know C, which the directory lacks. This reveals the rollback.
 //!
 //! All ids are kept, because a member may have been offline for any length of time. They take eight bytes each, or half a
 //! megabyte a year. The file is replaced atomically. A directory from an earlier release has no such file, so one is created.

@@ -1,14 +1,13 @@
-//! `DATA/lineage`: the predecessors of this node's cluster, that is, the earlier clusters whose registry it continues.
+//! The file `lineage` in the data directory. It lists the predecessors of this node's cluster: the earlier clusters whose
+//! registry this cluster continues.
 //!
-//! ```text
-//! 5f0c.. ---- revision 8,812 x       lost its quorum; a new cluster was recovered from one node
-//!                            \
-//!                             a17e.. ---- 8,813 ...       a different cluster with the same registry
-//! ```
+//! For example, cluster A loses its quorum at revision 100, and an operator recovers a new cluster B from one of its nodes. B has
+//! a different cluster id, but continues the same registry with revision 101. A is then the predecessor of B.
 //!
-//! The cluster id decides which nodes may communicate, so nodes of a predecessor are rejected. Signed data (receipts and audit
-//! log checkpoints) carries the id of the first cluster in the lineage instead, so that it stays valid. All nodes of a cluster
-//! have the same lineage, which they receive when they join. A cluster without predecessors has no lineage file.
+//! Only nodes with the same cluster id may communicate, so nodes of a predecessor are rejected. Signed data (verification
+//! receipts and audit log checkpoints) must stay valid after a recovery, so it carries the id of the first cluster in the lineage
+//! instead of the current id. All nodes of a cluster have the same lineage, which they receive when they join. A cluster without
+//! predecessors has no lineage file.
 
 use std::path::Path;
 

@@ -1,13 +1,9 @@
 //! Durability watermarks (*marks*): small files that record what this node has acknowledged. A watermark is stored apart from the
 //! data that it protects, so that a loss of that data can be detected. The recorded value is called the *promise*.
 //!
-//! ```text
-//! 0      slot A: the sequence number of the write and the promise, with a checksum
-//! 4096   slot B: the same layout
-//! ```
-//!
-//! The intact slot with the higher number is current, and the next write goes to the other slot. Each slot has its own page, so a
-//! torn write destroys at most that slot, and the other slot still holds the previous promise.
+//! The file has two slots, at byte offsets 0 and 4096. Each slot holds a promise, a counter that increases with every write, and
+//! a checksum. The intact slot with the higher counter is current, and the next write goes to the other slot. Each slot has its
+//! own page, so a torn write destroys at most that slot, and the other slot still holds the previous promise.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;

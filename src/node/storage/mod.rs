@@ -1,9 +1,9 @@
 //! Storage: a node's data on disk. This is the only module that uses RocksDB directly.
 //!
-//! A node has two databases with different guarantees. The *log* holds everything that the node has acknowledged to others. It is
-//! synced before any acknowledgment and verified when it is opened. The *state* is derived from the log. It is written without a
-//! sync, and after a crash the node applies the missing entries again. A single fsync therefore makes a write durable, and
-//! concurrent writes share that fsync.
+//! A node has two databases with different guarantees. The Raft *log* holds everything that the node has acknowledged to others.
+//! It is synced before any acknowledgment and verified when it is opened. The *state* is the result of applying the log. It is
+//! written without a sync, and after a crash the node applies the missing entries again. A single fsync therefore makes a write
+//! durable, and concurrent writes share that fsync.
 //!
 //! # The data directory
 //! ```text
@@ -11,44 +11,46 @@
 //! LOCK               locked by the process, so that no other uses the directory        data_dir
 //! IDENTITY           cluster id, node id and name; assigned once                       data_dir
 //! incarnations       ids that distinguish this directory from an older copy of it      incarnations
-//! lineage            the predecessors of this cluster, if any                          lineage
-//! LEVEL_HELD         exists while an operator holds back the cluster version           hold
+//! lineage            the earlier clusters whose registry this one continues, if any    lineage
+//! LEVEL_HELD         exists while an operator keeps the cluster version from rising    hold
 //! raft/              RocksDB: entries, vote, commit and purge positions                log
-//! raft.mark          the durability watermark: what this node has acknowledged         log::mark
-//! state/CURRENT      the name of the generation in use; replaced atomically            state
+//! raft.mark          what this node has acknowledged; reveals a loss of log data       log::mark
+//! state/CURRENT      the name of the live state directory; replaced atomically         state
 //! state/g000001/     RocksDB: the registry as of the last applied entry                state
 //! snapshots/<id>/    a complete snapshot: its files and MANIFEST.dancu                 state
 //! incoming/<id>/     a snapshot being received; resumed after an interruption          state
-//! keyring            the data keys, wrapped by the master key; replaced atomically     sealing
-//! audit/<node>/      that node's audit log: this node's own, or a copy                 crate::audit
+//! keyring            encryption keys, wrapped by the master key; replaced atomically   sealing
+//! audit/<node id>/   this node's own audit log, or a copy of another node's            crate::audit
 //! audit/seen/        RocksDB: the index of the audit logs                              audit_index
 //! ```
 //!
-//! # Tables
+//! # Tables of the log
+//! The `state` module describes the tables of the state.
+//!
 //! ```text
-//! database   table            key                             value
-//! raft       log              index u64 BE                    seal(store.Entry)
-//! raft       meta             "vote"                          store.Vote
-//! raft       meta             "committed", "purged"           store.LogId
+//! table   key                     value
+//! log     entry index, u64 BE     store.Entry, with a checksum
+//! meta    "vote"                  store.Vote
+//! meta    "committed", "purged"   store.LogId
 //! ```
-//! Each value begins with a format byte, and `seal` adds a checksum (see [`codec`]). If the node has a master key, values with
-//! personal data are encrypted at rest (see [`sealing`]).
+//! Each value begins with a format byte (see [`codec`]). If the node has a master key, values with personal data are encrypted at
+//! rest (see [`sealing`]).
 //!
 //! # When data becomes durable
-//! ```text
-//! entry, vote         before the callback receives Ok, by an fsync of the write-ahead log
-//! truncation, purge   a few milliseconds after the call; if a crash loses one, it is repeated
-//! committed           about 20 ms after the call; only a hint, which may lag but is never ahead of the entries
-//! raft.mark           written after each fsync; synced with a vote, before a truncation, and at a clean shutdown
-//! IDENTITY, CURRENT   before the call returns: temporary file, fsync, rename, fsync of the directory
-//! incarnations        in the same way, before another node receives a new id
-//! state               when RocksDB flushes; the log is purged only up to a durable snapshot
-//! ```
+//! - An entry or a vote is synced before the caller's callback receives `Ok`.
+//! - A truncation or purge is durable a few milliseconds after the call. If a crash loses one, it is repeated.
+//! - The commit index is durable about 20 ms after the call. It is only a hint, which may lag but is never ahead of the entries.
+//! - `raft.mark` is written after each fsync of the log. It is itself synced only when the vote changes, before a truncation, and
+//!   at a clean shutdown.
+//! - `IDENTITY` and `CURRENT` are durable before the call returns. The node writes a temporary file, syncs it, renames it, and
+//!   syncs the directory.
+//! - `incarnations` is written in the same way, before a new id is sent to another node.
+//! - The state is durable when RocksDB flushes it. The log is purged only up to a durable snapshot.
 //!
 //! # Failures
 //! Every [`error::StorageError`] affects only this machine and stops the node. The node never retries an fsync, never serves or
-//! sends corrupt data, and refuses to open a directory that has less than the node has acknowledged. The other nodes have all the
-//! data, so the remedy is to remove the node, empty its directory and add it again.
+//! sends corrupt data, and refuses to open a directory that lacks something that the node has acknowledged. The other nodes have
+//! all the data, so the remedy is to remove the node, empty its directory and add it again.
 //!
 //! # Deliberately absent
 //! - Repair of corrupt data, because another node can send a snapshot.

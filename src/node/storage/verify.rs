@@ -1,14 +1,17 @@
 //! Verifies every block of a RocksDB table file against the checksum that was computed when it was written.
 //!
-//! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. Its C API can verify only a
-//! whole database, in one call: far too much for each snapshot. So this module reads the block-based format, versions 6 and 7
-//! with XXH3 checksums, as `table/format.cc` and `table/block_based/block_builder.cc` of RocksDB define it.
+//! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. RocksDB's C API can verify
+//! only a whole database at once, which is far too much work for each snapshot. So this module parses the files itself. It
+//! supports versions 6 and 7 of the block-based format with XXH3 checksums, as defined in RocksDB's `table/format.cc` and
+//! `table/block_based/block_builder.cc`.
 //!
 //! ```text
-//! data blocks | filter and index partitions | top-level indexes, dictionary, properties | metaindex | footer
-//!  block: content, compression type (1 byte), checksum (4 bytes)
-//!  footer -> metaindex -> top-level indexes -> partitions -> data blocks
+//! file    [data blocks][filter and index partitions][top-level indexes, dictionary, properties][metaindex][footer]
+//! block   [content][compression type, 1 byte][checksum, 4 bytes]
 //! ```
+//!
+//! Verification starts at the footer, which points to the metaindex. The metaindex points to the top-level indexes, these point
+//! to the partitions, and the index partitions point to the data blocks.
 //!
 //! The blocks must cover the file without a gap, so no byte goes unchecked. Data blocks are not decompressed.
 

@@ -1,13 +1,11 @@
 //! The configuration of a node: one TOML file, read once at startup.
 //!
-//! ```text
-//! file -> NodeConfig::load -> validate -> the node
-//! struct docs -> sample.rs -> cluster/*.toml   (a test compares them)
-//! ```
+//! `NodeConfig::load` reads and validates the file.
 //!
-//! A field's doc comment is its only description, and [`sample`] renders it into the sample files. Names end with their
-//! unit (`_ms`, `_bytes`, or `_mb` for MiB). An unknown key is an error, because a misspelled timeout would otherwise
-//! silently keep its default and be noticed only during an incident.
+//! Each setting is described only in the doc comment of its field. The [`sample`] module renders these comments into the sample
+//! files `cluster/*.toml`, and a test checks that those files are up to date. The names of settings end with their unit (`_ms`,
+//! `_bytes`, or `_mb` for MiB). An unknown key is an error, because a misspelled timeout would otherwise silently keep its
+//! default and be noticed only during an incident.
 //!
 //! Deliberately absent: the cluster's membership and the node's id. These are replicated state, which a node receives
 //! through `dancu cluster init` or `dancu cluster add`, so no file can contradict the cluster.

@@ -1,4 +1,5 @@
-//! Tests accepted and rejected configuration files, error messages, and that docs, defaults and samples agree.
+//! Tests which configuration files are accepted, and the error messages for the others. Also checks that the doc comments, the
+//! defaults and the sample files agree.
 
 use std::path::Path;
 

@@ -4,15 +4,17 @@
 //! |---|---|
 //! | /metrics | all metrics, in the OpenMetrics text format |
 //! | /healthz | the liveness probe: 200, or 503 with the reason if the node needs a restart |
-//! | /readyz | 200 if the node serves linearizable calls, or 503 with the reason. Elections are tolerated (`raft::readiness`). |
-//! | /readyz/stale | the same for BOUNDED_STALE reads, which a partitioned node still serves |
-//! | /readyz/writes | the same for writes |
+//! | /readyz | 200 if the node can serve linearizable reads, or 503 with the reason |
+//! | /readyz/stale | the same check for bounded-staleness reads (`BOUNDED_STALE`), which a partitioned node still serves |
+//! | /readyz/writes | the same check for writes |
 //! | /status | the node's status, as JSON |
-//! | /.well-known/jwks.json | the public keys for all receipts of the cluster, as a JSON Web Key Set |
+//! | /.well-known/jwks.json | the public keys that verify the cluster's signed receipts, as a JSON Web Key Set |
 //! | / | a list of these paths |
 //!
-//! Handlers do not log, because a blocked log sink must neither hang a health check nor be hidden by one (etcd #22214 had
-//! both problems). They take no lock that requests use, and no response contains personal data.
+//! A brief leader election does not make a node unready (see `raft::readiness`).
+//!
+//! Handlers do not log. If the log output is blocked, a health check must not hang on it, and must not conceal the problem either
+//! (etcd issue 22214 had both faults). Handlers take no lock that client requests use, and no response contains personal data.
 //!
 //! Deliberately absent: TLS, and operations that change the node.
 

@@ -1,4 +1,5 @@
-//! Call totals for a node's status. The metrics count the same calls by method and status code.
+//! The total numbers of client calls, as shown in a node's status. The Prometheus metrics count the same calls, but broken down
+//! by method and status code.
 
 use prometheus_client::metrics::counter::Counter;
 

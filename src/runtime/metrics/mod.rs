@@ -1,12 +1,10 @@
 //! All metrics of a node, in one shared struct.
 //!
-//! ```text
-//! storage, raft, service -> fields of Metrics -> GET /metrics -> Prometheus
-//!                            process.rs (read at the scrape) ----^
-//! ```
+//! The storage, Raft and service modules update the fields of `Metrics`, and Prometheus scrapes them with `GET /metrics`. The
+//! `process` module adds process metrics, which it reads from the system at each scrape.
 //!
 //! A field's doc comment is also its HELP text, so each metric is described only once. Names get the prefix `dancu_`, and
-//! counters end in `_total` as the exposition format requires. Labels have low cardinality (modes, method names, status
+//! counters end in `_total` as the exposition format requires. Labels have low cardinality (read modes, method names, status
 //! codes, node ids and feed names) and never contain personal data. The fields are atomic counters, gauges and histograms,
 //! which are cheap to clone and take no locks on hot paths.
 

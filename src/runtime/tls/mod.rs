@@ -1,17 +1,22 @@
 //! Mutual TLS: loads the certificates for both ends of a connection and verifies them. Only TLS 1.3 is supported.
 //!
+//! `dancu certs issue` creates a directory of certificate files, which `Tls` loads in order to accept and open connections:
+//!
 //! ```text
-//! dancu certs issue -> directory {authority.pem, holder.pem, holder.key, revoked.pem} -> Tls -> accept  (listeners)
-//!                                           reloaded when they change ---------------^      \-> connect (channels)
+//! authority.pem   the certificates of the trusted CAs
+//! holder.pem      this node's or client's own certificate
+//! holder.key      the private key for that certificate
+//! revoked.pem     certificate revocation lists
 //! ```
 //!
 //! There are two trust domains, each with its own CA and listener. [`TrustDomain::Peers`] covers connections between nodes, and
-//! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. In names, `circle` means trust domain,
-//! `authority` means CA, and `holder` means the subject of a certificate.
+//! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. As in the file names, Rust identifiers use
+//! the word `authority` for a CA, and `holder` for the subject of a certificate. A variable called `circle` is a trust domain.
 //!
-//! A certificate identifies its [`Principal`] by a URN, which the accepting node compares with the identity claimed in each call.
-//! A node that connects to another node expects that node's certificate, whatever its address. A client expects a certificate for
-//! the host that it connects to.
+//! A certificate contains a URN that identifies its [`Principal`]: a node, an agency or an operator, for example. The accepting
+//! node compares the principal with the identity claimed in each call. When a node connects to another node, it checks that the
+//! certificate identifies that node, and ignores the address. A client checks that the certificate matches the host name that it
+//! connects to.
 //!
 //! A listener reloads the files every few seconds, and a client reloads them before each new connection. If the new files are
 //! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when its certificate is

@@ -1,4 +1,5 @@
-//! Permanent connection failures, each with its cause and remedy. In the messages, "it" is the address being connected to.
+//! Connection failures that a retry cannot fix. Each error message gives the cause and the remedy, and refers to the server being
+//! connected to as "it".
 
 use std::io;
 

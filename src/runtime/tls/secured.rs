@@ -1,4 +1,4 @@
-//! An established TLS connection, together with the principal at the other end.
+//! An established TLS connection, together with the identity (principal) in the other end's certificate.
 
 use std::future::Future as _;
 use std::io;

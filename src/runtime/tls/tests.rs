@@ -1,4 +1,4 @@
-//! Tests TLS over loopback: accepted and rejected connections, the principals that each end sees, and reloading of changed files.
+//! Tests TLS over loopback: accepted and rejected connections, the identity that each end sees, and reloading of changed files.
 
 use std::fs;
 

@@ -1,13 +1,18 @@
 //! Writes an audit log to disk: recovers it on open, appends records, and rolls over to new segment files.
 //!
-//! ```text
-//! append:  write the frames to the last segment, sync -> write their hashes to the tree -> raise the watermark -> publish
-//! roll:    sync the tree -> write the new segment with its header, sync, rename -> continue appending there
-//! ```
+//! An append has these steps:
 //!
-//! Up to a megabyte of zeros is preallocated after the last record, because syncing an overwrite takes two thirds of the time of
-//! syncing a growing file. The zeros are truncated when the log is closed, or reopened after a crash. Bypassing the page cache
-//! (`O_DIRECT`) would save only about 10 us of CPU time per sync, and many responses share each sync.
+//! 1. Write the encoded records to the last segment, and sync it.
+//! 2. Write their hashes to the file that stores the log's Merkle tree.
+//! 3. Update the durability watermark, a separate file that holds the number of acknowledged records.
+//! 4. Make the records visible to readers.
+//!
+//! A rollover first syncs the Merkle tree file. It then writes the new segment's header under a temporary name, syncs the file
+//! and renames it. Later appends go to the new segment.
+//!
+//! Up to a megabyte of zeros is preallocated after the last record, because syncing an overwrite takes only two thirds as long as
+//! syncing a growing file. The zeros are truncated when the log is closed, or reopened after a crash. The log does not bypass the
+//! page cache: `O_DIRECT` would save only about 10 us of CPU time per sync, and many responses share each sync.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;

@@ -1,10 +1,11 @@
 //! Frames: the checksummed encoding of an audit record, used both in files and for transfer between nodes.
 //!
 //! ```text
-//! [length u32 BE][crc32 u32 BE over length and bytes][bytes: format u8, protobuf]
+//! [payload length u32 BE][CRC-32 of the length and the payload, u32 BE][payload: format u8, protobuf]
 //! ```
 //!
-//! Eight zero bytes are never a valid header, not even for an empty record, so they mark the start of preallocated space.
+//! Eight zero bytes are never a valid header, not even for an empty record. In a file, they therefore mark the end of the records
+//! and the start of preallocated space.
 
 use std::fs::File;
 use std::io;

@@ -1,7 +1,7 @@
 //! The durability watermark of an audit log: the number of acknowledged records, stored in the file `mark`.
 //!
-//! It distinguishes a torn write from corruption. A bad record beyond the watermark was never acknowledged and can be truncated,
-//! whereas a bad record below it is damage. Like `raft.mark`, the file is written after each sync of the log but is not synced
+//! The watermark distinguishes a torn write from corruption. A bad record beyond the watermark was never acknowledged and can be
+//! truncated, whereas a bad record below it is corruption. The file is written after each sync of the log but is not synced
 //! itself. It survives a process crash. After a power failure it may lag behind the log, but it is never ahead.
 
 use crate::storage::codec;

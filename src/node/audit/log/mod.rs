@@ -1,25 +1,22 @@
 //! An append-only log of audit records, stored as a directory of segment files and written with group commit.
 //!
-//! ```text
-//! append ─> n     ─┐                                                          ┌─> the caller waiting for n + 1 records
-//! append ─> n + 1 ─┼─> buffer ─> one write, one fdatasync for all ─> watermark┤
-//! append ─> n + 2 ─┘                                                          └─> the caller waiting for n + 3 records
-//! ```
+//! An append adds the record to a buffer and returns its position. The buffered records form a batch, which is stored with one
+//! write and one `fdatasync`. The log then updates its count of durable records and wakes the callers that wait for them.
 //!
-//! **Batching.** The first record of a batch spawns the task that writes the batch. The batch collects records while the
-//! previous batch is being written, and then until the lookups in progress, which register with [`Log::announce`], have
-//! finished. If by then more new lookups have started than the batch has records, it waits for those too, which delays fewer
-//! callers than it speeds up. A lookup that runs alone does not wait. Clients that send their next request right after each
-//! response soon synchronize, so that twice as many of them share a sync.
+//! **Batching.** Appending the first record of a batch spawns the task that writes the batch. Each lookup announces in advance
+//! that it will append a record ([`Log::announce`]). The task waits for the previous batch to be written, and then for the
+//! announced lookups to finish. More lookups may start in the meantime. If they outnumber the records in the batch, the task
+//! waits for them too, because waiting then helps more callers than it delays. A lookup that runs alone does not wait. Clients
+//! that send their next request right after each response soon fall into step, so that twice as many of them share a sync.
 //!
 //! **Failures.** The first failure closes the log permanently, and a failed sync is never retried. If the disk was full, a
 //! new [`Log`] replaces this one once there is space (`Audit::reopen`). The old one is not reused, because a caller that is
 //! waiting for one of its lost records must never be told that the record is durable.
 //!
-//! **The writer task blocks a runtime thread during the sync.** The runtime has at least two threads, a sync usually takes a
-//! fraction of a millisecond, and only one writer runs at a time. Handing each batch to a separate thread would cost two more
-//! wake-ups and leave that thread's CPU idle under load. Moving the blocked thread's other tasks elsewhere (`block_in_place`), or
-//! running them first, costs more than it gains.
+//! **The writer task blocks a Tokio worker thread during the sync.** This is acceptable because the runtime has at least two
+//! threads, a sync usually takes a fraction of a millisecond, and only one writer runs at a time. Handing each batch to a
+//! separate thread would cost two more wake-ups and leave that thread's CPU idle under load. Moving the blocked thread's other
+//! tasks elsewhere (`block_in_place`), or running them first, costs more than it gains.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -27,7 +24,7 @@
 //! | `segments` | reading the segment files |
 //! | `disk` | recovery, appending, and rolling over to new segments |
 //! | `tree` | the stored hashes of the Merkle tree |
-//! | `mark` | the durability watermark, which is the number of acknowledged records |
+//! | `mark` | the durability watermark: a file with the number of acknowledged records, which reveals lost records |
 
 pub mod disk;
 pub mod frame;

@@ -1,12 +1,16 @@
-//! Reads the segment files of an audit log. Readers may read up to the published size while the writer appends.
+//! Reads the segment files of an audit log. While the writer appends, readers may read the records that it has reported durable.
+//!
+//! A segment is a sequence of checksummed frames, and is named after the position of its first record:
 //!
 //! ```text
-//! 00000000000000000000.log    frame(AuditSegment), frame(record 0), frame(record 1), ..
-//! 00000000000000004711.log    frame(AuditSegment), frame(record 4711), ..
+//! file name                   frames
+//! 00000000000000000000.log    header, record 0, record 1, ..
+//! 00000000000000004711.log    header, record 4711, record 4712, ..
 //! ```
 //!
-//! The first frame of a segment is its header. It holds the node and cluster ids, the position of the segment's first record, and
-//! the Merkle frontier before that record. Opening a log therefore needs to read only the last segment.
+//! The header (`AuditSegment`) holds the node and cluster ids, the position of the segment's first record, and the Merkle
+//! *frontier*: the subtree hashes that summarize all earlier records and suffice to extend the log's Merkle tree. Opening a log
+//! therefore needs to read only the last segment.
 
 use std::fs::File;
 use std::io;

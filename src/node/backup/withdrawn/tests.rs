@@ -1,4 +1,4 @@
-//! Tests that withdrawals made after the recovery target are carried into the restored state.
+//! Tests that consents and permissions that were withdrawn after the recovery target are also withdrawn in the restored state.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Tests that the audit index returns records in order, also after a crash, until they expire.
+//! Tests that the audit index returns records in order, survives a crash, and drops records when they expire.
 
 use super::*;
 

@@ -1,20 +1,24 @@
-//! The I/O thread, which is the only writer of the log and implements group commit. It takes all queued operations, writes them
-//! as one RocksDB batch, syncs once, and runs the callbacks. The next batch accumulates in the meantime, so more callers share
-//! each sync as the load grows, and no timer delays a lone caller.
+//! The I/O thread, which is the only writer of the Raft log and implements group commit. While it syncs one batch, the next batch
+//! accumulates. More callers therefore share each sync as the load grows, and no timer delays a lone caller.
 //!
-//! ```text
-//! drain the queue -> lower the durability watermark if the log is truncated -> one WriteBatch, one fsync
-//!                 -> raise the watermark -> publish the durable id -> run the callbacks in order
-//! ```
+//! The thread also maintains the *durability watermark*: the file `raft.mark`, which records the vote and the last synced entry
+//! outside RocksDB, so that a loss of acknowledged data is detected at startup. The steps for each batch are:
+//!
+//! 1. Take all queued operations.
+//! 2. If they truncate the log, lower the watermark.
+//! 3. Write the operations as one RocksDB batch, and sync once.
+//! 4. Raise the watermark.
+//! 5. Publish the id of the last durable entry.
+//! 6. Run the callers' callbacks in order.
 //!
 //! A vote that arrives without entries is written only to the watermark file. That takes one fsync instead of two, which matters
-//! because a candidate is waiting. The database receives the vote with the next batch.
+//! because a candidate is waiting. RocksDB receives the vote with the next batch.
 //!
 //! **Every batch is synced before the next one is written**, even if it only truncates or purges. A power failure can therefore
-//! tear only the last batch, which lets `wal` distinguish a torn batch from corruption.
+//! leave only the last batch partly written (torn). The `wal` module relies on this to distinguish a torn batch from corruption.
 //!
-//! The commit index is only a hint that saves work after a restart. It is written with the next batch, or on its own if no batch
-//! arrives within a short time.
+//! The stored commit index is only a hint that saves work after a restart. It is written with the next batch, or on its own if no
+//! batch arrives within a short time.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,20 +1,22 @@
-//! The log's durability watermark, `raft.mark`. It records what this node has acknowledged, outside the database that it
-//! protects.
+//! The Raft log's *durability watermark*: the file `raft.mark`, which records what this node has acknowledged. It is stored
+//! outside the log's RocksDB database, so that it can reveal a loss of data in that database.
 //!
 //! RocksDB cannot distinguish a log that has lost its tail from one that was always short. If its write-ahead log is deleted or
 //! truncated, it opens without an error, although acknowledged entries are missing or the vote is stale. A node that votes or
 //! acknowledges in that state can undo committed writes. So after each fsync of the log, the watermark records the vote, the last
 //! synced entry and RocksDB's sequence number, and the node refuses to open a log that is behind the watermark.
 //!
-//! A slot (see [`storage::mark`](crate::storage::mark)) is one 512-byte disk sector:
-//! `seal(bincode{number, writes, vote, last} + zeros)`. After an append, the watermark is written but not synced. The write costs
-//! microseconds, whereas a second fsync would halve the throughput. The watermark is synced when the vote changes, when a
-//! truncation lowers it, and at a clean shutdown. A vote may be durable here before the database receives it.
+//! The file has two slots, which are written alternately (see [`storage::mark`](crate::storage::mark)). Each slot is one 512-byte
+//! disk sector. It holds a write counter and the three values above, encoded with bincode, padded with zeros and checksummed.
 //!
-//! After a process restart, the watermark detects every loss, however the process ended, because the page cache preserves it.
-//! After a power failure, it may be as old as the last write-back (some tens of seconds) and covers only the entries up to then,
-//! but its vote is always exact. There are no false alarms: the watermark is written after the entries that it covers, and it is
-//! lowered durably, in both slots, before entries are deleted.
+//! After an append, the watermark is written but not synced. The write costs microseconds, whereas a second fsync would halve the
+//! throughput. The watermark is synced when the vote changes, when a truncation lowers the watermark, and at a clean shutdown. A
+//! vote may be durable in this file before the database receives it.
+//!
+//! If only the process ends, even by a crash, the page cache preserves the watermark, which then detects every loss. After a
+//! power failure, the watermark may be as old as the kernel's last write-back (some tens of seconds). It then covers only the
+//! entries up to that time, but its vote is always exact. There are no false alarms: the watermark is written after the entries
+//! that it covers, and it is lowered durably, in both slots, before entries are deleted.
 
 use dancu_proto::store::{LogId, Vote};
 use serde::{Deserialize, Serialize};

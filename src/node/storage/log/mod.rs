@@ -4,22 +4,20 @@
 //! lets as many entries as possible share an fsync (group commit). It stops at the first sign of an unreliable disk.
 //!
 //! ```text
-//! append ─┐                        ┌─> cache ──────────────┐
-//! vote   ─┼─> WriteQueue (a lock) ─┤                       ├─> read
-//! purge  ─┘                        └─> queue               │
-//!                                        │                 │
-//!                                   I/O thread ──> RocksDB ┘
-//!                                        │    \
-//!                                        │     └──> raft.mark    after each fsync: vote, last entry
-//!                                        └──> durable id, then the callbacks, in order
+//! append, vote, purge ──> write queue ──> I/O thread ──> RocksDB
+//!                              │                            │ older entries
+//!                              v                            v
+//!                            cache ──── newest entries ──> read
 //! ```
 //!
 //! - `write_queue` holds the log as callers see it, and the queue of operations. An appended entry is readable at once.
 //! - `cache` holds the newest entries, so that replication and the state machine rarely read from RocksDB.
-//! - `io_thread` takes the queued operations, writes one batch and syncs once. New operations accumulate during the sync.
-//! - `mark` is the durability watermark. It records outside RocksDB what this node has acknowledged, to detect a lost tail.
-//! - `open` checks the log against the watermark, and `wal` removes a batch that a power failure has torn.
-//! - `table` defines and verifies the rows, and `read` reads entries from the cache and the table.
+//! - `mark` maintains the *durability watermark*: the file `raft.mark`, which records the vote and the last synced entry outside
+//!   RocksDB, so that a lost tail of the log is detected.
+//! - `io_thread` takes the queued operations, writes one batch and syncs once. It then updates the watermark, publishes the id of
+//!   the last durable entry (the *durable id*), and runs the callers' callbacks. New operations accumulate during the sync.
+//! - `open` checks the log against the watermark, and `wal` removes a batch that a power failure left partly written.
+//! - `table` defines and verifies the rows in RocksDB, and `read` reads entries from the cache and from RocksDB.
 //! - `offline` gives tools read-only access to the log of a stopped node.
 //!
 //! # Guarantees
@@ -29,7 +27,8 @@
 //! 3. After a failure nothing more is written, and every later call returns that failure. No fsync is retried.
 //! 4. The durable id never refers to a truncated entry: a truncation lowers it.
 //! 5. An entry is read exactly as it was written, or the read fails. A missing entry is always an error.
-//! 6. A log that has less than this node has acknowledged cannot be opened (`mark` states the limits of this check).
+//! 6. A log that lacks something that this node has acknowledged cannot be opened. The `mark` module states the limits of this
+//!    check.
 //!
 //! # Deliberately absent
 //! - An index other than RocksDB's, because entries are small and few are read.

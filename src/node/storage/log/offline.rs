@@ -1,5 +1,5 @@
-//! Read-only access to the log of a stopped node, for offline tools. The only change that it may make on disk is to remove a last
-//! batch that a power failure has torn.
+//! Read-only access to the Raft log of a stopped node, for offline tools. The only change that it may make on disk is to remove
+//! the last write batch, if a power failure left that batch partly written.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Opens the log: recovers RocksDB's content and checks it against the durability watermark.
+//! Opens the Raft log. Recovers RocksDB's content and checks it against the durability watermark (`raft.mark`), a separate file
+//! that records what this node has acknowledged.
 
 use std::io;
 use std::path::Path;

@@ -2,14 +2,15 @@
 //!
 //! ```text
 //! column family   key                    value
-//! log             index u64 BE           seal(encoded store::Entry), possibly encrypted: see `sealing`
-//! meta            "vote"                 encode(store::Vote)
-//! meta            "committed"            encode(store::LogId)
-//! meta            "purged"               encode(store::LogId)
+//! log             entry index, u64 BE    store::Entry with a checksum; possibly encrypted at rest (see the `sealing` module)
+//! meta            "vote"                 store::Vote
+//! meta            "committed"            store::LogId of the last entry known to be committed
+//! meta            "purged"               store::LogId of the last purged entry
 //! ```
 //!
-//! Entries have an end-to-end checksum (`seal`), from the writing thread to the reader. RocksDB checksums its blocks and its
-//! write-ahead log, but the end-to-end checksum also covers the time that an entry spends in memory.
+//! Values are protobuf messages with a format byte (`codec::encode`). Entries also have an end-to-end checksum (`codec::seal`),
+//! which the writing thread computes and the reader verifies. RocksDB checksums its blocks and its write-ahead log, but the
+//! end-to-end checksum also covers the time that an entry spends in memory.
 
 use std::borrow::Cow;
 use std::ops::Range;

@@ -1,32 +1,36 @@
-//! Checks the tail of RocksDB's write-ahead log (WAL). Distinguishes a batch torn by a power failure from corruption, and removes
-//! the torn batch.
+//! Checks the tail of RocksDB's write-ahead log (WAL). Distinguishes corruption from a *torn* batch, which a power failure left
+//! partly written, and removes the torn batch.
 //!
 //! The I/O thread writes a batch only after the previous one is synced. A power failure therefore tears at most the last batch,
 //! which has not been acknowledged. The file may still have its full size, with zeros or old blocks in place of the pages that
-//! did not reach the disk. RocksDB tolerates a torn batch only if the end of the file cuts it short. It reports any other torn
-//! batch as a checksum mismatch, just like corruption. On some torn batches it loops forever, because its reader cannot skip a
-//! record whose type belongs to a recycled log file.
+//! did not reach the disk. RocksDB tolerates a torn batch only if the file ends in the middle of the batch. It reports any other
+//! torn batch as a checksum mismatch, just like corruption. It can even loop forever: if the stray bytes look like a record type
+//! that is reserved for recycled WAL files, its reader cannot skip the record.
 //!
-//! | bytes after the last intact batch | conclusion |
-//! |---|---|
-//! | none, or zeros | The WAL is intact. |
-//! | no later batch starts in them | The batch is torn and is removed. The log is then checked against `raft.mark` as usual. |
-//! | a later batch starts in them | The WAL is corrupt: the unreadable batch had been synced. |
+//! This module therefore examines the bytes after the last intact batch:
+//!
+//! - If there are none, or only zeros, the WAL is intact.
+//! - If they contain the start of a later batch, the unreadable batch had been synced, so the WAL is corrupt.
+//! - Otherwise, the unreadable batch is torn and is removed. The Raft log is then checked as usual against the *durability
+//!   watermark*: the separate file `raft.mark`, which records what this node has acknowledged.
 //!
 //! A torn batch is removed by truncating and syncing the file. A crash during that leaves the file either unchanged or truncated.
 //! No copy is kept: the batch was never acknowledged, and a copy would retain personal data for longer than the log does.
 //!
-//! Limitation: corruption of the last synced batch looks the same as a torn batch. Only the durability watermark can tell them
-//! apart, and after a power failure it may be some tens of seconds old.
+//! Limitation: corruption of the last synced batch looks the same as a torn batch. Only the watermark can tell them apart, and
+//! after a power failure the watermark may be some tens of seconds out of date.
 //!
 //! # Format
+//! RocksDB defines the format in `db/log_format.h`. A WAL file consists of 32 KiB blocks, each filled with consecutive records.
+//! A record never crosses a block boundary. If no record header fits at the end of a block, up to 6 zeros pad the block. A batch
+//! is stored as the data of one record (type WHOLE), or is split across several (types FIRST, MIDDLE and LAST).
+//!
 //! ```text
-//! file      blocks of 32 KiB: consecutive records; up to 6 zeros at the end of a block, where no header fits
 //! record    [masked CRC-32C of type and data, u32 LE][length of the data, u16 LE][type u8][data]
-//! batch     the data of one record (WHOLE) or of several (FIRST, MIDDLE.., LAST), none of which crosses a block
-//! data      [sequence number of the first row, u64 LE][number of rows, u32 LE][rows]
+//! batch     [sequence number of the first row, u64 LE][number of rows, u32 LE][rows]
 //! ```
-//! As in `db/log_format.h` of RocksDB. Other record types need options that `table` does not set.
+//!
+//! RocksDB writes other record types only with options that dancu does not enable, such as WAL recycling or compression.
 
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};

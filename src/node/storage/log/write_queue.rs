@@ -1,5 +1,5 @@
-//! The log as its callers see it, and the queue of operations for the I/O thread. In this view, appends and truncations take
-//! effect at once, whether or not they have reached the disk. One lock protects both and is never held during I/O.
+//! The Raft log as its callers see it, and the queue of operations for the I/O thread. Callers see appends and truncations at
+//! once, whether or not they have reached the disk. One lock protects this view and the queue, and is never held during I/O.
 
 use std::collections::VecDeque;
 

@@ -1,14 +1,14 @@
-//! `DATA/keyring`: the data keys, wrapped (encrypted) with the master key, and the id of the active data key.
+//! The file `keyring` in the data directory. It holds the *data keys*, which encrypt stored values, and the id of the active
+//! data key, which encrypts new values. The data keys are wrapped (encrypted) with the operator's master key.
 //!
-//! ```text
-//! at startup                         effect on the file
-//! no master key, no wrapped keys     none; keys received from other nodes are stored in plaintext, like the values
-//! no master key, wrapped keys        the node refuses to start
-//! master key                         plaintext keys and keys wrapped with the previous master key are wrapped again;
-//!                                    one key becomes active; the start counter is incremented before any value is encrypted
-//! ```
+//! What happens at startup depends on whether the node has a master key:
 //!
-//! The file is replaced atomically and synced. After a crash, it has either its former keys, or those and the new ones.
+//! - Without a master key, the node refuses to start if the file has wrapped keys. Otherwise the file stays unchanged, and keys
+//!   that the node later receives from other nodes are stored in plaintext, like its values.
+//! - With a master key, the node uses it to wrap all keys that are in plaintext or wrapped with the previous master key, and
+//!   makes one key active. Before it encrypts any value, it increments the file's count of starts, which is part of every nonce.
+//!
+//! The file is replaced atomically and synced. After a crash, it always has its former keys, and possibly the new ones too.
 
 use std::collections::BTreeMap;
 use std::path::Path;

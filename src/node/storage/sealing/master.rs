@@ -1,4 +1,4 @@
-//! The master key: a 32-byte key, provided by the operator, that wraps (encrypts) the data keys.
+//! The master key: a 32-byte key that the operator provides. It wraps (encrypts) the data keys, which encrypt the stored values.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

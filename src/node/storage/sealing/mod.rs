@@ -1,31 +1,39 @@
 //! Encryption at rest (*sealing*): values are encrypted before they are written to disk, and decrypted when they are read.
 //!
-//! ```text
-//! master key        from a file or an environment variable         never in the data directory
-//!   | wraps
-//! data keys         DATA/keyring; random; one of them is active    this node's own keys and those of other nodes
-//!   | encrypt
-//! values            tables person, history, request, policy; log entries
+//! There are two levels of keys:
 //!
-//! encrypted value   [2 u8][key id u64 BE][nonce 12][ciphertext][tag 16]     a plaintext value begins with 1: see `codec`
-//! nonce             [start u32 BE][counter u64 BE]
-//! associated data   [table u8][row key], or [0][entry index]                a value that was moved fails to decrypt
+//! - The *master key* comes from a file or an environment variable, and is never stored in the data directory. It wraps
+//!   (encrypts) the data keys.
+//! - The *data keys* are random, and are stored in the file `keyring`, which holds this node's own keys and those of other nodes.
+//!   They encrypt log entries and the values of the tables `person`, `history`, `request` and `policy`. One data key is active
+//!   and encrypts all new values.
+//!
+//! ```text
+//! encrypted value              [format u8 = 2][key id u64 BE][nonce, 12 bytes][ciphertext][tag, 16 bytes]
+//! nonce                        [number of node starts u32 BE][counter u64 BE]
+//! associated data of a row     [table u8][row key]
+//! associated data of an entry  [u8 = 0][entry index]
 //! ```
 //!
-//! The cipher is AES-256-GCM throughout. Data that nodes replicate or compare (the chain hash, the digest, entries in transit) is
-//! not encrypted in this way, so that nodes with different keys, or with none, still agree. A directory may contain both kinds of
-//! values: those written before encryption was enabled stay in plaintext until they are rewritten.
+//! The cipher is AES-256-GCM throughout. Because of the associated data, a value that was moved to another row or index fails to
+//! decrypt. A directory may also contain plaintext values, whose format byte is 1 (see the `codec` module): values written before
+//! encryption was enabled stay in plaintext until they are rewritten.
+//!
+//! Entries in transit are not encrypted with these keys, and the hashes by which nodes compare their states are computed over
+//! plaintext. Nodes with different keys, or with none, therefore still agree.
 //!
 //! # Why a nonce is never reused with a key
 //! Only one node encrypts with a given data key. Other nodes receive the key with a snapshot and use it only to decrypt. The
-//! nonce consists of the number of that node's current start, which the keyring stores durably before the first value is
-//! encrypted, and a counter that increases with each value. A key therefore lasts for 2^32 starts of 2^64 values each. The
-//! counter begins at a random value. So even if an old copy of the keyring is restored and a start number is repeated, the
-//! probability of reusing a nonce is only about one in 2^63 for each value written.
+//! nonce has two parts. The first is the number of times that the node has started, which the keyring stores durably before the
+//! first value is encrypted. The second is a counter that increases with each value. A key therefore lasts for 2^32 starts of
+//! 2^64 values each. The counter begins at a random value. So even if an old copy of the keyring is restored and a start number
+//! is repeated, the probability of reusing a nonce is only about one in 2^63 for each value written.
 //!
 //! # Deliberately absent
-//! - Row keys are not encrypted, because RocksDB searches by them. The keys of the alias table contain personal numbers, old
-//!   numbers and folded names. The values of the tables alias, expiry, superseded, node and meta reveal no more than their keys.
+//! - Row keys are not encrypted, because RocksDB searches by them. The row keys of the `alias` table, which indexes the records,
+//!   contain personal ids, old ID card numbers, and names without diacritics or spaces.
+//! - The values of the tables `alias`, `request_expiry`, `superseded`, `node` and `meta` are not encrypted, because they reveal
+//!   no more than their row keys.
 //! - Data keys are never deleted, because a file may still contain a value that needs them.
 //! - There is no protection against an attacker who can write to the disk: such an attacker can put an old value back at its
 //!   original position, or insert a plaintext value.

@@ -1,12 +1,15 @@
 //! Applies log entries: turns them into a RocksDB write batch.
 //!
-//! An entry carries either rows that its leader has decided (see `changes`) or, in logs of earlier releases, commands that every
-//! node decides for itself (see `decide`). Nodes that apply the same log write the same bytes, however they group the entries
-//! into calls.
+//! An entry carries the rows that its leader computed from the clients' commands (see the `changes` module). In logs of earlier
+//! releases, an entry carries the commands instead, and every node evaluates them itself (see the `decide` module). Nodes that
+//! apply the same log write the same bytes, however they group the entries into calls of `apply`.
 //!
-//! Some entries read the tables directly, so all earlier changes must already have been written. Such an entry starts a new write
-//! batch. This applies to a history compaction and the entry after it, to the first entry after a switch between rows and
-//! commands, and to an entry that this node decides again as a check.
+//! Applying some entries requires reading the tables directly, so all earlier changes must already have been written. Each of
+//! the following entries therefore starts a new write batch:
+//!
+//! - a history compaction, which deletes old record versions, and the entry after it;
+//! - an entry that carries rows after one that carried commands, or the reverse;
+//! - an entry whose commands this node evaluates again in order to check the leader's rows.
 
 use dancu_domain::command::Overlay;
 use dancu_domain::level::CHANGES;

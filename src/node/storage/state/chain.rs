@@ -2,7 +2,7 @@
 //!
 //! Nodes are rarely at the same index at the same time. Nodes that are close together compare the hash after the last applied
 //! entry, so that even an idle cluster detects a difference. A lagging node compares at indexes that are multiples of 64, whose
-//! hashes are kept for longer. The latest of those hashes is also stored on disk, with the position.
+//! hashes are kept for longer. The latest of those hashes is also stored on disk, with the state machine's position in the log.
 
 use std::collections::VecDeque;
 

@@ -1,21 +1,23 @@
-//! Log entries that carry row changes: the leader decides the rows, and every node writes them unchanged.
+//! Log entries that carry row changes: the leader computes the rows, and every node writes them unchanged.
 //!
-//! ```text
-//! leader      commands, decided on the state after entry N  ->  rows, counters, decided_on = chain hash after N
-//! every node  does decided_on equal the local chain hash?   yes: writes the rows    no: the entry has no effect, on any node
-//! ```
+//! The *chain hash* of a state is a running hash over every applied entry and every row that it wrote.
 //!
-//! The chain hash covers every applied entry and every row that it wrote. An entry therefore takes effect only on exactly the
-//! state on which it was decided. This holds even if a membership entry came in between, if openraft rejected the previous entry,
-//! or if the entry comes from a former leader. It does not depend on the order in which openraft appends entries. The leader
-//! learns whether its entry took effect, and decides the commands again if it did not.
+//! 1. The leader evaluates commands on the state after some entry N. It proposes an entry with the resulting rows and counters
+//!    (such as the revision), and sets the entry's field `decided_on` to the chain hash after N.
+//! 2. Every node that applies the entry compares `decided_on` with its own chain hash. If they are equal, the node writes the
+//!    rows. Otherwise the entry has no effect.
+//!
+//! An entry therefore takes effect only on exactly the state from which it was computed, and the outcome is the same on every
+//! node. This holds even if a membership entry came in between, if openraft rejected the previous entry, or if the entry comes
+//! from a former leader. It does not depend on the order in which openraft appends entries. The leader learns whether its entry
+//! took effect, and evaluates the commands again if it did not.
 //!
 //! When a record changes, the entry does not contain the old version. Every node already has that version as the person's current
-//! row, and copies the row to the history. The entry carries only its checksum (see `replaced`).
+//! row, and copies the row to the history. The entry carries only the old version's checksum (see the `replaced` module).
 //!
-//! A wrong decision by the leader would spread to all nodes. Some entries therefore include an [`Account`], which holds the
-//! commands from which they were decided. Nodes that run the same build decide those commands again on their own state and
-//! compare the results.
+//! If the leader computed wrong rows, they would spread to all nodes. Some entries therefore also include the commands from which
+//! their rows were computed (an [`Account`]). Nodes that run the same build as the leader evaluate those commands again on their
+//! own state and compare the results.
 
 use bytes::Bytes;
 use dancu_domain::command::Overlay;

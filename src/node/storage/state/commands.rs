@@ -1,8 +1,10 @@
 //! The commands of a log entry, kept in both encoded and decoded form.
 //!
-//! The request table stores a hash of each command, in order to reject a request id that is reused with different content. The
-//! hash covers the bytes as received, without the context and the entropy. The leader encodes a command once, with its fields in
-//! field number order. Encoding it again on every node would take longer than hashing it.
+//! The request table, which deduplicates retries, stores a hash of each command in order to reject a request id that is reused
+//! with different content. The hash covers the command's encoded bytes, except for two fields that may differ in a retry:
+//! `context` (the request's metadata) and `entropy` (random bytes that the leader adds). The leader encodes a command once, with
+//! its fields in field number order. The encoded form is kept because encoding the command again on every node would take longer
+//! than hashing it.
 
 use bytes::Bytes;
 use dancu_proto::store::{Batch, Command, LogId};

@@ -1,23 +1,24 @@
 //! History compaction: permanently deletes record versions that were superseded long ago.
 //!
-//! ```text
-//! superseded   (9, uid 7)  (12, uid 3)  (12, uid 4) | (15, uid 7) ..     revision and uid of the newer version
-//!                  |            |            |      |
-//! history      7 @ 4        3 @ 1        4 @ 2      | kept: superseded_at_ms is not before the cutoff
-//!                                                   first revision = 12
-//! ```
+//! The `history` table holds the earlier versions of each record. The `superseded` table has a row for each time that a version
+//! was replaced: its key is the revision and uid of the newer version, and its value is the time.
 //!
-//! The leader proposes a command with a cutoff time and the maximum number of versions to delete. Versions are deleted in the
-//! order in which they were superseded, so what remains is the complete history from the revision `first` on. Reads as of that
+//! The leader proposes a command with a cutoff time and the maximum number of versions to delete. Compaction reads `superseded`
+//! in order, and deletes each row together with the version that was replaced. It stops at the cutoff time or at the maximum. The
+//! revision in the last deleted row becomes the *first revision*, from which on the history is complete. Reads as of that
 //! revision or a later one are unaffected. Which versions are deleted depends only on the command and the tables. The remaining
 //! versions are not read.
 //!
-//! When a record loses a number, household or name, its alias row stays, for reads as of earlier revisions. The row holds the
-//! revision of the first version without the value, and is deleted together with the version before that one. If the record
-//! regained the value and lost it again, the row holds the later revision and is deleted correspondingly later. Rows for keys
-//! that a merge transferred to the surviving record (`handed_on`) are never deleted.
+//! For example, a record was written at revision 4 and changed at revisions 9 and 15. If the cutoff lies between the two changes,
+//! compaction deletes the version written at revision 4, and reads as of revision 9 or later still work.
 //!
-//! A reader whose view is older than the first revision must learn that versions may be missing. See `Generation::begin_at`.
+//! The `alias` table indexes records by number, household and name. When a record loses such a value, its alias row stays, for
+//! reads as of earlier revisions. The row stores the revision at which the record lost the value, and is deleted together with
+//! the last version that had the value. If the record regained the value and lost it again, the row stores the later revision and
+//! is deleted correspondingly later. If a merge transferred the value to the surviving record, the row is marked `handed_on` and
+//! is never deleted.
+//!
+//! A read as of a revision before the first revision must fail, because versions may be missing. See `Generation::begin_at`.
 
 use dancu_domain::command::aliases_of;
 use dancu_proto::store::command::Op;

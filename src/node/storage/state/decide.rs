@@ -1,12 +1,13 @@
-//! Decides the commands of a log entry against the state after all earlier entries.
+//! Evaluates the commands of a log entry against the state after all earlier entries.
 //!
-//! To *decide* a command is to compute its effects and its reply. `domain::command::decide` does that from a view of the state
-//! and the counters. This file provides the view (the tables, overlaid with the changes of earlier commands), turns the effects
+//! In identifiers, to *decide* a command means to evaluate it: to compute its effects and its reply. No consensus is involved.
+//! `domain::command::decide` evaluates a command from a view of the state and from the replicated counters (such as the revision
+//! and the next uid). This file provides the view (the tables, overlaid with the changes of earlier commands), turns the effects
 //! into rows, and stores the replies. It reads no clock and no random source, and iterates over no unordered collection, so the
 //! same entry on the same state yields the same rows on every node.
 //!
-//! The leader uses this before it proposes the rows (`decider`). Every node uses it for entries that carry commands (`apply`),
-//! and to check a decision of the leader (`changes`).
+//! The leader uses this file to compute the rows that it proposes (see the `decider` module). Every node uses it to apply entries
+//! that carry commands instead of rows (see `apply`), and to check the rows that the leader computed (see `changes`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,29 +1,28 @@
-//! Pipelined decisions on the leader: turns commands into the rows of the next log entry while earlier entries are still in
-//! flight.
+//! The *decider* evaluates commands on the leader and turns them into the rows of the next log entry. It does not wait for
+//! earlier entries that are *in flight*, that is, proposed but not yet applied.
 //!
-//! ```text
-//! applied locally           in flight: decided and proposed, but not yet applied     now
-//! tables at entry N     +   layer N+1  +  layer N+2                              ->  decides N+3
-//! ```
+//! Each entry in flight has an in-memory *layer*, which holds the entry's effects by key, including its changes to the table that
+//! deduplicates requests. A read goes through the layers, newest first, and then to the tables. For example, if entry N has been
+//! applied and N+1 and N+2 are in flight, the commands for N+3 read the layer of N+2, then the layer of N+1, and then the tables.
 //!
-//! Each entry in flight has a *layer*, which holds its effects by key and the request table rows that it wrote or deleted. A read
-//! goes through the layers, newest first, and then to the tables. Meanwhile the tables may advance to any of the entries in
-//! flight. Every read is still correct:
+//! Meanwhile, entries in flight may be applied to the tables. Every read is still correct:
 //!
-//! - A row that an entry in flight wrote is in a layer, which shadows the row in the tables, whether that row is older or the
-//!   same. All other rows in the tables are the same after each of these entries.
-//! - The holders of an alias form a set: those in the tables, minus those removed and plus those added since entry N. Removals
-//!   and additions are idempotent, so it does not matter how many of the entries the tables already include.
-//! - The same holds for request expiries and for versions in the history: if a layer wrote a key, the layer determines its state.
-//! - Only history compaction reads rows that no layer shadows. It is decided when nothing is in flight, and so is the entry after
-//!   it (see [`Decider::readiness`]).
+//! - A row that an entry in flight wrote is in a layer, which shadows the row in the tables, whether or not the tables have been
+//!   updated. No entry in flight changes any other row.
+//! - The people who have an alias (a lookup key, such as a document number) form a set: those in the tables, minus those that the
+//!   layers remove, plus those that the layers add. Removals and additions are idempotent, so it does not matter how many of the
+//!   entries the tables already include.
+//! - The same holds for the expiry rows of requests and for old record versions: if a layer wrote or deleted a key, the layer
+//!   determines whether the key exists.
+//! - Only history compaction, which deletes old record versions, reads rows that the layers do not track. A compaction is
+//!   therefore evaluated only when nothing is in flight, and so is the entry after it (see [`Decider::readiness`]).
 //!
 //! A layer is dropped once its entry is applied, so memory is bounded by the entries in flight.
 //!
-//! The decider predicts the id of each entry, and therefore the chain hash after it. If the state's hash matches none of the
-//! predictions, the log took a different course: a membership entry came in between, an entry was rejected, or another leader
-//! took over. The decisions made since then have no effect on any node (see `changes`), and the leader starts a new decider from
-//! the current state.
+//! The decider predicts the log id of each entry, and from that the *chain hash* after the entry: the running hash over all
+//! applied entries and their rows. If the state's hash matches none of the predictions, the log took a different course: a
+//! membership entry came in between, an entry was rejected, or another leader took over. The entries computed since then have no
+//! effect on any node (see the `changes` module), and the leader starts a new decider from the current state.
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,18 +1,15 @@
-//! Scans for change feeds: all people as of a revision, and the changes after a revision, in order.
+//! The two scans that change feeds need: all people as of a revision, and the changes after a revision, in order.
 //!
-//! Changes need no table of their own, because two tables already list them by revision:
+//! Changes need no table of their own, because two tables already list them in revision order:
 //!
-//! ```text
-//! revision     1         2          3                   4          5
-//!              adds 1    adds 2     changes 1           adds 3     adds 4 and changes 2
-//! superseded                        3, uid 1                       5, uid 2        each version that replaced another
-//! person       uid 1     uid 2                          uid 3      uid 4           uids are assigned in this order
+//! - The `superseded` table lists the changes to existing records. Its key is the revision and uid of the new version.
+//! - The `person` table lists the additions. Its key is the uid, and uids are assigned in the order in which people are added.
 //!
-//! after 2:     (3, uid 1)  (4, uid 3)  (5, uid 2)  (5, uid 4)
-//! ```
+//! A scan for changes merges the two lists by revision and then by uid. It returns whole revisions, so its result never contains
+//! only part of an event that changed several records. The store keeps no per-reader state between scans.
 //!
-//! A scan returns whole revisions, so a batch never contains part of an event. The store keeps no per-reader state between scans.
-//! The changes after a revision are available for as long as reads as of that revision are.
+//! History compaction deletes old record versions. Once it has made a revision too old to read, a scan for the changes after that
+//! revision fails too.
 
 use std::collections::VecDeque;
 use std::iter::from_fn;

@@ -1,11 +1,11 @@
 //! A single-hash Bloom filter of the (agency, person) pairs whose guess budget is exhausted, that is, for which the agency has
 //! made too many failed verification attempts.
 //!
-//! Every verification needs this check, but hardly any pair is in the set. Looking up a missing row in RocksDB would take an
-//! eighth of the time spent on each person of a batch.
+//! Every verification must check whether its pair is in this set, but hardly any pair is. Without the filter, looking up the
+//! missing row in RocksDB would take an eighth of the time that a batch verification spends on each person.
 //!
-//! Once all rows that existed when the state was opened have been loaded, a clear bit proves that the pair is not in the set. If
-//! the bit is set, the caller must read the row.
+//! When the state is opened, the existing pairs are loaded into the filter. Once loading is complete, a clear bit proves that the
+//! pair is not in the set. If the bit is set, the caller must read the pair's row from RocksDB.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,13 +1,15 @@
 //! Installs a snapshot. The snapshot becomes a new generation (a RocksDB database) next to the live one, and a single rename
 //! makes it live.
 //!
+//! Crash tests can kill the process at a named failpoint after each step. In this example, the new generation is `g000002`:
+//!
 //! ```text
-//! failpoint    state/ on disk                          state after a crash at that point
-//! Linked       .tmp-g000002 (links and copies)         the old one
-//! Named        g000002, synced                         the old one
-//! Opened       g000002 was opened and checked          the old one
-//! Swapped      CURRENT -> g000002                      the new one
-//! Published    (in memory)                             the new one
+//! failpoint    step that has just completed                                 live generation after a crash
+//! Linked       the snapshot's files are linked or copied to .tmp-g000002    old
+//! Named        that directory is synced and renamed to g000002              old
+//! Opened       g000002 is opened and checked                                old
+//! Swapped      the file CURRENT is replaced, and now specifies g000002      new
+//! Published    new readers use g000002 (a change in memory only)            new
 //! ```
 //!
 //! The snapshot's own directory stays intact, so a crash before `Swapped` loses no work: at the next start, the store finds a

@@ -3,15 +3,13 @@
 //! Timestamps never decrease from one revision to the next, so a binary search works. There is no table of revisions, but each
 //! revision has a row in one of two tables:
 //!
-//! ```text
-//! revision     1         2          3                   4          5
-//!              adds 1    adds 2     changes 1           adds 3     adds 4 and changes 2
-//! superseded                        3, uid 1                       5, uid 2                ordered by revision
-//! person       uid 1     uid 2                          uid 3      uid 4                   ordered by revision, too
-//! ```
+//! - A revision that changed an existing record has a row in the `superseded` table, which is ordered by revision.
+//! - A revision that added a person has a row in the `person` table. That table is ordered by uid, and uids are assigned in
+//!   revision order. The oldest version of the person's record gives the revision and its time.
 //!
-//! History compaction deletes rows of `superseded` and the oldest versions, but only from before the first available revision.
-//! The oldest remaining version of an affected person was written at or before that revision, so the search stays correct.
+//! History compaction deletes old record versions and their rows in `superseded`, but only up to the earliest revision that can
+//! still be read. If a person has lost versions in this way, their oldest remaining version was written at or before that
+//! revision. The search therefore stays correct for all times that can still be read.
 
 use dancu_proto::store::{PersonRow, SupersededRow};
 use rocksdb::ReadOptions;

@@ -1,34 +1,42 @@
 //! The Raft state machine on disk: the tables that result from applying the log.
 //!
 //! ```text
-//! state/CURRENT          -> g000002                       the live generation, changed by one rename
-//! state/g000002/            RocksDB
+//! path               content
+//! state/CURRENT      the name of the live database, such as g000002; changed by one rename
+//! state/g000002/     a RocksDB database with the tables below
+//! snapshots/<id>/    the newest complete snapshot: a RocksDB checkpoint and the list of its files, MANIFEST.dancu
+//! incoming/<id>/     a snapshot being received from another node
+//! ```
 //!
-//!   table            key                                value
-//!   person           uid                                the record's current version
-//!   history          uid, revision descending           its earlier versions
-//!   superseded       revision, uid                      the time at which that version replaced an earlier one
-//!   alias            'p' personal id                    its holder, and the holders before merges
-//!                    'c' CMND number, uid               a current or former holder
-//!                    'd' credential, uid                the same
-//!                    'h' residence file, uid            the same
-//!                    'n' name, birth date, uid          the same
-//!   request          agency, request id                 the first reply
-//!   request_expiry   time, agency, request id           -
-//!   node             node id                            the node's name when the id was assigned
-//!   policy           see `tables::policy_key`           agencies, policies, consents, guess budgets, feeds, ..
-//!   meta             "applied", "membership"            the position in the log, and the counters
+//! A *uid* is the internal id of a person's record. The `alias` table maps five kinds of lookup keys to uids, and each kind has
+//! its own prefix byte.
 //!
-//! snapshots/<id>/           the newest complete snapshot: a RocksDB checkpoint and MANIFEST.dancu
-//! incoming/<id>/            a snapshot being received from another node
+//! ```text
+//! table            key                                     value
+//! person           uid                                     the record's current version
+//! history          uid, revision (descending)              an earlier version of the record
+//! superseded       revision, uid                           the time at which that version replaced an earlier one
+//! alias            'p', personal id                        the uid that has this id, and those that had it before merges
+//! alias            'c', old ID card (CMND) number, uid     whether the person still has the number
+//! alias            'd', document type and number, uid      whether the person still has the document
+//! alias            'h', household file number, uid         whether the person is still in the household
+//! alias            'n', name, birth date, uid              whether the person still has the name and birth date
+//! request          agency, request id                      the first reply, which a retry receives again
+//! request_expiry   expiry time, agency, request id         empty
+//! node             node id                                 the node's name when the id was assigned
+//! policy           see `tables::policy_key`                agencies, policies, consents, guess budgets, feeds and so on
+//! meta             "applied"                               the last applied entry, and counters such as the revision
+//! meta             "membership"                            the last applied membership
 //! ```
 //!
 //! # Writing
-//! The leader *decides* commands (`decider`): `domain` computes the effects of each command, and the resulting rows, replies and
-//! counters form the next log entry. `apply` takes entries in order and writes their rows, the chain hash and the position of the
-//! last entry in a single write batch (`changes`, `rows`). The tables therefore always hold the state after some entry, together
-//! with the position of that entry. The *chain hash* covers every applied entry and every row that it wrote. Logs of earlier
-//! releases contain commands instead of rows, and each node decides those commands when it applies them (`decide`).
+//! The leader evaluates commands before it proposes them (see the `decider` module). The `domain` crate computes the effects of
+//! each command, and the resulting rows, replies and counters form the next log entry. In logs of earlier releases, entries
+//! contain commands instead of rows, and each node evaluates those commands when it applies them (see `decide`).
+//!
+//! Each state has a *chain hash*: a running hash over every applied entry and every row that it wrote. The `apply` module takes
+//! entries in order. It writes their rows, the chain hash and the log position of the last entry in a single write batch (see
+//! `changes` and `rows`). The tables therefore always hold the state after some entry, together with the position of that entry.
 //!
 //! # Why there is no write-ahead log
 //! The Raft log already serves that purpose. Writes stay in memory until RocksDB flushes all tables together (`atomic_flush`).
@@ -37,23 +45,25 @@
 //!
 //! - An entry is applied only once it is durable in this node's log, so the state is never ahead of the log.
 //! - The log is purged only up to a durable snapshot. Taking a snapshot starts with a flush, so the tables on disk are never
-//!   behind the newest snapshot. If they are anyway (because `state/` was emptied), the store installs the snapshot when it
-//!   opens.
+//!   behind the newest snapshot. If the tables are behind nevertheless, because `state/` was emptied, the store installs the
+//!   snapshot at startup.
 //!
 //! # Reading
-//! Every version of a record is kept until history compaction, so a consistent view is simply a revision number (`view`). A view
-//! is an owned value that needs no locks, and reads of the present and of the past work in the same way (`instant` finds the
-//! revision at a point in time). The changes since a revision are also read from the tables (`feed`). A key resolves to the
-//! person who held it at the view's revision (`resolve`). A canceled number still resolves to its former holder, and a key of a
-//! merged record resolves to the surviving record.
+//! Every version of a record is kept until history compaction, so a consistent view is simply a revision number (see `view`). A
+//! view is an owned value that needs no locks, and reads of the present and of the past work in the same way. The `instant`
+//! module finds the revision at a point in time, and `feed` reads the changes since a revision from the tables.
 //!
-//! Recently read records and personal ids are cached (`row_cache`). An in-memory filter tracks which agencies have exhausted
-//! their guess budget for which people (`guess_filter`).
+//! A lookup key resolves to the person who had it at the view's revision (see `resolve`). A canceled number still resolves to its
+//! former holder, and a key of a merged record resolves to the surviving record.
+//!
+//! Recently read records and personal ids are cached (see `row_cache`). An agency may make only a limited number of failed
+//! verification attempts about one person (its *guess budget*), and an in-memory filter tracks the exhausted budgets (see
+//! `guess_filter`).
 //!
 //! # History compaction
-//! Log entries delete the versions that were superseded before a cutoff time (`compact`). They delete a few at a time, in the
-//! order in which the versions were superseded, so the result depends only on the log. The first remaining revision is part of
-//! the state's position. Reads as of that revision or later are unaffected, and earlier ones are rejected.
+//! Special log entries delete the versions that were superseded before a cutoff time (see `compact`). Each entry deletes a few
+//! versions, in the order in which they were superseded, so the result depends only on the log. The `meta` table stores the
+//! earliest revision whose history is complete. Reads as of that revision or later are unaffected, and earlier ones are rejected.
 //!
 //! # Generations
 //! A snapshot from the leader replaces the whole state at once (`install`). It becomes a new *generation*: a RocksDB database
@@ -62,11 +72,11 @@
 //! next start deletes unfinished files.
 //!
 //! # Bulk loading
-//! `load` builds the initial state of a cluster from files, in the same tables but without a log.
+//! The `load` module builds the initial state of a cluster from files, in the same tables but without a log.
 //!
 //! # Failures
-//! Any error in `apply` or `install` is permanent: the store accepts no more entries, and the node stops. The next `apply`
-//! reports a failed background flush or RocksDB compaction.
+//! Any error in `apply` or `install` is permanent: the store accepts no more entries, and the node stops. If a flush or a RocksDB
+//! compaction fails in the background, the next call of `apply` reports the failure.
 //!
 //! # Deliberately absent
 //! - An in-memory snapshot.

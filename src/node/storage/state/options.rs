@@ -2,22 +2,25 @@
 //!
 //! # The size of a record
 //! Records have similar content, so zstd with one dictionary per file compresses them well. The table shows measurements on
-//! 50,000 synthetic people (611 bytes of protobuf each) after compaction into the last level. `tests::size` prints current
-//! results. The last two columns are the CPU time of a random read that misses or hits the block cache.
+//! 50,000 synthetic people (611 bytes of protobuf each) after compaction into the last level. The tests in `tests::size` print
+//! current results. The last two columns are the CPU time of a random read that misses or hits the block cache.
 //!
 //! ```text
-//! blocks   compression            bytes a record   not cached   cached
-//! 4 KiB    lz4                        314.9          11.9 us    10.1 us
-//! 4 KiB    zstd                       256.5          16.7 us    10.9 us
-//! 8 KiB    zstd                       211.5          19.5 us    11.7 us
-//! 16 KiB   zstd                       182.7          24.1 us    11.7 us
-//! 4 KiB    zstd, 16 KiB dictionary    165.5          18.6 us    10.8 us     <- person and history
-//! 4 KiB    zstd, 64 KiB dictionary    152.9          17.9 us    10.7 us     four times the memory for dictionaries
+//! block size   compression               bytes per record   cache miss   cache hit
+//! 4 KiB        lz4                       314.9              11.9 us      10.1 us
+//! 4 KiB        zstd                      256.5              16.7 us      10.9 us
+//! 8 KiB        zstd                      211.5              19.5 us      11.7 us
+//! 16 KiB       zstd                      182.7              24.1 us      11.7 us
+//! 4 KiB        zstd, 16 KiB dictionary   165.5              18.6 us      10.8 us
+//! 4 KiB        zstd, 64 KiB dictionary   152.9              17.9 us      10.7 us
 //! ```
 //!
-//! The zstd rows were measured at zstd's default level, whereas the store uses `ZSTD_LEVEL`. Larger blocks save less than a
-//! dictionary does, and make each read slower. The rows of other tables are too short and too random for a dictionary: aliases
-//! took 59.9 bytes per person without one and 61.1 with one.
+//! The `person` and `history` tables use 4 KiB blocks and a 16 KiB dictionary. A 64 KiB dictionary needs four times the memory.
+//! Larger blocks save less than a dictionary does, and make each read slower. The measurements used zstd's default level, whereas
+//! the store uses the fastest level (`ZSTD_LEVEL`).
+//!
+//! The rows of other tables are too short and too random for a dictionary. For example, the `alias` table took 59.9 bytes per
+//! person without a dictionary and 61.1 with one.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The position of the state machine in the log, with the counters at that point.
+//! The position of the state machine in the log, with the replicated counters (such as the revision and the next uid) there.
 
 use std::ops::Deref;
 use std::sync::Arc;

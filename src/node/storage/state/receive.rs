@@ -1,9 +1,10 @@
 //! Receives a snapshot from another node, in file chunks and over any number of connections.
 //!
-//! The received files are stored in `incoming/<id>/`, next to the manifest. The length of each file shows how much of it has
-//! arrived, so the transfer resumes after a broken connection or a restart. The transfer of a different snapshot reuses the files
-//! that both snapshots have in common (see `reuse`). At the end, every file is read back and checked against the manifest. A file
-//! that does not match is deleted and requested again.
+//! The received files are stored in `incoming/<id>/`, next to the manifest, which lists the snapshot's files and their checksums.
+//! The length of each file shows how much of it has arrived, so the transfer resumes after a broken connection or a restart. If
+//! the sender switches to a different snapshot, the files that both snapshots have in common are kept (see the `reuse` module).
+//! At the end, every file is read back and checked against the manifest. A file that does not match is deleted and requested
+//! again.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;

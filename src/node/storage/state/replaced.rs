@@ -1,13 +1,14 @@
 //! Checksums of the records that a log entry replaces. They keep a corrupt row on the leader from spreading.
 //!
-//! The leader builds a new version of a record from its own copy. If that copy is wrong, the states of the leader and the
-//! followers diverge at this entry, and all later entries in flight have no effect on the followers. The entry therefore lists
-//! the records that it replaces, and a voter checks the list before it acknowledges the entry. The check costs a lookup, which
-//! `apply` needs anyway, and no round trip.
+//! The leader builds a new version of a record from its own copy. If that copy is corrupt, the states of the leader and the
+//! followers diverge at this entry. The later entries that the leader has already proposed then have no effect on the followers,
+//! because they were computed from a different state. The entry therefore lists the records that it replaces, with their
+//! checksums, and a voter compares them with its own records before it acknowledges the entry. The check needs no round trip,
+//! only a lookup that applying the entry needs anyway.
 //!
-//! A record that was written by an entry still in flight is not listed: it comes from the log, and a follower may not have
-//! applied it yet. All listed records are therefore identical in every state from the leader's last applied entry up to the entry
-//! before this one.
+//! A record is not listed if it was written by an entry that the leader has proposed but not yet applied. The leader's copy of
+//! such a record comes from the log, and a follower may not have applied that entry yet. No listed record therefore changes
+//! between the leader's last applied entry and this entry, so a follower can check the list at any position in that range.
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,12 @@
 //! The request table, which deduplicates writes: each (agency, request id) is applied at most once, and a retry gets the first
 //! reply.
 //!
-//! Each batch begins by deleting expired rows, earliest first. It deletes at most [`EXPIRE_MAX`] of them, so that no single entry
-//! pays for a long backlog. An expired row that still exists counts as absent. The result depends only on the log, and not on how
-//! entries are grouped into calls, because rows written earlier in the same call are treated as if they were on disk. The same
-//! holds for a leader's entries in flight, each of which has its own [`RequestLayer`].
+//! Each log entry's batch of commands begins by deleting expired rows, earliest first. It deletes at most [`EXPIRE_MAX`] of them,
+//! so that no single entry pays for a long backlog. An expired row that still exists counts as absent.
+//!
+//! One call of `apply` may cover several entries. Rows written earlier in the same call are treated as if they were on disk, so
+//! the result depends only on the log, and not on how entries are grouped into calls. The leader treats the rows of entries that
+//! it has proposed but not yet applied in the same way, and keeps them in one [`RequestLayer`] per entry.
 
 use std::collections::BTreeMap;
 

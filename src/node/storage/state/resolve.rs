@@ -1,17 +1,16 @@
-//! Resolves a key to the person who held it at a view's revision.
+//! Resolves a lookup key to the person who had it at the revision being read. The `alias` table maps keys to uids.
 //!
-//! ```text
-//! key           what is stored                               resolves to
-//! personal id   one alias row: holder C, earlier B and A     whichever of them held it at the view
-//! CMND number   an alias row per past or present holder      the holders at the view; several are ambiguous
-//! credential    the same                                     the holder at the view
-//! uid           the record                                   the record itself, or the one it had been merged into by then
-//! ```
+//! - A personal id has one alias row, which lists the uid that has the id now and those that had it before merges. The id
+//!   resolves to whichever of these records had it at that revision.
+//! - An old ID card (CMND) number has one alias row for each past or present holder. It resolves to the holder at that revision.
+//!   If there were several, the result is ambiguous.
+//! - A document (credential) number is stored and resolved in the same way.
+//! - A uid needs no alias row. It resolves to its own record or, if that record had been merged by then, to the surviving record.
 //!
-//! A number moves to another record only in a merge, and moves back only if the merge is annulled. Until then, the merged record
-//! stays unchanged. Two things permanently record which record a key used to identify: the alias row that a merged record leaves
-//! behind (`HolderRow.handed_on`), and the list of earlier uids of a personal id. History compaction keeps both, so it does not
-//! change the result.
+//! A number moves to another record only in a merge, and moves back only if the merge is annulled. The merged record does not
+//! change in between. Two things permanently show which record a key used to identify: the alias row that a merged record leaves
+//! behind (marked `HolderRow.handed_on`), and the list of earlier uids of a personal id. History compaction, which deletes old
+//! record versions, keeps both and therefore does not affect how a key resolves.
 
 use std::collections::BTreeSet;
 use std::iter;

@@ -1,10 +1,9 @@
 //! Reuses local files when another node offers a snapshot. RocksDB never modifies a table file, so two snapshots of one node
-//! share most of their files. A transfer that continues with a newer snapshot does not need to send those again.
+//! share most of their files. A transfer that continues with a newer snapshot does not need to send those again. There are two
+//! sources of reusable files:
 //!
-//! | source | how its files are reused |
-//! |---|---|
-//! | an interrupted transfer of another snapshot | They are moved, including partly received ones. |
-//! | this node's own newest snapshot | Table files are hard-linked. |
+//! - The files from an interrupted transfer of another snapshot are moved, including partly received ones.
+//! - The table files of this node's own newest snapshot are hard-linked.
 //!
 //! Two files count as equal if their names, sizes and checksums are equal. `Incoming::finish` reads every file back before it is
 //! used. RocksDB also checks the unique id in each table file against its own manifest (`verify_sst_unique_id_in_manifest`), so

@@ -1,14 +1,17 @@
-//! A cache of recently read rows: records and personal id rows. The same people are often read several times in quick succession,
-//! and a read from RocksDB takes many times as long as a read from this cache.
+//! A cache of recently read rows: person records, and the index rows that map personal ids to them. The same people are often
+//! read several times in quick succession, and a read from RocksDB takes many times as long as a read from this cache.
 //!
-//! ```text
-//! reader   not cached -> slot reserved -> read from RocksDB -> cached, if the slot is still reserved
-//! writer   written to RocksDB -> replaced here, or the reservation cancelled -> the new position is published
-//! ```
+//! - On a cache miss, a reader reserves a slot and reads the row from RocksDB. It caches the row only if the slot is still
+//!   reserved.
+//! - The writer first writes to RocksDB. It then replaces the cached row, or cancels the reservation. Only then does it publish
+//!   the new applied position to readers.
 //!
-//! This protocol ensures that a row read from RocksDB before a write is never cached after that write. A reader that sees a
-//! position therefore never gets a row older than that position. As in RocksDB, a cached row may be newer than a view. Rows are
-//! cached encoded but decrypted, are evicted by frequency (S3-FIFO), and are dropped with their generation.
+//! This protocol ensures that a row read from RocksDB before a write is never cached after that write. A reader that sees an
+//! applied position therefore never gets a row older than that position. Like a row in RocksDB, a cached row may be newer than
+//! the revision being read.
+//!
+//! Rows are cached in encoded but decrypted form, and are evicted by frequency (S3-FIFO). When a snapshot replaces the database,
+//! the cache is dropped with the old database.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,13 +1,14 @@
-//! The rows written by one call of `apply`, and the chain hash over them.
+//! The rows written by one call of `apply`, and the *chain hash*: a running hash over every applied entry and the rows that it
+//! wrote, by which nodes compare their states. Below, `|` means concatenation.
 //!
 //! ```text
-//! hash after entry = SHA-256( hash before | term | leader id | index | row | row | .. )
-//! row              = table u8 | 1 put, 0 delete | key length u32 | key | value length u32 | value
+//! hash after an entry = SHA-256( previous hash | term | leader id | index | row | row | .. )
+//! row                 = table u8 | operation (1 = put, 0 = delete) | key length u32 | key | value length u32 | value
 //! ```
 //!
 //! Rows are hashed in the order in which the entry writes them, and numbers are big-endian. The hash covers plaintext values,
 //! which are encrypted for the disk only afterwards, so nodes with different keys compute the same hash. The rows that store the
-//! position are left out, because one of them contains the hash itself.
+//! applied position are left out, because one of them contains the hash itself.
 //!
 //! RocksDB receives the rows of a call sorted by key, and only the last of several rows with the same key. The resulting tables
 //! are the same, but inserting into the memtable is faster.

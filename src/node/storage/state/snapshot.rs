@@ -1,17 +1,16 @@
 //! Creates snapshots of this node's state. A snapshot is a durable RocksDB checkpoint with a manifest of its files.
 //!
-//! ```text
-//! step     relation to apply    work                     result
-//! freeze   blocks it            hard links, no copy      snapshots/.tmp-<id>/
-//! finish   runs concurrently    checksums, manifest,     snapshots/<id>/  MANIFEST.dancu, CURRENT, *.sst, ..
-//!                               sync, rename
-//! ```
+//! A snapshot is created in two steps:
+//!
+//! 1. The *freeze* step hard-links the database's files into `snapshots/.tmp-<id>/`. No entries are applied during this step.
+//! 2. The *finish* step runs while entries are being applied again. It computes the checksums, writes the manifest
+//!    (`MANIFEST.dancu`), syncs the directory, and renames it to `snapshots/<id>/`.
 //!
 //! A table file is verified block by block when it first enters a snapshot (see `storage::verify`). The same pass computes its
 //! CRC-32, which protects the file from then on in later snapshots, in transfers and in backups.
 //!
-//! A directory that has its final name is complete. A [`Snapshot`] keeps its files as long as a clone of it exists. If it is
-//! replaced while another node is copying it, the files are deleted after the copy.
+//! A directory that has its final name is complete. A snapshot's files are kept as long as a clone of its [`Snapshot`] exists. So
+//! if a newer snapshot replaces one that another node is copying, the old files are deleted only after the copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;

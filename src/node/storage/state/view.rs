@@ -2,17 +2,16 @@
 //!
 //! The tables keep every version of a record, so a consistent view needs no RocksDB snapshot. A view is just a revision number,
 //! and a read through it returns the newest version up to that revision. Later writes are invisible to it. A read of the past
-//! works in the same way with a smaller number, and a point in time is first converted to a revision (see `instant`).
+//! works in the same way with a smaller number, and a point in time is first converted to a revision (see the `instant` module).
 //!
-//! ```text
-//! person 7 @ 12         history 7 @ 9, 7 @ 4        view 12: person row    view 10: 7 @ 9    view 3: not found
-//! ```
+//! For example, a record was written at revisions 4, 9 and 12. A view at revision 12 reads the current version from the `person`
+//! table. A view at revision 10 reads the version of revision 9 from the `history` table. A view at revision 3 finds no record.
 //!
-//! Alias rows are not versioned. They list everyone who ever had a number, and the person's version at the view's revision shows
-//! whether that person had the number then.
+//! The rows of the `alias` table, which maps numbers and names to records, are not versioned. They list everyone who ever had a
+//! number, and the person's version at the view's revision shows whether that person had the number then.
 //!
-//! History compaction may delete versions that an existing view needs. Every read therefore ends by checking the start of the
-//! history (`StateView::unless_compacted`), and its result is valid only if the view is not older than that.
+//! History compaction may delete versions that an existing view needs. Every read therefore ends by checking that the view's
+//! revision has not been compacted (`StateView::unless_compacted`). If it has, the read fails.
 
 use std::cell::RefCell;
 use std::fmt;

@@ -1,5 +1,6 @@
-//! Finds withdrawn consents and suspended or revoked credentials. A point-in-time recovery uses these queries to keep them from
-//! becoming valid again.
+//! Finds consents that were withdrawn, and documents (credentials) that were suspended or revoked. Restoring an earlier state
+//! would make them valid again, so a point-in-time recovery uses these queries to withdraw the consents again and to report the
+//! documents.
 
 use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus};
 use dancu_proto::store::PolicyRow;

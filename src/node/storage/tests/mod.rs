@@ -1,21 +1,20 @@
 //! Crash tests: a process with a node's log and state is killed at every [`Failpoint`], and the stores are then reopened and
 //! compared with a model.
 //!
-//! ```text
-//! parent   derives from the seed a history, a script of actions, another node's snapshots, and the state after each entry
-//!   child  runs the script on real stores, and records which actions it began, which the log acknowledged,
-//!          and which it completed; dies by SIGKILL when it reaches the failpoint for the N-th time
-//! parent   reopens the directory, once as it is and once after a simulated power failure, and checks:
-//!          log      equals the log after some action, from the last one acknowledged to the last one begun
-//!          state    equals the state after some entry, neither ahead of the log nor behind the purge position
-//!          snapshot is the newest one created or installed
-//!          then applies the rest of the history, and checks once more after a restart
-//! ```
+//! 1. From a seed, the parent process derives a history of log entries, a script of actions, another node's snapshots, and the
+//!    expected state after each entry.
+//! 2. A child process runs the script on real stores. It records which actions it began, which the log acknowledged, and which it
+//!    completed. It dies by SIGKILL when it reaches the failpoint for the N-th time.
+//! 3. The parent reopens the directory, once as it is and once after a simulated power failure, and checks three things:
+//!    - The log equals the expected log after some action between the last one acknowledged and the last one begun.
+//!    - The state equals the expected state after some entry, and is neither ahead of the log nor behind the purge position.
+//!    - The snapshot is the newest one that was created or installed.
+//! 4. The parent applies the rest of the history, and checks once more after a restart.
 //!
 //! A kill leaves the page cache intact. The simulated power failure drops some of it: any part of the write-ahead log written
-//! since the last sync, and any part of files being received. It does not undo renames whose directory was not synced, or
-//! unsynced writes to `raft.mark` (`log::mark` tests those slot by slot). The chaos tests cover these cases on disks that lose
-//! power.
+//! since the last sync, and any part of files being received. It does not undo renames whose directory was not synced. Nor does
+//! it undo unsynced writes to `raft.mark`, the file that records what the node has acknowledged, which has its own unit tests in
+//! `log::mark`. The chaos tests cover both cases on disks that lose power.
 
 mod child;
 mod recovery;

@@ -1,21 +1,27 @@
 //! The certificate authorities (CAs) behind `dancu certs`, stored as files in an operator's directory.
 //!
-//! Each trust domain ([`TrustDomain`]) has its own CA. In names, `authority` means CA and `holder` means the subject of a certificate.
+//! There are two trust domains ([`TrustDomain`]), each with its own CA and subdirectory. `peers/` is for connections between
+//! nodes, and `clients/` is for connections from agencies and operators. File names and Rust identifiers use the word `authority`
+//! for a CA, and `holder` for the subject of a certificate.
 //!
 //! ```text
-//! peers/authority.pem, authority.key     the CA; its private key never leaves this directory
-//! peers/next.key, previous.key           present during a CA rotation (see replace.rs)
-//! peers/revoked.pem                      revocation lists, once a certificate has been revoked
-//! peers/replaced/SERIAL.pem              superseded certificates, until they expire
-//! peers/node-NAME/                       the files for the node NAME: its `peer_tls`
-//! clients/...                            the same CA files for the client trust domain
-//! clients/node-NAME/                     the files for the node NAME: its `client_tls`
-//! clients/agency-ID/, operator-NAME/     the files for an agency or an operator
+//! path                       content
+//! peers/authority.pem        the CA's certificate
+//! peers/authority.key        the CA's private key, which never leaves this directory
+//! peers/next.key             the new CA's key, during a CA rotation (see replace.rs)
+//! peers/previous.key         the old CA's key, during a CA rotation
+//! peers/revoked.pem          revocation lists, once a certificate has been revoked
+//! peers/replaced/SERIAL.pem  superseded certificates, until they expire
+//! peers/node-NAME/           a node's certificate and key; the directory for its `peer_tls` setting
+//! clients/...                the same CA files as above, for the client trust domain
+//! clients/node-NAME/         a node's certificate and key; the directory for its `client_tls` setting
+//! clients/agency-ID/         an agency's certificate and key
+//! clients/operator-NAME/     an operator's certificate and key
 //! ```
 //!
 //! | module | responsibility |
 //! |---|---|
-//! | `mod` | creates CAs, and issues and renews certificates |
+//! | this file | creates CAs, and issues and renews certificates |
 //! | `signer` | signs with a CA's key, and defines the contents of certificates |
 //! | `revoke` | maintains revocation lists |
 //! | `replace` | rotates a CA without downtime |

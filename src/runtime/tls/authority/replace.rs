@@ -1,11 +1,13 @@
 //! Rotates a CA while nodes and clients keep running.
 //!
-//! ```text
-//! step       CAs in authority.pem    signing CA    afterward, distribute to every subject
-//! announce   old, new                old           authority.pem
-//! switch     old, new                new           its directory, which has a new certificate
-//! finish     new                     new           authority.pem and revoked.pem
-//! ```
+//! A rotation has three steps. After each, the operator distributes files to every *subject*, that is, to every node and client
+//! that has a certificate from the CA.
+//!
+//! 1. `announce` adds the new CA to `authority.pem`, the file of trusted CAs. The old CA still signs. Each subject needs the new
+//!    `authority.pem`.
+//! 2. `switch` makes the new CA the signer and reissues the certificates. Both CAs remain trusted. Each subject needs its whole
+//!    directory, which has its new certificate.
+//! 3. `finish` removes the old CA from `authority.pem`. Each subject needs that file and the revocation lists in `revoked.pem`.
 //!
 //! A certificate may be used only once every node trusts its CA, and a CA may be removed only once none of its certificates is in
 //! use. Each step must therefore wait until all subjects have the files from the previous step. An interrupted step can be rerun.

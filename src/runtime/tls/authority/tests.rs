@@ -1,4 +1,4 @@
-//! Tests CAs: their names, expiry and rotation, and signing requests from subjects that keep their own keys.
+//! Tests the names, expiry and rotation of CAs, and certificate signing requests from subjects that keep their own private keys.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 

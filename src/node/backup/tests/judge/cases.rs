@@ -1,4 +1,4 @@
-//! Specific scenarios that use the simulated store and node of the backup checker.
+//! Handwritten backup scenarios. They use the simulated object store and node of the randomized checker in the parent module.
 
 use std::time::Duration;
 

@@ -8,13 +8,16 @@
 //!
 //! Three invariants must hold at every step, whatever the faults:
 //!
-//! 1. Whatever `dancu backup status` reports as restorable can be restored, with every entry up to the target and no other.
-//! 2. Nothing within `keep_days` disappears, unless the store lost it.
-//! 3. The archive has every acknowledged write up to the time that the status reports as the newest.
+//! 1. Every point that `dancu backup status` reports as restorable can be restored, and the restore replays exactly the entries
+//!    up to that point.
+//! 2. Nothing within the retention period (`keep_days`) disappears, unless the store lost it.
+//! 3. If the status reports that the archive is current up to some time, the archive has every write acknowledged by then.
 //!
-//! After weeks without faults, the only problems that may remain are old gaps and old base backups that lost files. The nodes run
-//! the production code from [`Archiver`] down. Restores are checked here by reading the objects, without a database. The parent
-//! module has tests that restore into one.
+//! After weeks without faults, the status may report only two kinds of problems: old gaps in the log, and old base backups that
+//! lost files.
+//!
+//! The simulated nodes run the production [`Archiver`] and everything that it calls. This module checks a restore by reading the
+//! objects, without building a database. The parent module has tests that restore into a real database.
 //!
 //! [`Archiver`]: crate::backup::Archiver
 

@@ -1,5 +1,5 @@
-//! A simulated cluster, and a simulated node that archives its log. The node does what `raft::archiving` does, with the real
-//! [`Archiver`], but on an in-memory log.
+//! A simulated cluster, and a simulated node that archives its log. The node drives the real [`Archiver`] as a production node
+//! does (see `raft::archiving`), but its log is in memory.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! The author of a bulk load: the agency and the time that are recorded in every loaded record. Also runs the rules for adding
-//! each person.
+//! The author of a bulk load: the agency and the time that are recorded in every loaded record. This module also creates each
+//! record, using the same rules as an ordinary write that adds a person.
 
 use dancu_domain::command::{self, Counters, Effect, View};
 use dancu_domain::level::HIGHEST;

@@ -1,7 +1,10 @@
-//! The sorted alias keys of one part of a bulk load. `merge` combines the keys of all parts into the alias table.
+//! The sorted lookup keys (personal ids, names and so on) of one *part* of a bulk load, that is, of one range of input rows. The
+//! `merge` module combines the keys of all parts into the `alias` table, which maps lookup keys to records.
+//!
+//! Each key is stored in this layout, with big-endian numbers:
 //!
 //! ```text
-//! entry   key length u16 | flags u8 | uid u64 | key        numbers are big endian
+//! [key length u16][flags u8][uid u64][key]
 //! ```
 
 use std::fs::File;

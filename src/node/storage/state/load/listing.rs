@@ -1,4 +1,5 @@
-//! Lets tests compare two registries. Lists all records and keys, and identifies people by their position instead of their uid.
+//! Lists all records and lookup keys of a registry, so that tests can compare two registries. Uids may differ between the two, so
+//! the list identifies each person by their position in uid order.
 
 #![allow(clippy::unwrap_used, reason = "only tests call it")]
 

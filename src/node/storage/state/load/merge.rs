@@ -1,5 +1,5 @@
-//! Merges the keys of all parts of a bulk load into the alias table. Also finds the *contested* people, who share a key that only
-//! one person may have.
+//! Merges the lookup keys from all parts (ranges of input rows) of a bulk load into the `alias` table, which maps those keys to
+//! records. Also finds the *contested* people, who share a key that only one person may have, such as a personal id.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

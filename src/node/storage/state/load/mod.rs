@@ -1,27 +1,29 @@
 //! Bulk load: builds a registry from input files without going through the Raft log. Each row is written once, into table files
 //! that RocksDB ingests unchanged.
 //!
-//! ```text
-//! part    converts a contiguous range of input rows; any number of parts run at once, each on its own thread
-//!           000007.people  table file: uid -> record
-//!           000007.keys    the alias keys of these people, sorted
-//!           000007.lines   the input line of each row
-//!           000007.done    marks the part as complete
-//! merge   turns all *.keys into the table files of the alias table, and finds the contested people
-//! build   creates state/ from links to these files; the rules decide on contested people one at a time, in input order
-//! ```
+//! The `alias` table maps lookup keys, such as personal ids and names, to records. A person is *contested* if they share a key
+//! that only one person may have. A load has three steps:
 //!
-//! A person is *contested* if they share a key that only one person may have.
+//! 1. The input is split into *parts*, which are contiguous ranges of rows. Any number of parts are converted at once, each on
+//!    its own thread. Part 7, for example, produces these files:
+//!    - `000007.people` is a table file that maps uids to records.
+//!    - `000007.keys` holds the lookup keys of these people, sorted.
+//!    - `000007.lines` holds the input line number of each row.
+//!    - `000007.done` marks the part as complete.
+//! 2. All `.keys` files are merged into the table files of the `alias` table. This step also finds the contested people.
+//! 3. `state/` is built from hard links to the table files. The contested people are then accepted or rejected one at a time, in
+//!    input order.
 //!
-//! **Uids** are the row numbers across all inputs, so they do not depend on the number of threads. A row without a person leaves
-//! a gap. A person's revision equals the uid, so revisions increase with uids, as in any registry.
+//! **Uids** are the row numbers across all inputs, so they do not depend on the number of threads. A row that yields no person
+//! leaves a gap. A record's revision equals its uid, so revisions increase with uids, as in any registry.
 //!
-//! **The rules are the same as for any write.** [`decide`](dancu_domain::command::decide) creates each record as if there were no
-//! other people. That is correct for everyone except contested people (see [`SharedKey`](dancu_domain::command::SharedKey)).
-//! Their keys are removed before the first of them is decided. Each decision then sees all uncontested people, and the contested
-//! people accepted so far.
+//! **The rules are the same as for any write.** [`decide`](dancu_domain::command::decide), which evaluates write commands,
+//! creates each record as if there were no other people. The result is correct for everyone except contested people (see
+//! [`SharedKey`](dancu_domain::command::SharedKey)). Step 3 therefore first removes the keys of all contested people, and then
+//! evaluates each of them again. Each evaluation sees all uncontested people, and the contested people accepted so far.
 //!
-//! **The chain hash** of such a state covers all records in uid order, and the decisions on contested people.
+//! **The chain hash**, by which nodes compare their states, normally covers the applied log entries. After a bulk load, it covers
+//! all records in uid order, and the outcome for each contested person.
 //!
 //! Deliberately absent: history, stored replies to requests, and policies. These begin when the cluster starts.
 

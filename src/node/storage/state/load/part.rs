@@ -1,4 +1,5 @@
-//! One *part* of a bulk load: a contiguous range of input rows, converted to a table file of records and a file of their keys.
+//! One *part* of a bulk load: a contiguous range of input rows. It is converted to a RocksDB table file of records, and a file of
+//! their lookup keys (personal ids, names and so on).
 
 use std::fs::File;
 use std::io::Write as _;

@@ -1,4 +1,5 @@
-//! Checks entries that a leader decides while others are in flight against the same commands decided by every node.
+//! Tests the leader's pipelined evaluation of commands. Computing an entry's rows while earlier entries are not yet applied must
+//! give the same result as evaluating the same commands in order on every node.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Checks the scans for change feeds against reads as of each revision.
+//! Tests that the changes scanned for change feeds agree with ordinary reads as of each revision.
 
 use dancu_domain::feed::PersonChange;
 use dancu_domain::fields::Fields;

@@ -1,4 +1,5 @@
-//! Tests that the filter of exhausted guess budgets is correct immediately after a write, and after a restart.
+//! Tests the filter that tracks which agencies have made too many failed verification attempts about which people. It must be
+//! correct immediately after a write, and after a restart.
 
 use std::time::{Duration, Instant};
 

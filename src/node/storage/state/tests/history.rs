@@ -1,4 +1,4 @@
-//! Tests of views (of the present, of a revision and of a point in time), and of a record's version history.
+//! Tests reads of the present, as of a revision and as of a point in time, and the listing of a record's versions.
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::store::PersonRow;
