@@ -1,5 +1,5 @@
-//! Gives each node its own disk: an ext4 file system in a loop-mounted file. A disk can be filled up, frozen, or made to lose
-//! power, which discards all unsynced data.
+//! Gives each node its own disk: an ext4 file system in a loop-mounted file. A test can fill a disk, freeze it, or simulate a
+//! power cut, which discards all unsynced data.
 
 use std::fs::{self, File};
 use std::io::{self, Write};

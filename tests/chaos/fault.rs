@@ -1,4 +1,4 @@
-//! The kinds of fault that a chaos run can inject, with their names and requirements.
+//! The kinds of fault that a chaos run can inject, with the name of each and what it needs from the environment.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,5 +1,6 @@
-//! Checks liveness while a gray failure is the only active fault: writes must resume at all other nodes, and their status must
-//! report the failure.
+//! Checks liveness during a gray failure, in which a node keeps running but has a slow or hung disk, or cannot be reached by its
+//! peers. No other fault is active during the check. Writes must resume at all other nodes, and the cluster status at those nodes
+//! must report the failure (except for a disk that is merely slow).
 
 use std::time::Duration;
 

@@ -1,15 +1,24 @@
 //! The chaos test (`scripts/chaos`). It runs five real node processes, injects faults, and checks every response.
 //!
-//! ```text
-//! main       the command line, one run, the exit code        verdict      runs the checkers; is the run conclusive?
-//! lab        the cluster; injects and heals each fault       report       report.md, summary.json, failing histories
-//! fault      the kinds of fault                              timeline     the run as an SVG chart
-//! nemesis    schedules the faults                            picture      the live view on the terminal
-//! net disks  network namespaces; disks that can lose power   watch        tracks the leader and each node's progress
-//! strace     injects fsync failures and delays               resources    resource usage and leaks
-//! install    kills a node during a snapshot installation     power_log    power cuts against a standalone log
-//! liveness   checks writes and status in a gray failure      read_rounds  counts ReadIndex rounds by type
-//! ```
+//! | Module | Purpose |
+//! |---|---|
+//! | `main` | Parses the command line, performs one run, and sets the exit code. |
+//! | `lab` | Runs the cluster, and injects and heals each fault. |
+//! | `fault` | Lists the kinds of fault. |
+//! | `nemesis` | Schedules the faults. |
+//! | `net` | Gives each node a network namespace. |
+//! | `disks` | Gives each node a disk that can lose power. |
+//! | `strace` | Injects fsync failures and delays. |
+//! | `install` | Kills a node while it installs a snapshot. |
+//! | `liveness` | Checks that writes resume while one node is running but impaired, and that the status reports it. |
+//! | `verdict` | Runs the linearizability checkers, and determines whether the run is conclusive. |
+//! | `report` | Writes report.md, summary.json and the histories that failed the check. |
+//! | `timeline` | Draws the run as an SVG chart. |
+//! | `picture` | Shows the live view on the terminal. |
+//! | `watch` | Tracks the leader and each node's progress. |
+//! | `resources` | Tracks resource usage and detects leaks. |
+//! | `power_log` | Tests power cuts against a Raft log without a node. |
+//! | `read_rounds` | Counts how linearizable reads were confirmed. |
 //!
 //! The clients and the checkers are shared with the integration tests: `tests/testkit/workload` and `tests/testkit/check`.
 //!

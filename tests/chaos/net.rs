@@ -1,8 +1,8 @@
 //! A virtual network with one namespace per node, joined by a bridge. This program is attached to the bridge, so it can reach
 //! every node no matter which links are cut.
 //!
-//! Everything lives in a network namespace and a mount namespace that `scripts/chaos` creates. Both end with this program, so
-//! nothing is left behind, however it exits.
+//! Everything is set up inside a network namespace and a mount namespace that `scripts/chaos` creates. Both namespaces disappear
+//! when this program exits, so nothing is left behind, even after a crash.
 
 use std::fs::File;
 use std::net::{IpAddr, Ipv4Addr};

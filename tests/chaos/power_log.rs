@@ -1,9 +1,13 @@
 //! Power cut tests against a standalone Raft log, without a node. Power is cut right after the log acknowledges a vote, and while
 //! it appends large entries.
 //!
-//! A cluster rarely exercises these cases. There, the new leader's first entry follows a vote within a millisecond, and its fsync
-//! also covers the vote, so an unsynced vote is lost only if power fails between the two. Here, nothing follows the vote. Nodes
-//! also rarely write a batch that reaches the disk in several parts, any of which may be lost. Here, every batch does.
+//! A test with a whole cluster rarely reaches either case:
+//!
+//! - In a cluster, the new leader's first entry arrives within a millisecond of a vote, and the fsync for that entry also makes
+//!   the vote durable. A missing fsync of the vote would show only if power failed within that millisecond. In these tests,
+//!   nothing is written after the vote.
+//! - A node rarely writes a batch so large that it reaches the disk in several parts, any of which a power cut may lose. In these
+//!   tests, every batch is that large.
 
 use std::sync::{Arc, mpsc};
 use std::time::Duration;

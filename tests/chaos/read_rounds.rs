@@ -1,5 +1,7 @@
-//! Counts, from the metrics of followers and learners, how their ReadIndex rounds were confirmed: by votes or by logs. See
-//! `src/node/raft/quorum_read.rs`.
+//! Counts how the ReadIndex rounds of followers and learners were confirmed, using the nodes' metrics.
+//!
+//! A round is confirmed *by votes* if a quorum still supports the leader. It is confirmed *by logs* if a quorum has no log entry
+//! beyond those that the reading node has applied. See `src/node/raft/quorum_read.rs`.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};

@@ -1,5 +1,5 @@
-//! Writes the report of a run to a directory: `report.md`, `timeline.svg`, `summary.json`, and the history of each record that
-//! failed the check, in the text format of the checkers' fixtures.
+//! Writes the report of a run to a directory: `report.md`, `timeline.svg` and `summary.json`. For each record that failed the
+//! linearizability check, it also writes the history of calls, in the text format of `tests/testkit/check/history.rs`.
 
 use std::fmt::Write as _;
 use std::path::Path;

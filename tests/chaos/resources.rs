@@ -1,7 +1,8 @@
 //! Resource usage of the nodes: memory, file descriptors, disk space, and replication lag.
 //!
-//! Every node is sampled every few seconds, including during faults. A soak test checks for growth: no fault terminates a process
-//! in its second half, so leaks become visible. `check::growth` defines what a leak is, and this file sets the limits.
+//! Every node is sampled every few seconds, including during faults. A soak test (a long run) also checks for leaks. A restart
+//! would hide a leak, so no fault terminates a process during the second half of a soak test. `tests/testkit/check/growth.rs`
+//! computes how much each resource has grown, and this file sets the limits.
 
 use std::collections::HashSet;
 use std::fs;

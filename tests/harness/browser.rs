@@ -1,4 +1,4 @@
-//! A minimal HTTP browser that starts its own `dancu console` and signs in to it.
+//! A minimal HTTP client that acts as a browser. It starts its own `dancu console` (the web interface) and signs in.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! Runs `dancu dev` as a user would.
+//! Starts a local cluster with `dancu dev`, as a user would.
 
 use std::io::{BufRead, BufReader, Read};
 use std::net::{Ipv4Addr, TcpListener};

@@ -1,8 +1,8 @@
 //! Simulates network latency between nodes on one machine. A TCP proxy in front of a node delays all data in both directions. The
 //! node advertises the proxy's address, so its peers connect through it.
 //!
-//! The proxy uses threads instead of tasks, because the async runtime's timers fire a millisecond late and tests block their
-//! runtimes. The threads run until the program exits.
+//! The proxy uses threads instead of async tasks for two reasons: the async runtime's timers fire a millisecond late, and tests
+//! sometimes block their runtime. The threads run until the program exits.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};

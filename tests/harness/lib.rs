@@ -1,16 +1,16 @@
 //! Runs test clusters of real node processes on ephemeral ports.
 //!
-//! ```text
-//! lib       Cluster: form, kill, restart, wait, read back, check logs and metrics
-//! api       one node's services, without the client's retries
-//! command   the binary as a user runs it
-//! service   clients whose calls must not fail
-//! damage    corrupts log and table files
-//! line      a slow, unreliable link
-//! browser   a browser session in a running `dancu console`
-//! dev       a running `dancu dev`
-//! distance  network latency between nodes on one machine
-//! ```
+//! | Module | Purpose |
+//! |---|---|
+//! | `lib` | Defines `Cluster`, which forms a cluster, kills and restarts nodes, and checks their data, logs and metrics. |
+//! | `api` | Calls a single node, without the client library's retries. |
+//! | `command` | Runs the `dancu` binary as a user would. |
+//! | `service` | Simulates production clients, whose calls must never fail. |
+//! | `damage` | Corrupts Raft log files and RocksDB table files. |
+//! | `line` | Simulates a slow, unreliable network link. |
+//! | `browser` | Simulates a browser session with `dancu console`. |
+//! | `dev` | Starts a local cluster with `dancu dev`. |
+//! | `distance` | Simulates network latency between nodes on one machine. |
 //!
 //! Tests never sleep for a fixed time; [`eventually`] waits for a condition, with a deadline. A failing test prints the tail of
 //! every node's log. Processes are killed when their cluster is dropped.

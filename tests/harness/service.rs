@@ -1,5 +1,5 @@
-//! Simulates production clients. Each knows all nodes, repeatedly adds a person and verifies that person immediately, and
-//! tolerates no failed call.
+//! Simulates production clients. Each client has the addresses of all nodes. In a loop, it adds a person and immediately verifies
+//! that person's details. Any failed call fails the test.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests the cluster's audit trail. It must be complete, whichever node served a read and whichever node was killed, and it must
-//! be tamper-evident.
+//! Tests the cluster's audit trail. The trail must record every read, no matter which node served the read or which node was
+//! killed. Any tampering with the trail must be detectable.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Tests invalid input and failures. Each error must have the right status code, reason and field, and must change nothing.
+//! Tests requests that are invalid or that fail. Each error must carry the right gRPC status code, error reason and field name,
+//! and the request must change nothing.
 
 use std::time::{Duration, Instant};
 

@@ -1,5 +1,5 @@
-//! Tests the console over HTTP. Every page must load in both languages while the cluster loses its leader and then its quorum,
-//! and cross-site requests must be rejected.
+//! Tests the web console over HTTP. Every page must load in English and in Vietnamese, even after the cluster has lost its leader
+//! and then its quorum. Cross-site requests must be rejected.
 //!
 //! `scripts/try-console` opens the same pages in a real browser, in each state of the cluster.
 

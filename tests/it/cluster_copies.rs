@@ -1,6 +1,6 @@
-//! Tests the detection of outdated copies of a node. Either the node's machine is restored from a disk image, or its data
-//! directory is copied and both nodes run. The outdated copy must be detected and excluded on first contact, and no acknowledged
-//! write may be lost.
+//! Tests the detection of an outdated copy of a node. There are two scenarios: a node's machine is rolled back to a disk image,
+//! or a node's data directory is copied and both the original and the copy run. The cluster must detect and exclude the outdated
+//! copy on first contact, and must lose no acknowledged write.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
-//! Corrupts a voter's log or a table file while the voter is stopped. The node must either come back with all acknowledged
-//! entries and be able to lead, or report the corruption and refuse to start. The other nodes keep serving, and the reported
-//! remedy works.
+//! Corrupts a voter's Raft log or one of its RocksDB table files while the voter is stopped. The voter must then do one of two
+//! things: start with all acknowledged entries and be able to lead, or report the corruption and refuse to start. The other nodes
+//! must keep serving, and the fix that the error message suggests must work.
 
 use std::path::Path;
 

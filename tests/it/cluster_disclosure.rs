@@ -1,4 +1,5 @@
-//! Tests that people can learn which agencies have seen their data, unless a policy temporarily withholds that.
+//! Tests that people can learn which agencies have accessed their data, unless an agency's policy keeps its accesses secret for a
+//! time.
 
 use dancu::cli::lab::bootstrap;
 use dancu::client::Client;

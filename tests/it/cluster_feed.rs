@@ -1,30 +1,43 @@
-//! Tests change feeds on a cluster. An agency's copy must equal the part of the registry that the agency may read, whatever fails
-//! on the nodes or in the consumer.
+//! Tests change feeds on a cluster. An agency consumes a feed to maintain its own copy of the records that it may read. The copy
+//! must match those records, no matter what fails on the nodes or in the consumer.
 //!
-//! The table lists the ways in which users of other systems lose changes, and the test that rules each one out here. Tests
-//! without a path are in `src/node/service/tests/live/feed.rs`.
+//! A feed sends a snapshot and then the changes. The consumer's position is its *cursor*. A *receiver* is an agency's HTTP
+//! endpoint to which the `dancu feed` command forwards the messages.
 //!
-//! | what fails | test |
-//! |---|---|
-//! | a quiet consumer loses its place | `feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor` |
-//! | two consumers share a name | the same |
-//! | changes at the start of the history are skipped | `scan_starts_no_earlier_than_the_history` (`src/node/storage/state/tests/feed.rs`) |
-//! | a cursor that is too old is refused for ever | `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor` |
-//! | a cursor from before a recovery skips changes | `cluster_lineage_after_a_lost_majority` (`tests/it/cluster_lineage.rs`) |
-//! | changes of one event share a position, and some are skipped | `scans_return_every_change_once_in_order` (`src/node/storage/state/tests/feed.rs`) |
-//! | an interrupted snapshot starts from the beginning | `interrupted_snapshot_continues_unless_the_feed_was_narrowed` |
-//! | a leader or a consumer is killed within a message | `cluster_feed_copy_stays_correct_whatever_is_killed` |
-//! | people who move out and back, or are merged | the same; `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`) |
-//! | people who are no longer covered stay in the copy | the same |
-//! | a consent ends while nothing is written | `feed_by_consent_drops_people_after_their_consents_end` |
-//! | a policy is narrowed during the snapshot | `cluster_feed_obeys_current_permissions` |
-//! | a receiver refuses, hangs, or answers too late | `messages_are_taken_in_order_however_often_they_are_refused` (`src/cli/feed/tests/answers.rs`) |
-//! | a receiver skips new data with a known id | `receiver_that_skips_known_ids_has_the_truth_in_the_end` (`src/cli/feed/tests/truth.rs`) |
-//! | a receiver is too small or too slow for a message | the same; `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`) |
-//! | a receiver accepts a message and loses it | the same; a new snapshot repairs the copy |
-//! | one person blocks a feed | `changes_of_a_parked_person_wait_and_the_last_one_is_sent_on_release` (`src/cli/feed/parked.rs`) |
-//! | a message is too large to be sent | `large_message_is_split_and_only_the_last_part_advances_the_cursor` (`src/node/service/endpoints/feed/message.rs`) |
-//! | nobody knows who sent a message or made a file | `signature_is_of_the_body_as_it_was_sent` (`src/cli/feed/tests/answers.rs`), `signatures_prove_who_made_a_folder` (`src/cli/feed/check.rs`) |
+//! These are the ways in which users of other systems lose changes, with the tests that rule each one out for dancu. Tests
+//! without a path are in this file or in `src/node/service/tests/live/feed.rs`.
+//!
+//! - A consumer that gets no changes for a while loses its position. See
+//!   `feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor`.
+//! - Two consumers use the same name. See the test of the previous item.
+//! - The oldest retained changes are skipped. See `scan_starts_no_earlier_than_the_history`
+//!   (`src/node/storage/state/tests/feed.rs`).
+//! - A consumer whose cursor is too old can never resume. See
+//!   `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor`.
+//! - A cursor from before a recovery from quorum loss skips changes. See `cluster_lineage_after_a_lost_majority`
+//!   (`tests/it/cluster_lineage.rs`).
+//! - One event causes several changes with the same position, and some are skipped. See `scans_return_every_change_once_in_order`
+//!   (`src/node/storage/state/tests/feed.rs`).
+//! - An interrupted snapshot starts again from the beginning. See `interrupted_snapshot_continues_unless_the_feed_was_narrowed`.
+//! - The leader or the consumer is killed in the middle of a message. See `cluster_feed_copy_stays_correct_whatever_is_killed`.
+//! - A person moves out of the feed's area and back, or two records are merged. See the test of the previous item, and
+//!   `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`).
+//! - People whom the feed no longer covers stay in the copy. See the tests of the previous item.
+//! - A person's consent expires while there are no writes. See `feed_by_consent_drops_people_after_their_consents_end`.
+//! - The agency loses permissions during the snapshot. See `cluster_feed_obeys_current_permissions`.
+//! - A receiver rejects a message, hangs, or responds too late. See `messages_are_taken_in_order_however_often_they_are_refused`
+//!   (`src/cli/feed/tests/answers.rs`).
+//! - A receiver skips new data because it has seen the message ID before. See
+//!   `receiver_that_skips_known_ids_has_the_truth_in_the_end` (`src/cli/feed/tests/truth.rs`).
+//! - A message exceeds the receiver's size limit, or takes it too long to process. See the test of the previous item, and
+//!   `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`).
+//! - A receiver accepts a message and then loses it. See the tests of the previous item. A new snapshot repairs the copy.
+//! - One person's change cannot be delivered, and blocks the whole feed. See
+//!   `changes_of_a_parked_person_wait_and_the_last_one_is_sent_on_release` (`src/cli/feed/parked.rs`).
+//! - A message is too large to be sent. See `large_message_is_split_and_only_the_last_part_advances_the_cursor`
+//!   (`src/node/service/endpoints/feed/message.rs`).
+//! - The origin of a message or an exported file cannot be verified. See `signature_is_of_the_body_as_it_was_sent`
+//!   (`src/cli/feed/tests/answers.rs`) and `signatures_prove_who_made_a_folder` (`src/cli/feed/check.rs`).
 
 mod copy;
 mod register;

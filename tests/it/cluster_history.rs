@@ -1,4 +1,4 @@
-//! Tests that history compaction has the same result at every node, whichever node leads.
+//! Tests that deleting old versions of records (history compaction) has the same result at every node, whichever node leads.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests recovery after a lost quorum: the advice given to the operator, the nodes that keep their data, and the errors for
-//! clients that saw a lost write.
+//! Tests recovery from quorum loss. The commands that `dancu recover plan` prints must work, surviving nodes must be able to join
+//! the new cluster with their existing data, and a client that refers to a write lost in the recovery must get an error.
 
 use dancu::client::{Client, ClientError};
 use dancu::proto::cluster::NodeState;

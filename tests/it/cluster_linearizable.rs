@@ -1,5 +1,5 @@
-//! Tests that a linearizable read at a provincial node never returns a state older than a previously acknowledged write. It
-//! checks ten thousand reads while leadership is transferred and leaders are killed.
+//! Tests that a linearizable read at a provincial node (a learner) always reflects every write that was acknowledged earlier. The
+//! test checks ten thousand reads while leadership is transferred and leaders are killed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

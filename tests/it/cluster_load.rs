@@ -1,5 +1,6 @@
-//! Tests a cluster under stress: a blocked log sink, a provincial node that hangs or is down, and more writes than the cluster
-//! can process. Accepted requests must still be served quickly, and memory must not grow.
+//! Tests a cluster under three kinds of stress: a node's logging output is blocked, a provincial node (a learner) hangs or is
+//! down, or clients send more writes than the cluster can process. Accepted requests must still be served quickly, and memory
+//! usage must not grow.
 
 use std::time::Duration;
 

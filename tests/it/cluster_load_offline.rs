@@ -1,4 +1,4 @@
-//! Tests `dancu load`, which bulk loads a file of people into a new cluster before it starts.
+//! Tests `dancu load`, which builds the first node's data directory from a file of people before the cluster exists.
 
 use dancu::cli::lab::bootstrap;
 use dancu::domain::population::Population;

@@ -1,5 +1,5 @@
-//! Tests the four read modes at a leader, a follower and a provincial node, including while the provincial node is cut off from
-//! the central nodes.
+//! Tests the four read modes (linearizable, bounded staleness, at least a given revision, and as of a past point) at a leader, a
+//! follower and a provincial node (a learner). It also tests them while the provincial node is cut off from the voters.
 
 use std::time::{Duration, Instant};
 

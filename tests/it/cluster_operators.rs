@@ -1,5 +1,5 @@
-//! Tests what operators see when a cluster has problems: the first line of the status, exit codes, error messages and the nodes'
-//! logs.
+//! Tests what operators see when a cluster has problems: the first line of `dancu cluster status`, exit codes, error messages and
+//! the nodes' logs.
 
 use std::time::Duration;
 

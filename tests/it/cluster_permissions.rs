@@ -1,6 +1,8 @@
-//! Calls every method that concerns people as agencies with every kind of permission. The methods are enumerated from the
-//! descriptors, so none can be missed. Also checks how permissions affect parts of a response: batch items, verdicts and
-//! identifiers.
+//! Tests authorization. The test sets up agencies with every kind of permission, and each agency calls every API method that
+//! handles personal data. The list of methods comes from the protobuf descriptors, so none can be missed.
+//!
+//! It also checks how permissions affect parts of a response: the items of a batch, the results of individual claims in a
+//! verification, and a person's identifiers.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Tests that changes to permissions, consents and budgets apply at every node as soon as they are acknowledged, and that they
-//! survive restarts and snapshots.
+//! Tests changes to what agencies may do: their permissions, people's consents, and the budgets that limit their requests. A
+//! change must apply at every node as soon as it is acknowledged, and must survive restarts and snapshots.
 
 use std::time::Duration;
 

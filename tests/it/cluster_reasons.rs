@@ -1,6 +1,6 @@
-//! Triggers every error reason in the API with a real call, and checks its gRPC status code and field. Reasons that need a broken
-//! disk, a lost quorum or a long wait are covered by the tests in [`ELSEWHERE`]. Adding a reason without a test makes this test
-//! fail.
+//! Triggers every `ErrorReason` in the API with a real call, and checks the error's gRPC status code and the request field that
+//! it blames. Reasons that need a broken disk, a lost quorum or a long wait are covered by other tests, which [`ELSEWHERE`]
+//! lists. Adding a reason without a test makes this test fail.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Tests receipts on a cluster of real nodes. A receipt signed by one node verifies with the keys published by another, and
-//! remains valid after key rotation.
+//! Tests receipts, the signed records of a verification's result, on a cluster of real nodes. A receipt that one node signed must
+//! be valid under the keys that another node publishes, and must remain valid after key rotation.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
-//! Tests `dancu recover` after central nodes and their disks are lost. The cluster continues from the surviving central node, or
-//! from a provincial node.
+//! Tests `dancu recover` after a quorum of the central nodes (the voters) is lost, along with their disks. A new cluster starts
+//! from the data of the surviving central node, or from that of a provincial node (a learner).
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

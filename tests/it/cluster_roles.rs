@@ -1,5 +1,5 @@
-//! Calls every API method with every kind of certificate. The methods are enumerated from the descriptors that the node serves,
-//! so none can be missed.
+//! Tests which kinds of client certificate may call which API methods, by trying every combination. The list of methods comes
+//! from the protobuf descriptors that the node serves, so none can be missed.
 
 use bytes::Bytes;
 use dancu::client::Certificates;

@@ -1,5 +1,5 @@
-//! Tests encryption at rest with real nodes. No value on disk may contain personal data in plaintext. Nodes with different keys
-//! and nodes without a key can form one cluster. A missing key is reported, and a key can be rotated.
+//! Tests encryption at rest with real nodes. No stored value may contain personal data in plaintext. One cluster can mix nodes
+//! that have different master keys and nodes that do not encrypt. A node must report a missing key, and a key can be rotated.
 
 use std::path::{Path, PathBuf};
 

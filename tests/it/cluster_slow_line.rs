@@ -1,5 +1,6 @@
-//! Tests that a node behind a slow link that keeps dropping still receives its snapshot and catches up, while writes continue and
-//! newer snapshots are created. This is a scaled-down version of sending 10 GB over 20 Mbit/s with an outage every five minutes.
+//! Tests a node behind a slow link that repeatedly drops its connections. The node must still receive its snapshot and catch up,
+//! although writes continue and the leader creates newer snapshots. This is a scaled-down version of sending 10 GB over 20 Mbit/s
+//! with an outage every five minutes.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! Tests that the log is purged after a snapshot, and that a node that joins later receives the snapshot while writes continue.
-//! The snapshot must be complete, including the request table.
+//! The snapshot must be complete, including the stored responses that make retried writes idempotent.
 
 use std::time::Duration;
 

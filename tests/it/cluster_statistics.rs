@@ -1,4 +1,5 @@
-//! Tests statistics at two nodes, for agencies with and without permission and for an operator, and tests `dancu stats`.
+//! Tests the statistics API and `dancu stats`. Statistics are requested from two nodes by three kinds of client: an agency that
+//! has permission, an agency that does not, and an operator.
 
 use dancu::cli::lab::bootstrap;
 use dancu::client::{Certificates, Client, ClientOptions};

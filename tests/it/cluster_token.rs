@@ -1,5 +1,5 @@
-//! Tests that a token resolves to its person at every node, after restarts, at new nodes, and in a cluster restored from a
-//! backup.
+//! Tests tokens, the pseudonymous identifiers that an agency gets for people. A token must identify the same person at every
+//! node, including restarted nodes, newly added nodes, and a cluster that was restored from a backup.
 
 use dancu::client::{Client, ClientError};
 use dancu::config::Role;

@@ -1,14 +1,15 @@
 //! Tests upgrading a cluster from the first release (0f033e9) to this build. It follows the procedure in that release's README:
 //! stop all nodes with SIGTERM, then start them all.
 //!
-//! `fixtures/cluster_of_first_release.tar.gz` contains the data directories of three central nodes, without the LOG files. It was
-//! created with that release and its `cluster/policy.toml`, for the agencies G01 and BANK01:
+//! `fixtures/cluster_of_first_release.tar.gz` contains the data directories of three central nodes, without RocksDB's LOG files.
+//! It was created with the first release, in these steps:
 //!
-//! ```text
-//! dancu cluster init; dancu policy apply; dancu generate --seed 7 --count 30; dancu import; dancu cluster snapshot at each node;
-//! dancu person create, consent grant and event (death) for person 31; dancu verify at nodes 1 and 2, person get at node 3, and
-//! BANK01's verify of a wrong name there; dancu policy suspend BANK01; dancu cluster digest; kill -TERM of all
-//! ```
+//! 1. Run `dancu cluster init`. Run `dancu policy apply` with that release's `cluster/policy.toml`, for the agencies G01 and
+//!    BANK01.
+//! 2. Run `dancu generate --seed 7 --count 30` and `dancu import`, and then `dancu cluster snapshot` at each node.
+//! 3. For a 31st person, run `dancu person create` and `dancu consent grant`, and record a death with `dancu event`.
+//! 4. Run `dancu verify` at nodes 1 and 2, and `dancu person get` at node 3. As BANK01, verify a wrong name at node 3.
+//! 5. Run `dancu policy suspend BANK01` and `dancu cluster digest`, and stop all nodes with SIGTERM.
 
 use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::Host;

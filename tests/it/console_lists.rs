@@ -1,5 +1,5 @@
-//! Tests checking a list in the console, step by step as a browser would: uploading the file, getting the results, surviving a
-//! lost connection, and finishing, after which no files may be left behind.
+//! Tests the web console's page that compares a list of people with the registry. Acting as a browser, the test uploads a file,
+//! gets the results, recovers from a lost connection, and finishes the check. The console must leave no files behind.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Tests the clerk's page in the console, step by step as a browser would: finding a person, recording an event exactly once, and
-//! correcting a mistake.
+//! Tests the web console's page for registry clerks. Acting as a browser, the test finds a person, records a life event exactly
+//! once, and corrects a mistake.
 
 use std::thread;
 

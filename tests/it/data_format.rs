@@ -1,23 +1,23 @@
-//! Tests compatibility with the data directories of other builds. Those from earlier builds must be read completely, and those
-//! from later builds must be rejected with an explanation.
+//! Tests compatibility with the data directories of other builds. This build must read all data that earlier builds wrote, and
+//! must reject a later build's data directory with an explanation.
 //!
-//! Each fixture is the data directory of a single node that was killed. It has 30 people, a snapshot of them, and further writes
-//! in the log. If a build cannot open a fixture, or reads different data from it, the build has changed a format. In that case,
-//! increment the format number and add a fixture from the new build here.
+//! Each fixture is the data directory of a single node that was killed. It contains a snapshot of 30 people, and further writes
+//! that are only in the Raft log. If a build cannot open a fixture, or reads different data from it, the build has changed a
+//! format. In that case, increment the format number and add a fixture from the new build here.
 //!
-//! | fixture | written by | format | in the log |
+//! | Fixture | Cluster version | Data directory format | Writes after the snapshot |
 //! |---|---|---|---|
-//! | `data_folder` | a cluster at version 0 | 2 | 10 people of another import |
-//! | `data_folder_second_release` | 3ceb2a4, at cluster version 2 | 3 | a couple in a household, their child, policies and a feed |
-//! | `data_folder_level_3` | cluster version 3, which records the date of the marriage | 3 | the family |
+//! | `data_folder` | 0 | 2 | A second import, of 10 people |
+//! | `data_folder_second_release` | 2 (commit 3ceb2a4) | 3 | A couple in a household, their child, policies and a change feed |
+//! | `data_folder_level_3` | 3 | 3 | The same family, with the date of the marriage, which this cluster version records |
 //!
-//! The fixtures were created with:
+//! The fixtures were created in these steps:
 //!
-//! ```text
-//! dancu node --config node.toml (central, raise_level_after_ms = 0, no audit log); dancu cluster init; dancu generate --seed 7
-//! --count 30; dancu import; dancu cluster snapshot; the rest of the people, or person create 31 and 32 and their events marriage,
-//! move and birth; at 3ceb2a4 its cluster/policy.toml and cluster/feed.toml; dancu cluster digest; kill -9; without LOG
-//! ```
+//! 1. Start a central node with `dancu node --config node.toml`, with `raise_level_after_ms = 0` and the audit log disabled.
+//! 2. Run `dancu cluster init`, `dancu generate --seed 7 --count 30`, `dancu import` and `dancu cluster snapshot`.
+//! 3. Make the writes in the table. To create the family, add persons 31 and 32 with `dancu person create`, and record their
+//!    marriage, a move and a birth. The policies and the feed are `cluster/policy.toml` and `cluster/feed.toml` of 3ceb2a4.
+//! 4. Run `dancu cluster digest`, kill the node with SIGKILL, and archive the data directory without RocksDB's LOG files.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

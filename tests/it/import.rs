@@ -1,5 +1,5 @@
-//! Tests an import in which one row in a hundred is invalid. All other rows are imported, each invalid row is listed with its
-//! line, field and reason, and the exit code reports the rejections. The same rules apply to NDJSON and CSV.
+//! Tests an import in which one row in a hundred is invalid. The valid rows must be imported, each invalid row must be reported
+//! with its line, field and reason, and the exit code must show that rows were rejected. This applies to both NDJSON and CSV.
 
 use std::path::Path;
 

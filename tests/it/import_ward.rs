@@ -1,5 +1,6 @@
-//! Tests importing a ward's list as the national system exports it. After one review of the mapping, a single command must import
-//! it completely and without duplicates, even if the import is rerun or interrupted.
+//! Tests importing the residents of a ward (an urban commune), from a list as the national system exports it. The user reviews
+//! the mapping file, which assigns a record field to each column, only once. After that, a single command must import the whole
+//! list without duplicates, even if the import is rerun or interrupted.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write};

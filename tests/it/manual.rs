@@ -1,7 +1,8 @@
 //! Runs the examples in the manual, so that they keep working as printed.
 //!
-//! Each page gets a new `dancu dev` cluster and one shell, which runs the page's `sh` blocks in order. The shell starts in the
-//! state that `docs/getting-started.md` sets up. Every command must exit with 0, unless its comment says `exit code N`.
+//! Each page gets a new `dancu dev` cluster and one shell, which runs the page's `sh` blocks in order. The shell starts as if the
+//! reader had already done the setup in `docs/getting-started.md`. Every command must exit with 0, unless its comment says
+//! `exit code N`.
 //!
 //! A block that cannot run here needs the line `<!-- not run: REASON -->` directly above it. The test changes nothing in a command
 //! except the port numbers of `dancu dev`. It checks exit codes only; other tests check what the commands print.

@@ -1,5 +1,5 @@
-//! Tests startup failures. A node that cannot start must print the reason in one message, exit with the matching code, and change
-//! nothing.
+//! Tests startup failures. A node that cannot start must print the reason in one message, exit with the code for that kind of
+//! failure, and change nothing on disk.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
-//! Replays typical mistakes at a registration desk as CLI commands, each with its variants. Afterwards, no record may contradict
-//! another.
+//! Uses the CLI to reproduce the mistakes that registry clerks typically make, with several variants of each mistake. Afterwards,
+//! no record may contradict another.
 
 use dancu_harness::command::run;
 use serde_json::{Value, json};

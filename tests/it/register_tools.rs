@@ -1,4 +1,5 @@
-//! Tests the CLI commands for records. Each command is run once, as a clerk would use it, first at one node and then at another.
+//! Tests the CLI commands that read and change records. Each command is run once, as a clerk would use it. The commands are
+//! spread over different nodes.
 
 use dancu_harness::command::{dancu, ended, json, run};
 use dancu_harness::dev::Dev;

@@ -1,16 +1,14 @@
-//! Tests a rolling upgrade under load. The nodes are restarted one at a time, with a different build if one is provided.
+//! Tests a rolling upgrade under load. By default, there is only one build, and the test restarts the nodes one at a time.
 //!
-//! ```text
-//! for each node:                    restart
-//! scripts/upgrade, for each node:   new build -> leads, if it votes -> back to the old build -> new build
-//!                  then:            the cluster version rises; the old build no longer starts
-//! ```
+//! `scripts/upgrade` supplies an old and a new build. The test then upgrades each node in turn, makes it the leader if it is a
+//! voter, downgrades it, and upgrades it again. Finally the cluster version increases, after which the old build must refuse to
+//! start.
 //!
 //! Three kinds of client run throughout:
 //!
-//! * the clients of `tests/testkit/workload`, whose history both checkers must accept;
-//! * simulated services that know all nodes, none of whose calls may fail;
-//! * a registrar that records marriages, for which the builds may have different rules.
+//! * The clients of `tests/testkit/workload`. Both linearizability checkers must accept the history of their calls.
+//! * Simulated production clients that can fail over to any node. None of their calls may fail.
+//! * A client that records marriages. The two builds may have different rules about which marriages to accept.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,16 +1,23 @@
 //! Test support that several crates share. It must not depend on a node's internals, so that the tests of `dancu-domain` do not
 //! need RocksDB.
 //!
-//! ```text
-//! fixtures, people   sample records                    events     random life events, and a model that predicts outcomes
-//! check              the linearizability checkers      image      crash images of a data directory
-//! workbooks          spreadsheets to import
+//! | Module | Contents |
+//! |---|---|
+//! | `fixtures`, `people` | Sample records |
+//! | `events` | Random life events, and a model that predicts their outcomes |
+//! | `check` | The linearizability checkers |
+//! | `image` | Copies of a data directory as a crash would leave it |
+//! | `workbooks` | Spreadsheets to import |
 //!
-//! with the feature `network`:
-//! workload           clients whose history is checked  requests   builders for API requests
-//! raw                calls with raw bytes as messages  s3         an in-process S3 server
-//! liveness           checks of writes and status during a fault
-//! ```
+//! These modules need the Cargo feature `network`:
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `workload` | Clients that record their calls for the linearizability checkers |
+//! | `requests` | Builders for API requests |
+//! | `raw` | gRPC calls with raw bytes as messages |
+//! | `s3` | An in-process S3 server |
+//! | `liveness` | Checks that writes resume during a fault, and that the cluster status reports the fault |
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! Test people: each number maps to a distinct, valid person.
+//! Generates people for tests from numbers. Each number yields a different, valid person.
 
 use dancu_proto::registry::{Address, Gender, PartialDate, Person, PersonName, UnitEdition};
 

@@ -1,4 +1,4 @@
-//! Makes gRPC calls with raw bytes as messages, for tests that enumerate the methods from the descriptors.
+//! Makes gRPC calls with raw bytes as messages, for tests that call every method listed in the protobuf descriptors.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use futures::stream;

@@ -1,4 +1,4 @@
-//! Builds workbooks from raw XML, so that tests control every cell.
+//! Builds spreadsheet files from raw XML, so that tests control every cell.
 
 /// A workbook with one sheet.
 pub fn workbook(sheet: &str) -> Vec<u8> {

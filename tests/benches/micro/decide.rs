@@ -1,4 +1,4 @@
-//! Benchmarks for deciding writes and for applying log entries to the tables.
+//! Benchmarks for evaluating a write (computing the rows that it changes), and for applying log entries to the database.
 
 use std::hint::black_box;
 

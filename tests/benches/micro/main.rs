@@ -1,7 +1,7 @@
 //! Criterion microbenchmarks. They measure the cost of writes, verifications, the log and snapshots without a network.
 //!
-//! `cargo bench --locked --bench micro` runs all of them; an argument after `--` selects some: `cargo bench --locked
-//! --bench micro -- apply`. The results are stored in target/criterion and compared with those of the previous run.
+//! `cargo bench --locked --bench micro` runs all benchmarks. To select some by name, append a filter such as `-- apply`. The
+//! results are stored in target/criterion and compared with those of the previous run.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! Benchmarks for comparing strings and verifying claims.
+//! Benchmarks for comparing strings, and for verifying claims about a person (such as a name) against the person's record.
 
 use std::hint::black_box;
 

@@ -1,4 +1,4 @@
-//! Benchmark fixtures: a registry of synthetic people, in memory or in a state store, and commands to apply to it.
+//! Benchmark fixtures: a registry of synthetic people, in memory or in RocksDB, and commands to apply to that registry.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

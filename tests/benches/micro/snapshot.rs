@@ -1,4 +1,5 @@
-//! Benchmarks for building a snapshot: the checkpoint alone, which blocks apply, and the whole operation.
+//! Benchmarks for building a Raft snapshot. They time the whole operation, and separately the RocksDB checkpoint, during which
+//! no log entries can be applied.
 
 use criterion::{BatchSize, Criterion};
 

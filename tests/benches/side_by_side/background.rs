@@ -1,15 +1,16 @@
-//! Measures how background work affects callers, on a single node with many people.
+//! Measures how background work affects clients, on a single node with a large registry.
 //!
-//! ```text
-//! load        bulk loads a file of people            people per second, memory
-//! statistics  counts the people                      time to the first and next result; concurrent verifications
-//! joining     sends a snapshot to a new node         concurrent writes and verifications
-//! backup      writes a base backup                   concurrent writes and verifications
-//! week        restores a week of log, slow store     time until dancu restore finishes
-//! ```
+//! | Step | Work | What is measured |
+//! |---|---|---|
+//! | `load` | Bulk loading a file of people | People per second, and memory usage |
+//! | `statistics` | Counting the people | The duration of the first count and of a later one; concurrent verifications |
+//! | `joining` | Sending a snapshot to a new node | Concurrent writes and verifications |
+//! | `backup` | Writing a base backup | Concurrent writes and verifications |
+//! | `week` | Restoring a week of log from a slow object store | The duration of `dancu restore` |
 //!
-//! Turns with and without the background work alternate. A turn with a backup starts with an empty backup location. The node
-//! writes a base backup to it immediately and archives its log every second, ten times as often as by default.
+//! Timed runs, called *turns*, alternate between having the background work and not having it. Each turn with a backup starts
+//! with an empty backup location, so the node writes a base backup immediately. The node also archives its log every second,
+//! instead of every ten seconds as by default.
 
 use std::path::Path;
 use std::pin::pin;

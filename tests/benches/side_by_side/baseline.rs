@@ -1,6 +1,6 @@
-//! Measures the upper bound for gRPC reads, using a minimal tonic service over one RocksDB in a separate process. A call looks up
-//! a key and returns its value, with no consensus, records or comparisons. The gap between this and dancu's read path is dancu's
-//! own overhead.
+//! Measures an upper bound for the speed of gRPC reads. A separate process runs a minimal tonic service over one RocksDB
+//! database. Each call looks up a key and returns its value, with no consensus, record decoding or comparisons. The gap between
+//! this service and dancu is dancu's own overhead.
 
 use std::convert::Infallible;
 use std::future::{Ready, ready};

@@ -1,4 +1,5 @@
-//! Sets up all the systems and runs the rounds. In each round, every system gets one turn (one timed run) at every workload.
+//! Starts all the systems that the benchmark compares, and measures them in rounds. In each round, every system gets one timed
+//! run (a *turn*) of every workload.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,10 +1,11 @@
-//! Benchmarks change feeds: delivery latency, snapshot and catch-up speed, and the impact of a hundred feeds on other calls.
+//! Benchmarks change feeds, which stream the registry's changes to agencies.
 //!
-//! ```text
-//! few people     5,000 verifications/s and 200 writes/s, in turns with and without 100 feeds of a province each
-//!                200 writes/s and one feed: from the acknowledgement of a write to its arrival
-//! many people    a snapshot; then many changes, and a consumer that catches up with them
-//! ```
+//! - On a small registry, it runs 5,000 verifications and 200 writes per second, alternately with and without 100 feeds that
+//!   each cover one province. This shows how feeds affect other calls.
+//! - On the same registry, it runs 200 writes per second with one feed, and measures the time from the acknowledgement of a write
+//!   until the consumer receives the change.
+//! - On a large registry, it measures how fast a consumer receives the initial snapshot, and then how fast the consumer catches
+//!   up with a backlog of changes.
 //!
 //! The nodes run with all the security features of a production cluster, because a feed requires an authorized agency.
 

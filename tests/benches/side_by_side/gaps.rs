@@ -1,7 +1,8 @@
-//! Measures the longest time for which a provincial node serves no verifications when the leader is killed.
+//! Kills the leader, and measures the longest resulting gap in the verifications that a provincial node (a learner) serves.
 //!
-//! Without a leader, a provincial node can still confirm that its state is current, unless a write was in flight
-//! (`src/node/raft/quorum_read.rs`). The gap is therefore measured both without writes and with continuous writes.
+//! A provincial node can serve linearizable reads without a leader, by asking the voters whether its state is current. This does
+//! not work if a write was in flight when the leader died (see `src/node/raft/quorum_read.rs`). The gap is therefore measured
+//! both without writes and with continuous writes.
 
 use parking_lot::Mutex;
 use std::path::Path;

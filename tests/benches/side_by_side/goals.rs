@@ -1,4 +1,4 @@
-//! The performance goals and whether they are met. Each row is computed from medians, or is marked as not measured.
+//! Builds the table of performance goals. Each row compares a goal with the median results, or marks the goal as not measured.
 
 use serde_json::{Map, Value, json};
 

@@ -1,12 +1,9 @@
-//! Measures the cost of the security features. It compares three nodes that use mutual TLS, permissions, the audit trail and
-//! encryption at rest with three nodes that do not.
+//! Measures the cost of the security features. It compares a three-node cluster that uses mutual TLS, permissions, the audit
+//! trail and encryption at rest with a cluster that uses none of them.
 //!
-//! ```text
-//! with  without   without  with   with  without  ...     the result is the ratio of neighbouring turns
-//! ```
-//!
-//! A machine's speed varies more within a minute than the difference being measured. The benchmark therefore uses many short
-//! turns, and reports the ratio with its standard error.
+//! Within a single minute, a machine's speed can vary by more than the cost being measured. The benchmark therefore makes many
+//! pairs of short runs, one on each cluster, and alternates which cluster goes first. It computes the ratio within each pair, and
+//! reports the overall ratio with its standard error.
 
 use std::path::Path;
 

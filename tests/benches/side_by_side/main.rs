@@ -4,7 +4,7 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | `comparison` | Starts all systems and measures them in turns: A B C, A B C, and so on. |
+//! | `comparison` | Starts all systems and measures one after another, in repeated rounds. |
 //! | `dancu`, `etcd`, `postgres` | Run one system with three replicas, and generate its load. |
 //! | `baseline` | Runs a minimal tonic service over one RocksDB, as an upper bound for reads. |
 //! | `guards` | Compares a cluster that has all security features with one that has none. |

@@ -1,4 +1,4 @@
-//! Plots latency against throughput as SVG, with one line per system over its numbers of clients.
+//! Plots latency against throughput as SVG. Each system has one line, with one point for each number of clients.
 
 use std::fmt::Write as _;
 

@@ -1,5 +1,5 @@
-//! Sets up a single node with many people, using `dancu load`. It holds the same data as each node of a three-node cluster would,
-//! encrypted at rest.
+//! Sets up a single node with a large registry, using `dancu load`. The node holds the same data as each node of a three-node
+//! cluster would, and encrypts it at rest.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

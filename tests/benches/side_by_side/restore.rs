@@ -1,7 +1,8 @@
 //! Measures restoring a week of log from an object store with a latency of 20 ms per request.
 //!
-//! The node's own archiving code writes the backup, one interval after another, without waiting for real time to pass. That code
-//! merges log segments based on their number, so the backup ends up with as many segments as after a real week.
+//! To create the backup, the benchmark calls the node's own archiving code once for each archiving interval in a week, without
+//! waiting in between. That code merges log segments when there are enough of them, regardless of their age, so the backup ends
+//! up with as many segments as it would after a real week.
 
 use std::error::Error;
 use std::path::Path;

@@ -1,11 +1,11 @@
 //! Measures the costs that grow with the number of people, on a single, otherwise idle node.
 //!
-//! ```text
-//! load -> restart -> look-ups -> history -> statistics -> memory -> a node joins -> backup -> restore
-//! ```
+//! The benchmark measures, in this order: a bulk load, a restart, lookups, history reads, statistics, memory usage, adding a
+//! node, a backup and a restore. Lookups and history reads alternate between this node and a node with a small registry, for
+//! comparison.
 //!
-//! Lookups and history reads are compared with those on a small node, in alternating turns. The people are never written to a
-//! file, and each copy is deleted before the next one is made, so the disk holds at most two copies of the registry.
+//! The disk holds at most two copies of the registry at a time. The generated people are loaded without an intermediate file,
+//! and each extra copy (such as the added node's) is deleted before the next one is made.
 
 use std::path::Path;
 use std::time::Instant;

@@ -1,4 +1,4 @@
-//! Target `log` of `dancu::fuzz`.
+//! Fuzzes the decoding of the Raft log's on-disk formats. The checks are in `dancu::testing::fuzz`.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| dancu::testing::fuzz::run("log", input));

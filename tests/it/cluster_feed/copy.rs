@@ -1,5 +1,5 @@
-//! The agency's copy of its people, kept in memory or in the PostgreSQL database given by `DANCU_DATABASE`. Each message is
-//! stored in the same transaction as its cursor.
+//! The copy of the records that an agency builds from a change feed. It is kept in memory, or in the PostgreSQL database given by
+//! `DANCU_DATABASE`. Each feed message is stored in the same transaction as its cursor (the position in the feed).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Write as _};

@@ -1,4 +1,5 @@
-//! Writes random life events to the registry, and computes what an agency's copy must contain at each revision.
+//! Writes random life events to the registry. For each revision, it computes what an agency that follows the change feed must
+//! have in its copy of the records.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Checks the import rules within a crate, which the compiler cannot enforce.
+//! Checks which modules of a crate may import which others, because the compiler cannot enforce such rules.
 
 use super::source::Source;
 

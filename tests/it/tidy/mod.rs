@@ -1,18 +1,18 @@
 //! The project's style rules, written as tests so that reviewers do not have to remember them.
 //!
-//! | file | rule |
+//! | File | What it checks |
 //! |---|---|
-//! | source.rs | (no rule) reads the source tree, and blanks out comments and string literals |
-//! | imports.rs | which modules of `dancu-node` may use each other, and which may use openraft and rocksdb |
-//! | sizes.rs | the maximum length of files and functions |
-//! | words.rs | every file has module docs, and none contains a forbidden word |
-//! | proto.rs | every declaration in a .proto file has a comment |
-//! | samples.rs | the sample configurations in cluster/ match the generated ones |
-//! | monitoring.rs | the alerting rules and the dashboard use only metrics that exist |
-//! | pages.rs | links and commands in the manual are valid, also in the Debian package, and README.md is short |
+//! | imports.rs | Modules of `dancu-node` import only the modules and crates (openraft, rocksdb) that they are allowed to use. |
+//! | sizes.rs | Files and functions do not exceed their maximum length. |
+//! | words.rs | Every file has module docs, and no file contains a forbidden word. |
+//! | proto.rs | Every declaration in a .proto file has a comment. |
+//! | samples.rs | The sample configurations in cluster/ match those that the code generates. |
+//! | monitoring.rs | The alerting rules and the dashboard use only metrics that exist. |
+//! | pages.rs | The manual's links and commands are valid, in the source tree and in the Debian package. README.md is short. |
+//! | source.rs | Nothing. It reads the source tree for the rules, and blanks out comments and string literals. |
 //!
-//! Each rule is a function that returns a list of violations. Each has a test with a bad example, which proves that the rule can
-//! fail. `CARGO_MANIFEST_DIR` selects the tree to check.
+//! Each rule is a function that returns a list of violations. Each rule also has a test with a bad example, which proves that the
+//! rule can fail. The environment variable `CARGO_MANIFEST_DIR` selects the source tree to check.
 
 mod imports;
 mod monitoring;

@@ -1,4 +1,4 @@
-//! Checks the metric names in the alert rules and the dashboard. Nothing else would report a name that does not exist.
+//! Checks that every metric in the alerting rules and the dashboard exists. Prometheus and Grafana would not report a wrong name.
 
 use std::collections::BTreeSet;
 

@@ -1,12 +1,10 @@
 //! Detects resource leaks as sustained growth in a series of samples.
 //!
-//! ```text
-//! a quarter       three parts of the rest
-//! [ warming up ][ first ][       ][ last ]     grown by: median of the last part - median of the first
-//! ```
+//! The first quarter of the samples is ignored as warm-up, and the rest is divided into three equal parts. The growth is the
+//! median of the last part minus the median of the first part.
 //!
-//! Using medians makes the result insensitive to a compaction or a single outlier. Comparing whole parts cancels out oscillations
-//! that are shorter than a part.
+//! Using medians makes the result insensitive to a RocksDB compaction or a single outlier. Comparing whole parts cancels out
+//! oscillations that are shorter than a part.
 
 /// The minimum number of samples for a result.
 const MIN_SAMPLES: usize = 40;

@@ -1,17 +1,25 @@
-//! The history that the checkers examine: calls on records, each with its start time, end time and response. The text form has
-//! one call per line:
+//! The history that the linearizability checkers examine: calls on records, each with its start time, end time and response.
+//!
+//! The text form has one call per line. `key` identifies the record, and `process` identifies the client. Times are in
+//! microseconds on a single clock, and an end time of `?` means that the call never returned. The values that clients write are
+//! positive numbers, and each value is written by only one call.
 //!
 //! ```text
 //! key process start end call -> answer
 //! 7   3       120   140 patch 502 -> wrote 41
-//! 7   4       130   135 read -> saw 40 501 at 40            record revision 40, value 501, registry revision 40
+//! 7   4       130   135 read -> saw 40 501 at 40
 //! 7   5       131   133 stale 500 -> saw 40 501 at 40 within 20
-//! 7   5       134   139 as-of 1800000000120 -> saw 40 501 at 40     an instant, in milliseconds since 1970
-//! 7   3       150   ?   patch-if 503 41 502 -> unknown      to 503 if it is at revision 41, which had value 502
+//! 7   5       134   139 as-of 1800000000120 -> saw 40 501 at 40
+//! 7   3       150   ?   patch-if 503 41 502 -> unknown
 //! ```
 //!
-//! Times are in microseconds on a single clock; `?` means that the call never returned. Values are positive numbers, and each is
-//! written by only one call.
+//! The five calls in this example are:
+//!
+//! 1. A write of the value 502, which gives the record revision 41.
+//! 2. A linearizable read. It sees revision 40 of the record, whose value is 501. `at 40` is the revision of the whole registry.
+//! 3. A read that accepts data up to 500 ms old. The node reports that its data is at most 20 ms old.
+//! 4. A read as of a past point in time, given in milliseconds since 1970.
+//! 5. A write of 503 on the condition that the record is still at revision 41, whose value was 502. Its outcome is unknown.
 
 use std::fmt;
 use std::str::{FromStr, SplitWhitespace};

@@ -1,19 +1,19 @@
-//! Linearizability checkers. They decide whether a single read/write register could have produced the responses that clients got
-//! for a record.
+//! Linearizability checkers. They determine whether a single read/write register could have produced the responses that clients
+//! got for a record. There are two checkers, `versions` and `search`.
 //!
-//! ```text
-//! history    calls and responses, and their text form
-//! versions   checks rules on the revisions in the responses, in O(n log n), and reports the violated rule
-//! search     Wing and Gong's search with Lowe's memoization; ignores revisions and serves as a cross-check
-//! window     truncates checked histories, so that long runs need little memory
-//! restored   adapts a history to a restore from backup
-//! growth     detects resource leaks
-//! tests      runs both checkers on the good and bad histories in fixtures/
-//! ```
+//! | Module | Purpose |
+//! |---|---|
+//! | `history` | Defines calls and responses, and their text form. |
+//! | `versions` | Checks rules about the revision numbers in the responses, in O(n log n), and reports the violated rule. |
+//! | `search` | Searches for a valid order of the calls (Wing and Gong's algorithm with Lowe's memoization), as a cross-check. |
+//! | `window` | Truncates histories that have been checked, so that long runs need little memory. |
+//! | `restored` | Adjusts a history for the writes that were lost in a restore from backup. |
+//! | `growth` | Detects resource leaks. |
+//! | `tests` | Runs both checkers on the good and bad histories in fixtures/. |
 //!
-//! Each key is checked separately, because linearizability is a local property (Herlihy and Wing 1990, theorem 1). The two
-//! checkers share only the history. `versions` also uses the revision in each response, and covers every kind of call. `search`
-//! uses only values, so incorrect revisions from dancu cannot mislead it.
+//! Each record is checked separately, because a history is linearizable if the history of each object is (Herlihy and Wing 1990,
+//! theorem 1). The two checkers have nothing in common except their input. `versions` uses both the values and the revisions in
+//! the responses, and covers every kind of call. `search` uses only the values, so incorrect revisions cannot mislead it.
 //!
 //! Deliberately absent: events that concern several people. Each history is about one record.
 

@@ -1,12 +1,12 @@
-//! Adapts a history to a restore from backup. The restore reports the last revision that it recovered. Any later revisions that
-//! the old cluster assigned are lost, and the calls are treated as follows:
+//! Adjusts a history of calls so that it can be checked for linearizability across a restore from backup.
 //!
-//! | the call | treatment |
-//! |---|---|
-//! | returned a lost revision | It is removed. If it was a write, it counts as lost. |
-//! | retries a lost write | It counts as a new write. It is removed if it was conditional and got a conflict. |
-//! | is conditional on a lost revision | It must be rejected, even if the value of that revision has been written again. |
-//! | anything else | It is unchanged. |
+//! The restore reports the last revision that it recovered. Any later revision that the old cluster assigned is *lost*. The calls
+//! are adjusted as follows:
+//!
+//! - A call that returned a lost revision is removed from the history. If the call was a write, it counts as a lost write.
+//! - A retry of a lost write counts as a new write. If that write was conditional and got a conflict, it is removed.
+//! - A write that is conditional on a lost revision must be rejected, even if that revision's value has been written again.
+//! - All other calls are unchanged.
 //!
 //! The remaining history must be linearizable: every other acknowledged write is present, and no lost write reappears.
 

@@ -1,6 +1,6 @@
 //! Searches for a linearization: an order of the calls in which each takes effect between its start and its end, and in which a
 //! single register gives the observed responses. This is the algorithm of Wing and Gong (1993) with Lowe's memoization (2017),
-//! which never visits the same set of completed calls with the same value twice.
+//! which avoids exploring the same combination of linearized calls and register value twice.
 //!
 //! ```text
 //! Scan the call and return events in time order:
@@ -9,8 +9,9 @@
 //!   a return                                      -> its call should have been linearized by now: backtrack
 //! ```
 //!
-//! A write with an unknown outcome has no return event: it may take effect at any time after its start, or never. The search uses
-//! only linearizable calls and their values; `versions` checks the revisions.
+//! A write with an unknown outcome has no return event: it may take effect at any time after its start, or never. The search
+//! ignores calls that need not be linearizable, such as stale reads. It also ignores revisions, which the `versions` module
+//! checks.
 
 use std::collections::HashSet;
 

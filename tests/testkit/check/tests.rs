@@ -1,9 +1,8 @@
-//! Runs both checkers on the histories in `fixtures/`. Each file's header describes the history and gives the expected results:
+//! Runs both linearizability checkers on the histories in `fixtures/`. Each file's header describes the history, and has one line
+//! with the expected result of each checker:
 //!
-//! ```text
-//! # versions: the violated rules, or nothing
-//! # search: linearizable, or "stuck at" and the call
-//! ```
+//! - `# versions:` is followed by the names of the rules that the history violates, if any.
+//! - `# search:` is followed by `linearizable`, or by `stuck at` and the call that the search cannot linearize.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -1,19 +1,31 @@
-//! Checks a history using the revisions in its responses. Each rule detects one class of anomaly:
+//! Checks a history of calls on one record, using the revision numbers in the responses. A response can contain two revisions:
+//! that of the record, and that of the whole registry. Below, "revision" alone means the record's.
 //!
-//! | rule | condition | violated, for example, by |
-//! |---|---|---|
-//! | stale | no call that starts after the end of X returns an older revision than X | a read at a deposed leader |
-//! | not-newer | a write that starts after the end of X creates a newer revision | a lost acknowledged write |
-//! | two-values | a revision has one value | two leaders |
-//! | two-revisions | a value, which is written once, has one revision | a retry that was applied twice |
-//! | never-written | a returned value was written by a call that began earlier and was not rejected | a dirty read |
-//! | condition | a conditional write directly follows its expected revision; a conflict returns a different revision | a lost update |
-//! | verdict | a verification agrees with the value of its revision | a torn read |
-//! | gap | a read at a registry revision includes all earlier revisions of its record | an incomplete snapshot |
-//! | bound | a stale read is no older than its reported bound, and that is within the requested bound | mixing up clocks |
-//! | at-least | the response's registry revision is at least the requested one | a follower that does not wait |
-//! | as-of | reads at the same point in time agree, and a later time never returns an older revision | a backdated write |
-//! | once | a retried write returns its first response, and a record is created once | a missing request table |
+//! Each rule detects one class of anomaly:
+//!
+//! - `stale`: A call never returns an older revision than a call that ended before it started. A read at a deposed leader would
+//!   violate this.
+//! - `not-newer`: A write creates a newer revision than that of any call that ended before it started. Losing an acknowledged
+//!   write would violate this.
+//! - `two-values`: Each revision has only one value. Two simultaneous leaders would violate this.
+//! - `two-revisions`: Each value has only one revision, because clients write it only once. Applying a retried write twice would
+//!   violate this.
+//! - `never-written`: A returned value comes from a write that had already started and was not rejected. A dirty read would
+//!   violate this.
+//! - `condition`: A successful conditional write directly follows the revision that it expected, and a conflict reports a
+//!   revision other than the expected one. A lost update would violate this.
+//! - `verdict`: A verification reports a match exactly if the revision that it returns has the claimed value. A torn read would
+//!   violate this.
+//! - `gap`: A read at a given registry revision reflects every write to the record up to that registry revision. An incomplete
+//!   snapshot would violate this.
+//! - `bound`: The data in a stale read is no older than the response says, and that age is within the limit in the request.
+//!   Mixing up clocks would violate this.
+//! - `at-least`: If a read asks for a minimum registry revision, the response has at least that one. A follower that does not
+//!   wait to catch up would violate this.
+//! - `as-of`: Reads as of the same point in time agree, and a read as of a later time never returns an older revision. A
+//!   backdated write would violate this.
+//! - `once`: A retried write returns its original response, and a record is created only once. Losing the stored responses to
+//!   earlier requests would violate this.
 //!
 //! Every rule is checked by sorting, in O(n log n).
 

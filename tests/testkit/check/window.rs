@@ -1,30 +1,34 @@
-//! Truncates a checked history to the few calls that a later response could contradict, so that a run of several hours needs no
-//! more memory than a run of minutes.
+//! Truncates a history that has passed the linearizability check, so that a run of several hours needs no more memory than a run
+//! of minutes. Only the few calls that a later response could contradict are kept.
 //!
-//! A record's history is cut at a quiescent point: all its calls have ended, except for writes with an unknown outcome, and the
-//! last response contained the newest revision and its value. After the cut, the only calls on the record are linearizable reads
-//! and retries of acknowledged writes. A retry is checked only against its own original revision. These calls are kept:
+//! A record's history is cut at a quiescent point, which must meet two conditions. All calls on the record have ended, except for
+//! writes with an unknown outcome. And the last response contained both the newest revision and its value.
+//!
+//! After the cut, clients only make linearizable reads of the record and retry acknowledged writes. A retry needs no history,
+//! because it is checked only against the revision that the original write returned. For checking the reads, these are kept:
 //!
 //! * The newest revision and its value, represented as a write that ends at the cut.
-//! * Each write with an unknown outcome that can still take effect: its value has not been seen and, if it is conditional, it
-//!   expects the newest revision.
+//! * Each write with an unknown outcome that can still take effect. That is the case if no client has seen its value and, for a
+//!   conditional write, if it expects the newest revision.
 //!
-//! The history is not cut if a conflict or a failed verification returned a revision without its value, and a write with an
-//! unknown outcome may have created that revision. From the whole history the search could infer that the write took effect, but
-//! from the kept calls it could not.
+//! There is one exception. A conflict or a failed verification returns a revision without its value. If a write with an unknown
+//! outcome may have created that revision, the history is not cut. The `search` checker could infer from the whole history that
+//! the write took effect, but it could not infer that from the kept calls.
 //!
-//! No violation is missed. A later read that contradicts the whole history also contradicts the kept calls:
+//! No violation is missed: a later read that contradicts the whole history also contradicts the kept calls. The table shows what
+//! the checkers report in each case. "Stuck" means that `search` finds no linearization, and the names in backticks are rules of
+//! the `versions` checker.
 //!
-//! | a later read returns | result with the whole history | result with the kept calls |
+//! | A later read returns | With the whole history | With the kept calls |
 //! |---|---|---|
-//! | an older revision, or no record | stale, stuck | stale, stuck |
-//! | the newest revision with another value | two-values | two-values |
-//! | a newer revision with an earlier value | two-revisions | two-revisions, never-written |
-//! | a newer revision with the value of a rejected write, or with an unwritten value | never-written | never-written |
-//! | a newer revision with a conditional write on an older one | stuck | never-written |
-//! | a newer revision with the value of a write whose outcome is unknown | correct | correct |
+//! | An older revision, or no record | `stale`, stuck | `stale`, stuck |
+//! | The newest revision, with another value | `two-values` | `two-values` |
+//! | A newer revision, with an earlier value | `two-revisions` | `two-revisions`, `never-written` |
+//! | A newer revision, with a value that was rejected or never written | `never-written` | `never-written` |
+//! | A newer revision, with the value of a write that was conditional on an outdated revision | Stuck | `never-written` |
+//! | A newer revision, with the value of a write whose outcome is unknown | No violation | No violation |
 //!
-//! A test compares both results for every revision and value that a read could return.
+//! A test compares the two results for every revision and value that a read could return.
 
 use std::collections::{BTreeMap, BTreeSet};
 

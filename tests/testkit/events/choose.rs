@@ -1,4 +1,5 @@
-//! Generates the next random event. Its kind is chosen by weight, and its people and dates are usually, but not always, valid.
+//! Generates the next random life event. Each kind of event has a weight that sets how often it is chosen. The people and dates
+//! in an event are usually, but not always, valid.
 
 use dancu_domain::date::days_in_month;
 use dancu_domain::identifier;

@@ -1,4 +1,5 @@
-//! The model's working copies of the people whom a write changes, and the invariants that must hold after every write.
+//! Working copies of the records that a write changes in the reference model of the registry, and the invariants that must hold
+//! after every write.
 
 use std::collections::BTreeMap;
 

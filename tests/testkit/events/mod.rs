@@ -1,17 +1,15 @@
 //! Generates random life events and predicts their outcomes with a small model of the registry, for tests and load generation.
 //!
-//! ```text
-//! Events   draws an event, usually a valid one         mod.rs, choose.rs
-//!   |
-//! World    the model: a map of people with a second, short implementation of every rule, without the
-//!          code of `domain::command`; predicts each outcome      world.rs, rules.rs, drafts.rs
-//! ```
+//! - `Events` (mod.rs, choose.rs) generates the events, such as births and marriages. Most of them are valid.
+//! - `World` (world.rs, rules.rs, drafts.rs) is the model, which predicts each outcome. It consists of a map of people and a
+//!   short, independent implementation of every rule, which shares no code with `domain::command`.
 //!
 //! The model sees only these events. A registry that starts empty and applies them in order must therefore return the predicted
 //! outcomes, and must end up with the same people ([`World::compare`]).
 //!
-//! Events identify people by uid. Most of the people are valid for the event, but some are chosen at random so that rejections
-//! are covered too. Dates are between 1930 and 2025, except for a few in a future that no leader's clock has reached.
+//! Events identify people by uid, the registry's internal record ID. The generator usually picks people who are eligible for the
+//! event, but sometimes picks at random so that rejections are covered too. Dates are between 1930 and 2025, except for a few
+//! that are deliberately so far ahead that every leader sees them as future dates.
 
 mod choose;
 mod drafts;

@@ -1,5 +1,5 @@
-//! An independent second implementation of the registry's rules. It returns the people whom a write changes, or `None` if the
-//! write must be rejected. It calls nothing in `domain::command` or `domain::validate`.
+//! An independent second implementation of the registry's rules, for the reference model. Given a write, it returns the changed
+//! records, or `None` if the write must be rejected. It calls nothing in `domain::command` or `domain::validate`.
 
 use std::collections::BTreeMap;
 

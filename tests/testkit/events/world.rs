@@ -1,4 +1,4 @@
-//! The state of the model (its people), and its comparison with the registry's records.
+//! Holds the people in the reference model of the registry, and compares them with the records in a real registry.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,12 +1,16 @@
-//! A workload for the checkers in `tests/testkit/check`. Clients write, read and verify a few records at every node, and record
-//! the history of their calls.
+//! A workload for the linearizability checkers in `tests/testkit/check`. Clients write, read and verify a few records through all
+//! nodes, and keep a history of their calls.
 //!
-//! * Clients run in groups of 8 that share 8 records. A record is replaced after 450 calls, the most that the search can handle.
-//! * The history of a replaced record is checked immediately, then truncated to the calls that a later response could contradict.
-//! * Each client makes one call at a time, to a random node, through the client library configured with that single endpoint.
-//! * A write that gets no response may have been applied, so its client continues under a new process number.
+//! * Clients run in groups of 8, and each group shares 8 records. After 450 calls on a record, the group switches to a new one,
+//!   because the `search` checker cannot handle a longer history.
+//! * The old record's history is checked immediately, and then truncated to the calls that a later response could contradict.
+//! * Each client makes one call at a time, to a random node. The client library gets only that node's address, so it cannot fail
+//!   over.
+//! * A write that gets no response may still take effect later, so it stays open in the history. As in Jepsen, its client then
+//!   continues under a new process number.
 //!
-//! The value under test is one of the record's other names. It can be written, read and verified, and it encodes a number.
+//! The checkers treat each record as a register that holds a number. The number is encoded as a name, and is stored among the
+//! person's other names (aliases), because clients can write, read and verify that field.
 
 mod call;
 mod name;

@@ -1,4 +1,4 @@
-//! Encodes numbers as names, because a name may contain only letters.
+//! Encodes the numbers that the workload writes as personal names, because a name field may contain only letters.
 
 const DIGITS: [char; 10] = ['b', 'c', 'd', 'g', 'h', 'k', 'l', 'm', 'n', 't'];
 

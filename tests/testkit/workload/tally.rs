@@ -1,4 +1,4 @@
-//! Counters of a run, for its live display and its report.
+//! Counters for one run of the workload. The run's live display and its report show them.
 
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};

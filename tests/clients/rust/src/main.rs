@@ -1,4 +1,5 @@
-//! Verifies a person with `dancu::client`.
+//! An example client that verifies a person's details with `dancu::client`. Its arguments are a node's address, a certificate
+//! directory and the person's personal ID:
 //!
 //!     cargo run -- 127.0.0.1:7001 dancu-dev/certs/clients/agency-dancu-dev 001190987654
 
