@@ -73,7 +73,7 @@ pub enum Command {
     /// Rotate the CAs in three steps, without downtime
     ///
     /// After each step, copy the listed files to all nodes and clients. Start the next step when all of them have the files:
-    /// a node that trusts the announced CA reports the metric dancu_CAs as 2.
+    /// a node that trusts the announced CA reports the metric dancu_authorities as 2.
     ReplaceAuthority {
         #[command(flatten)]
         place: AuthorityFolder,
