@@ -1,5 +1,6 @@
-//! Compiles `proto/` with protox, so that protoc need not be installed, and stores the descriptors for reflection. It also
-//! generates the JSON codecs, the OpenAPI description, and `Debug` implementations that redact personal data.
+//! Compiles the protobuf files in `proto/` and stores their descriptors for gRPC reflection. It uses protox, a compiler written
+//! in Rust, so protoc need not be installed. It also generates the JSON codecs, the OpenAPI description, and `Debug`
+//! implementations that redact personal data.
 //!
 //! This is the build script of `dancu-proto`, so it runs in `src/proto`.
 

@@ -1,7 +1,8 @@
 //! `dancu cluster`: bootstraps a cluster, changes its membership, and shows its status.
 //!
-//! The submodule `members` fetches the cluster status from any node, and resolves node names. The submodule `upgrade` shows or
-//! raises the cluster version, or holds it at its current value.
+//! The submodule `members` fetches the cluster status from any node, and resolves node names. The submodule `upgrade` manages
+//! the cluster version, which determines what the Raft log may contain. It shows the version, raises it, or keeps it from being
+//! raised.
 //!
 //! The code that finds problems in a cluster, suggests remedies and formats the status table is in `dancu_ui::cluster`, because
 //! the web console uses it too.

@@ -1,4 +1,5 @@
-//! `dancu consent`: grants, withdraws, checks and lists the consents that people give to agencies.
+//! `dancu consent`: grants, withdraws, checks and lists consents. A consent is a person's permission for an agency to use their
+//! data.
 
 use std::process::ExitCode;
 

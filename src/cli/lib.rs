@@ -1,8 +1,8 @@
 //! The `dancu` command line. Each subcommand has a module that parses its arguments, calls the cluster and prints the result.
 //!
-//! This crate must not contain the rules of the registry, which belong in `dancu-domain`, or anything that the console also
-//! needs, which belongs in `dancu-ui`. The commands `import` and `check` come from `dancu-lists`, and `console` comes from
-//! `dancu-console`.
+//! This crate must not contain the rules of the registry, which belong in `dancu-domain`. Code that the web console also needs
+//! belongs in `dancu-ui`. Three commands are implemented in other crates: `import` and `check` in `dancu-lists`, and `console`
+//! in `dancu-console`.
 //!
 //! These modules implement commands:
 //!
@@ -44,8 +44,8 @@
 //! | 3 | no node could be reached |
 //! | 4 | a node fault |
 //!
-//! Commands that answer a yes/no question reserve 1 for "no", so they exit with 2 if the person is not found. `verify` uses only
-//! three codes: 0 for yes, 1 for no, and 2 if it could not get an answer for any reason.
+//! Commands that answer a yes/no question reserve exit code 1 for "no". If the person in question is not found, they exit with
+//! 2. `verify` uses only three codes: 0 for yes, 1 for no, and 2 if it could not get an answer for any reason.
 
 mod audit;
 mod backup;

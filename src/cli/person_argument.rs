@@ -4,10 +4,10 @@
 //! Clap cannot parse an optional argument before a required one, as in `dancu person status [PERSON] inactive`. There are
 //! therefore two clap definitions of the command line:
 //!
-//! * The definition that the commands declare has only options for the person. It is used if the user typed `--id`, `--old-id`,
-//!   `--uid` or `--credential`.
-//! * Otherwise, this module derives a second definition, in which `--id` is a required positional argument. The argument keeps
-//!   the option's clap id, so a command reads the value in the same way in both cases.
+//! * In the original definition, the person is identified by an option: `--id`, `--old-id`, `--uid` or `--credential`. This
+//!   definition is used if the user typed one of those options.
+//! * Otherwise, this module derives a second definition, in which a required positional argument replaces `--id`. The argument
+//!   has the same internal name in clap as the option, so a command reads the value in the same way in both cases.
 
 use std::ffi::OsString;
 

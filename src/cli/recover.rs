@@ -1,5 +1,5 @@
 //! `dancu recover`: recovers a cluster that has permanently lost its quorum of central (voting) nodes. All subcommands except
-//! `confirm` operate on stopped nodes. `confirm` lets agencies use the recovered cluster again.
+//! `confirm` operate on stopped nodes. The recovered cluster denies access to agencies until an operator runs `confirm`.
 
 mod nodes;
 mod plan;

@@ -3,8 +3,9 @@
 //! Startup is reported as complete when the node is ready, as defined by its `/readyz` endpoint. `systemctl restart` returns only
 //! then, so restarting the nodes one after another does not interrupt clients.
 //!
-//! Startup is also reported as complete when the node cannot make progress on its own. Otherwise, when a stopped cluster is
-//! started node by node, the first node would wait for nodes that are only started after it. There are two such cases:
+//! A node that cannot make progress on its own also reports startup as complete. This prevents a deadlock when a stopped cluster
+//! is started one node at a time, because the first node cannot become ready until others have started. There are two such
+//! cases:
 //!
 //! * The node is waiting to be added to a cluster.
 //! * For [`STALL_TIMEOUT`], the node has neither applied a log entry nor received more of a snapshot, for example because there

@@ -1,7 +1,7 @@
 //! `dancu unit`: looks up administrative units (provinces, districts and communes) by code, name or address.
 //!
-//! Viet Nam reorganized its units in July 2025, so there are two sets of codes, called editions: one for the units before that
-//! date, and one for those after it. A lookup by code can also list the corresponding units of the other edition.
+//! Viet Nam reorganized its units in July 2025, so there are two sets of codes, called editions: one from before the
+//! reorganization, and one from after it. A lookup by code can also list the corresponding units of the other edition.
 
 use std::process::ExitCode;
 

@@ -1,7 +1,7 @@
 //! Cluster administration calls, which use the operator's certificate.
 //!
-//! Membership changes have no request id by which the cluster could detect a duplicate, so the client does not resend one that
-//! may have been carried out. If the response is lost, the outcome is unknown ([`ClientError::is_unknown`]); use
+//! Membership changes have no request id, so the cluster cannot detect duplicates. The client therefore does not resend a change
+//! that may already have been applied. If the response is lost, the outcome is unknown ([`ClientError::is_unknown`]). Use
 //! [`Client::status`] to find out whether the change took effect.
 
 use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;

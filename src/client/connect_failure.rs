@@ -1,7 +1,7 @@
 //! Classifies failures to connect to a node, and determines when a call gives up before its deadline.
 //!
-//! * A rejected certificate, a wrong port and an unknown host are permanent failures. The call gives up as soon as every
-//!   endpoint has failed permanently.
+//! * A rejected certificate and a wrong port are permanent failures. So is an unknown host name, unless the client has reached a
+//!   node before. The call gives up as soon as every endpoint has failed permanently.
 //! * A refused connection is retried until the deadline, because the node may be restarting. If the client has never reached any
 //!   node, it retries only for the period [`FIRST_CONNECT_GRACE`].
 //!

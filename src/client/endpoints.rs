@@ -3,7 +3,8 @@
 //!
 //! Any node accepts a write. A follower or learner forwards it to the leader and returns the leader's address with the response.
 //! If that address is one of the endpoints, the client sends later writes there directly, because forwarding costs CPU time and a
-//! round trip. If the nodes can reach the leader but this client cannot, the client stops trying it until the leader changes.
+//! round trip. If the client cannot reach the leader although the nodes can, it writes through the other nodes until the leader
+//! changes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -1,8 +1,8 @@
 //! Bulk import of people as a stream of chunks. The server acknowledges each chunk once it is durable.
 //!
-//! The server derives each chunk's request id from the import's id and the chunk's number, and stores the chunk's result under
-//! that request id. If a connection breaks and the client resends a chunk that was already applied, the server returns the
-//! stored result, so no person is added twice.
+//! Resending a chunk after a broken connection never adds a person twice. The server stores each chunk's result under a request
+//! id that it derives from the import's id and the chunk's number. If the same chunk arrives again, the server returns the
+//! stored result.
 
 use std::time::Duration;
 

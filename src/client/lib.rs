@@ -4,17 +4,18 @@
 //! This crate owns failover and retries. It must not depend on the registry's rules or on a node's internals, so that a service
 //! can use it without RocksDB.
 //!
-//! A call first goes to the endpoint that responded last. If the node responds or rejects the request, the caller gets that
-//! result. If the connection is refused, the attempt times out, or the node has a fault or no quorum, the client tries the next
-//! endpoint with the same request id. It continues until the deadline, or until all endpoints have failed permanently.
+//! A call first goes to the endpoint that responded last. If that node returns a result or rejects the request, the call is
+//! finished. The client tries the next endpoint if the connection is refused, the attempt times out, or the node reports an
+//! internal fault or the lack of a quorum. It continues until the deadline, or until every endpoint has failed in a way that a
+//! retry cannot fix, such as a rejected certificate.
 //!
-//! * **Any node accepts any call.** The client keeps using the endpoint that responded last, and fails over if that endpoint
-//!   fails. Nodes forward writes to the leader and return its address, after which the client sends writes to the leader
-//!   directly.
-//! * **Retries are safe.** Every write has a request id. The registry applies a write at most once for each agency (the calling
-//!   organization) and request id, and returns the first response for any retry. Reads have no side effects. If a response is
-//!   lost, the client therefore retries both reads and writes. Membership changes ([`Client::init`], [`Client::add_node`], ...)
-//!   have no request id, and are retried only if they certainly were not carried out.
+//! * **Any node accepts any call.** Nodes forward writes to the leader and return the leader's address. The client then sends
+//!   later writes to the leader directly.
+//! * **Retries are safe.** Every write has a request id, which stays the same across retries. If the same agency (the calling
+//!   organization) sends a request id again, the registry returns the first response and does not apply the write again. Reads
+//!   have no side effects. If a response is lost, the client therefore retries both reads and writes. Membership changes
+//!   ([`Client::init`], [`Client::add_node`], ...) are the exception: they have no request id, so the client retries one only if
+//!   it is certain that the change was not applied.
 //! * **A write has three outcomes:** applied, not applied, or *unknown* ([`ClientError::is_unknown`]). The outcome is unknown if
 //!   the write may have reached a node but no response arrived before the deadline. To resolve it, retry the write with the same
 //!   request context, which holds the request id. If the first attempt was applied, the retry returns its result.
@@ -24,9 +25,9 @@
 //!   operator's for cluster administration, and an auditor's for the audit trail. A node must present a certificate for the host
 //!   name of its endpoint.
 //! * **Cluster identity.** A recovery from the loss of a quorum abandons the old cluster and starts one with a new id. Each call
-//!   carries the id of the cluster that responded last. Once that is the new cluster, the nodes of the old one refuse the
-//!   client's calls, and the client fails over. A request for a revision that was lost in the recovery is rejected with
-//!   `REVISION_LOST`.
+//!   carries the id of the cluster that responded last. After the client has had a response from the new cluster, any surviving
+//!   nodes of the old cluster therefore refuse its calls, and the client fails over. A request to read as of a revision that was
+//!   lost in the recovery is rejected with `REVISION_LOST`.
 //!
 //! Deliberately absent: hedged requests and a response cache.
 

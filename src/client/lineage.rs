@@ -1,10 +1,11 @@
-//! Tracks the id of the cluster that responded last. Every call carries this id, so that a node with a different history refuses
-//! the call instead of serving it.
+//! Keeps a client from returning to a cluster that has been replaced.
 //!
 //! A recovery from the loss of a quorum starts a new cluster with a new id. If a majority of the old cluster's nodes come back
-//! afterwards, they still act as a working cluster. They refuse a client that has seen the new cluster (`OTHER_CLUSTER`), and
-//! that client tries its next endpoint. The new cluster, in contrast, serves a client that has seen only the old one, and that
-//! client then remembers the new id.
+//! afterwards, they still act as a working cluster. The client therefore remembers the id of the cluster that responded last,
+//! and sends it with every call:
+//!
+//! * The old cluster refuses a call that carries the new id (`OTHER_CLUSTER`). The client then tries its next endpoint.
+//! * The new cluster serves a call that carries the old id. The client then remembers the new id.
 
 use dancu_proto::CLUSTER_ID;
 use parking_lot::RwLock;

@@ -2,8 +2,10 @@
 //!
 //! Each request goes through these checks, in order:
 //!
-//! * If `Host` is not 127.0.0.1 or localhost with the console's port, the response is 421. This prevents DNS rebinding.
-//! * If the request has the link's one-time token, the response sets the session cookie, and the console prints a new link.
+//! * If the `Host` header is not 127.0.0.1 or localhost with the console's port, the response is 421. This prevents DNS
+//!   rebinding.
+//! * If the request has the link's one-time token, the response sets the session cookie. The link is now used up, so the console
+//!   prints a new one.
 //! * If the request has no valid session cookie, the response is 403, with instructions for getting a link.
 //! * If the request changes something and does not come from one of the console's own pages, the response is 403. This prevents
 //!   cross-site request forgery (CSRF).

@@ -1,11 +1,11 @@
-//! Selects fields of a record: either the fields that a caller lists, or those that an administrative procedure needs.
+//! Selects the fields of a record that a caller receives. The caller either lists the fields, or specifies an *administrative
+//! procedure*, which is a government service for which people apply.
 //!
 //! A selection contains the requested fields, plus `uid` and `record_revision`, which identify the record and its version.
 //!
-//! An *administrative procedure* is a government service for which people apply. Its *attribute set* lists the facts that
-//! applicants used to prove with documents and that the registry now provides. `data/procedures.json` defines the built-in
-//! procedures, which an operator can replace with the RPC `Policy.PutProcedure`. [`super::policy`] determines whether an agency
-//! may use a procedure.
+//! Each procedure has an *attribute set*: the facts about an applicant that the registry provides, so that the applicant need
+//! not prove them with documents. `data/procedures.json` defines the built-in procedures. An operator can replace their
+//! definitions with the RPC `Policy.PutProcedure`. [`super::policy`] determines whether an agency may use a procedure.
 
 use std::sync::LazyLock;
 

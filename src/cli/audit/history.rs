@@ -1,7 +1,7 @@
 //! `dancu audit history`, `find` and `disclose`: commands that query the audit trail.
 //!
-//! `history` and `find` ask a central node for recorded accesses, and list them newest first. `disclose` lets an agency tell a
-//! person who has accessed that person's data.
+//! `history` and `find` ask a central (voting) node for recorded accesses, and list them newest first. With `disclose`, an
+//! agency can answer a person's question "Who has accessed my data?".
 
 use std::process::ExitCode;
 

@@ -1,11 +1,13 @@
-//! The line format of an exported audit log, and the JSON form of an access record.
+//! The line format of an exported audit log, and the JSON form of its records. Each record describes one access to the registry.
+//! The records are the leaves of a Merkle tree.
 //!
 //! An export has three kinds of lines, each of which is a JSON object:
 //!
-//! * The header comes first. It has the format version (`dancu_audit`), `cluster_id`, `node_id`, `first`, `size` and `frontier`.
-//!   The frontier is a list of Merkle tree hashes that stand in for the records before the first exported one.
-//! * A record line has the record's `position` in the log, its `hash` and its bytes (`record`), both in hex, and a readable
-//!   rendering of those bytes (`access`).
+//! * The header comes first. It has the format version (`dancu_audit`), `cluster_id`, `node_id`, the position of the first
+//!   exported record (`first`), and the size of the log (`size`). It also has the Merkle tree hashes that stand in for all
+//!   records before the first exported one (`frontier`).
+//! * A record line has the record's `position` in the log, its `hash`, its bytes (`record`), and a readable rendering of those
+//!   bytes (`access`). The hash and the bytes are in hex.
 //! * A `checkpoint` line has the log's size and root hash, signed by the node. It follows the records that it covers.
 //!
 //! A verifier detects an edited record line by rendering the bytes again and comparing the result with the line. The format

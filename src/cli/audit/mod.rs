@@ -5,7 +5,7 @@
 //! history     lists the accesses to one person's data
 //! find        lists accesses by caller, method and time
 //! usage       counts accesses by agency
-//! disclose    lists the accesses that may be disclosed to a person
+//! disclose    lists the accesses to a person's data that the person may be told about
 //! export      writes a node's audit log as NDJSON
 //! checkpoint  shows a log's latest checkpoint: its size and root hash, signed by the node
 //! prove       fetches and verifies the proof that a record is included in a log

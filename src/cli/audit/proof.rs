@@ -3,8 +3,12 @@
 //! `checkpoint` fetches a node's latest checkpoint, which is the signed size and root hash of its audit log. `prove` fetches the
 //! Merkle inclusion proof of a record. Both commands verify what they fetch, and do not trust the node that returned it.
 //!
-//! `verify` works offline. It accepts a proof in JSON, a checkpoint as a "signed note" (the text format that transparency logs
-//! use), the output of `dancu audit export`, or the directory of a log.
+//! `verify` works offline. It accepts any of these inputs:
+//!
+//! * an inclusion proof in JSON;
+//! * a checkpoint in the "signed note" text format that transparency logs use;
+//! * the output of `dancu audit export`;
+//! * the directory in which a node stores its audit log.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};

@@ -1,5 +1,5 @@
-//! `dancu audit usage`: reports how often each agency called the registry, by API method, by day, and by the administrative
-//! procedure for which the calls were made.
+//! `dancu audit usage`: reports how often each agency called the registry. The calls are counted by API method, by day, and by
+//! administrative procedure (the government service for which a call was made).
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Converts the messages of a change feed to events in the CloudEvents 1.0 format.
 //!
-//! A feed starts with a snapshot of all the people that it covers, and then sends changes. The receiver applies the events to its
-//! own copy of the data:
+//! A feed starts with a snapshot of all the people that it covers, and then sends changes. Each message of the feed becomes a
+//! batch of events. The receiver (the agency's program that consumes the feed) applies them to its own copy of the data:
 //!
 //! | event type | what it tells the receiver |
 //! |---|---|
@@ -14,21 +14,24 @@
 //!
 //! # Ids
 //!
-//! A receiver may deduplicate events by `source` and `id`. An id must therefore identify both the content of an event and its
-//! position in the feed:
+//! A receiver may discard an event if it has already seen one with the same `source` and `id` attributes. An id must therefore
+//! identify both the content of an event and its position in the feed.
 //!
-//! * The id of a change is `REVISION/UID/SNAPSHOT`. `UID` identifies the person, and `SNAPSHOT` is a random id that is generated
-//!   for each snapshot.
-//! * If a feed is limited to people who have given their consent, the id also has a hash of the feed's cursor (its resume
-//!   position) after the message.
+//! The id of a `changed` event is `REVISION/UID/SNAPSHOT`, and that of a `left` event is `REVISION/UID/left/SNAPSHOT`.
+//! `REVISION` is the revision of the person's record, and `UID` is the registry's internal identifier for the person. `SNAPSHOT`
+//! is a random id that is generated whenever a snapshot begins. It is needed because a new snapshot repeats revisions that were
+//! already sent, and the receiver must not discard them: the feed may now cover different fields, or the receiver may have lost
+//! its data.
+//!
+//! In two cases, the id has an additional part:
+//!
+//! * Some feeds cover only people who have given their consent. A change of consent can alter which of a person's fields are
+//!   sent, or bring the person back into the feed, without a new revision of the record. In such a feed, the id therefore
+//!   includes a hash of the message's cursor (the position from which the feed resumes after that message).
 //! * If an event was held back and later released (see `parked.rs`), its id ends in `/released`.
 //!
-//! The revision and the uid alone would not be enough, for two reasons. First, a new snapshot sends the same revisions again,
-//! either with different fields or to a receiver that lost its data. Second, a change of consent can alter which of a person's
-//! fields are sent, or bring the person back into the feed, although the person's record has no new revision.
-//!
-//! An event that is resent after an interruption keeps its id. The exception is a feed that depends on consent: there the id
-//! changes if the message has changed since the first attempt.
+//! An event that is resent after an interruption normally keeps its id. In a feed that depends on consent, the id changes if the
+//! resent message differs from the original one.
 
 use dancu_proto::registry::{FeedCursor, FollowResponse};
 use dancu_sha256::{Sha256, hex};

@@ -1,6 +1,7 @@
 //! Stores a change feed as files in a directory, for offices behind a firewall and for transport on removable media.
 //!
-//! The feed is split into numbered data files. This directory has two complete data files, and a third in progress:
+//! The feed is split into numbered data files. Each complete data file has a signed manifest. In this example, two data files
+//! are complete, and a third is in progress:
 //!
 //! ```text
 //! 00000000.json     the number of complete data files
@@ -17,10 +18,11 @@
 //! A data file is complete once its manifest exists. After a crash, the command resumes from the cursor in the last manifest and
 //! rewrites the incomplete data file, so no line appears in two files.
 //!
-//! The manifests form a hash chain, which reveals missing and modified files. The chain cannot reveal that the newest files are
-//! missing, for example after an interrupted copy of the directory. The count in `00000000.json` reveals that: this file's name
-//! sorts first, so it is copied before the others. Each manifest is signed with the key of the agency's certificate, so that
-//! others can verify who wrote the files.
+//! The manifests form a hash chain, which reveals missing and modified files. The chain alone cannot reveal that the newest
+//! files are missing, for example because copying the directory was interrupted. `00000000.json` covers that case. Its name
+//! sorts first, so it is copied first, and it says how many data files to expect.
+//!
+//! Each manifest is signed with the key of the agency's certificate, so that others can verify who wrote the files.
 //!
 //! `dancu feed follow --to` writes such a directory, and `dancu feed check` verifies it.
 

@@ -1,7 +1,7 @@
 //! Holds back ("parks") the change feed events of individual people. Otherwise, one event that the webhook receiver cannot
 //! process would block the rest of the feed.
 //!
-//! The state is kept in files that are named after the person's uid (the registry's internal identifier):
+//! The directory `parked` has one file for each such person, named after the person's uid (the registry's internal identifier):
 //!
 //! ```text
 //! parked/UID.json      the person is parked; contains the latest event that was held back, or null if there is none
@@ -9,8 +9,8 @@
 //! parked/LOCK          locked while one of these files changes
 //! ```
 //!
-//! `dancu feed park` creates these files while `dancu feed post`, which sends the webhooks, is running. Only a person's latest
-//! event is kept, because each event contains all of the person's fields that the feed covers.
+//! `dancu feed park` can park or release a person while `dancu feed post`, which sends the webhooks, is running. Only a person's
+//! latest event is kept, because each event contains all of the person's fields that the feed covers.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

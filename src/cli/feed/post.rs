@@ -1,8 +1,8 @@
 //! `dancu feed post`: delivers a change feed to the agency's HTTPS endpoint (the receiver) as webhooks.
 //!
 //! The command reads the feed from a node over gRPC, and sends it to the receiver in POST requests, one message at a time. Its
-//! state directory (`state.rs`) holds the signing key, the events that are held back (`parked.rs`), and the cursor from which the
-//! feed resumes after the last accepted message.
+//! state directory (`state.rs`) holds the key that signs the messages, and the position in the feed after the last accepted
+//! message. It also holds any events that the user has set aside because the receiver cannot process them (`parked.rs`).
 //!
 //! The command runs separately from the nodes, with the agency's certificate. As a result, nodes open no connections to external
 //! hosts, and the receiver's URL cannot be set through the API.
@@ -11,8 +11,8 @@
 //! message is a JSON batch of events in the CloudEvents 1.0 format. It is signed with a dedicated Ed25519 key, according to the
 //! signature scheme `v1a` of Standard Webhooks 1.0.
 //!
-//! To preserve order, the command retries a message until the receiver accepts it, and only then sends the next one. The receiver
-//! can control this through its response:
+//! To preserve order, the command retries a message until the receiver accepts it, and only then sends the next one. The
+//! receiver can control the retries through its response:
 //!
 //! * A `Retry-After` header sets the time of the next attempt.
 //! * Status 413 (too large) halves the maximum message size.

@@ -2,8 +2,8 @@
 //! the receiver wants the webhooks (the validation handshake). It then sends one message at a time, and retries each until the
 //! receiver accepts it.
 //!
-//! Messages follow three specifications: CloudEvents 1.0, its webhook specification, and Standard Webhooks 1.0. In these points,
-//! dancu departs from their recommendations or makes a choice that they leave open:
+//! Messages follow three specifications: CloudEvents 1.0, its webhook specification, and Standard Webhooks 1.0. In the following
+//! points, dancu departs from their recommendations or makes a choice that they leave open:
 //!
 //! * **Batches.** The recommendation is to batch events only if the receiver asks for it, and to let the receiver choose the
 //!   size. dancu always batches, because the agency runs both the command and the receiver. The agency sets the size with
@@ -13,9 +13,9 @@
 //!   only one sender.
 //! * **Tokens.** The recommendation is to send an access token with each request. dancu sends a token only if one is configured,
 //!   because the signature and the agency's certificate already authenticate the sender.
-//! * **Event attributes.** The recommendation is an absolute URI as `source`, and a domain name as the prefix of `type`. dancu
-//!   uses neither: the cluster id already makes `source` unique, and a registry has no domain of its own. Receivers depend on the
-//!   current format of both attributes.
+//! * **Event attributes.** The recommendation is to use an absolute URI as an event's `source`, and to prefix its `type` with a
+//!   domain name. dancu does neither: `source` is already unique because it contains the cluster id, and a registry has no
+//!   domain name of its own. Receivers depend on the current format of both attributes.
 //! * **Origin.** The header `WebHook-Request-Origin` should be a DNS name. dancu sends the agency id, which consists of
 //!   characters that are valid in a DNS name. The receiver is expected to allow its own agency's id.
 //! * **Size.** The recommendation is a body below 20 KB. dancu sends larger bodies, because a feed starts with a snapshot of

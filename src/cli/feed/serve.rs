@@ -1,21 +1,23 @@
 //! `dancu feed serve`: serves a change feed over HTTP to programs on the same machine, for consumers that cannot use gRPC.
 //!
 //! * `GET /` starts the feed from the beginning, with a new snapshot of all the people that it covers.
-//! * `GET /?after=CURSOR` is a long poll. It returns as soon as there are events after the cursor, or after 25 s.
+//! * `GET /?after=CURSOR` continues from a position in the feed (a cursor). It is a long poll: it returns as soon as there are
+//!   new events, or after 25 s.
 //!
-//! The body of a response is a batch of CloudEvents, the same that `dancu feed post` sends as webhooks. The header
-//! `Link: </?after=CURSOR>; rel="next"` gives the URL to request next.
+//! The body of a response is a batch of events in the CloudEvents format, like the webhooks of `dancu feed post`. The header
+//! `Link: </?after=CURSOR>; rel="next"` gives the URL to request next. A consumer should store that link and the received data
+//! in one database transaction, and then request the link.
 //!
-//! A consumer stores that link in the same transaction as the data, and then fetches it. The server is stateless, so any request
-//! can be retried, even after a restart. Event ids contain the random id of the last snapshot (see `events.rs`), so the cursor in
-//! the link carries that id too.
+//! The server is stateless, so any request can be retried, even after a restart. Everything that the server needs is in the
+//! cursor. This includes a random id for the latest snapshot, from which the server builds event ids (see `events.rs`).
 //!
 //! This command holds the agency's certificate, so the consumers do not need it. The command serves plaintext HTTP, and therefore
 //! listens on loopback addresses only. Each request must present a bearer token, which the command reads from a file that only
 //! its owner can read.
 //!
-//! A reverse proxy can add TLS for other machines, and can serve the feed under any path. The `next` link repeats the path of the
-//! request. If the proxy strips a prefix from the path, it passes the prefix in `X-Forwarded-Prefix`, and the link includes it.
+//! A reverse proxy can add TLS for other machines, and can serve the feed under any path. The `next` link repeats the path of
+//! the request. If the proxy strips a prefix from the path, it must pass that prefix in `X-Forwarded-Prefix`, so that the server
+//! can add it to the link.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,9 @@
 //! a time.
 //!
 //! ```text
-//! state.json    the cursor from which the feed resumes, after the last message that the receiver accepted
+//! state.json    the position (cursor) from which the feed resumes: just after the last message that was delivered
 //! key.pkcs8     the key that signs messages; created if it is missing
-//! old.pkcs8     the previous key, which an operator renamed in order to rotate it; while it exists, both keys sign messages
+//! old.pkcs8     the previous key; to rotate keys, rename key.pkcs8 to this name; while it exists, both keys sign messages
 //! parked/       people whose events are held back: see `parked.rs`
 //! LOCK          locked by the running command
 //! ```

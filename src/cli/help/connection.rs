@@ -1,5 +1,5 @@
-//! Shortens the help of each command: the options for connecting to a cluster are only named, in one line at the end.
-//! `dancu help connection` describes them in full.
+//! Shortens the help of each command. Instead of describing the options for connecting to a cluster, the help lists their names
+//! in one line at the end. `dancu help connection` describes them in full.
 //!
 //! Man pages and shell completions are not affected, and include these options like any others.
 

@@ -1,11 +1,12 @@
 //! `dancu load`: an offline bulk load. It builds the first node of a new cluster from files of people, without a running cluster.
 //!
 //! * `plan` records the inputs, so that an interrupted load resumes only with the same files.
-//! * `reading` converts the rows to *parts*, using all CPUs. A part is a batch of records on disk. The node's database is then
-//!   built from the parts.
+//! * `reading` converts the input rows to batches of records on disk, called *parts*, using all CPUs. The node's database is
+//!   then built from the parts.
 //! * `conflicts` applies the registry's rules, in input order, to rows that may conflict with each other.
 //!
-//! Reading files, validating people and reporting rejected rows use the same code as `dancu import`.
+//! The load shares code with `dancu import`, which adds people to a running cluster. Both read files, validate people and report
+//! rejected rows in the same way.
 //!
 //! Until the load has finished, its intermediate files are in the subdirectory `unfinished` of the data directory, and a node
 //! refuses to start on that data directory. If the command is killed while it reads the input, the next run resumes after the

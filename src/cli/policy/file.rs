@@ -1,5 +1,5 @@
-//! `dancu policy apply` and `delete`: shows how the requested policies differ from the cluster's, and applies the changes
-//! atomically.
+//! `dancu policy apply` and `delete`: change access control policies. Each command shows the differences from the cluster's
+//! current policies, and applies the changes atomically.
 //!
 //! In policy files, an enum value is written as its protobuf name in lower case, without the prefix that names the enum.
 

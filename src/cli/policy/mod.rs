@@ -7,7 +7,7 @@
 //! show             shows all definitions, or describes one agency's permissions
 //! explain          explains why an access would be allowed or denied
 //! suspend, resume  blocks an agency's access, or restores it
-//! lift             resets the count of an agency's failed verification attempts about one person
+//! lift             lets an agency verify claims about a person again after too many failed attempts
 //! ```
 
 mod file;

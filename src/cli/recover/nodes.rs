@@ -1,6 +1,6 @@
 //! Reads the state of stopped nodes for `dancu recover`. A node on this machine is specified by its configuration file or data
-//! directory. For a node on another machine, the operator runs `dancu recover look --json` there, which prints the node's state,
-//! and this module reads the saved output.
+//! directory. For a node on another machine, the operator runs `dancu recover look --json` there to print the node's state, and
+//! copies the output to this machine. This module then reads that file.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
-//! Formats the plan of a recovery: the node that starts the new cluster, the nodes that join it, and the commands to run, in
-//! order.
+//! Formats the plan for recovering from a permanent loss of quorum. The plan lists the node that starts the new cluster, the
+//! nodes that join it, and the commands to run, in order.
 
 use dancu_node::raft::recovery::{Fate, Found, Plan};
 use dancu_ui::output::grouped;

@@ -1,5 +1,5 @@
-//! `dancu attributes` reads selected fields of a record. `dancu procedures` lists the official administrative procedures, each
-//! with the fields that an agency may read for it.
+//! `dancu attributes` reads selected fields of a record. `dancu procedures` lists the administrative procedures (government
+//! services for which people apply), and the fields that an agency may read when it carries out each one.
 
 use std::process::ExitCode;
 

@@ -6,7 +6,7 @@
 //! * `history` lists the changes to a record.
 //! * `event` records life events such as births, deaths and marriages, from options or JSON.
 //! * `uin` generates, cancels, reissues, checks and resolves personal ids (national identification numbers). It also checks
-//!   whether the number of an old identity card (CMND) belongs to a personal id.
+//!   whether a personal id and the number of an old identity card (CMND) belong to the same person.
 //! * `credential` manages identity cards, licenses and certificates.
 //! * `eid` manages electronic identity accounts.
 //! * `household` shows the members of households.

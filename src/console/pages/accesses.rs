@@ -1,9 +1,9 @@
-//! The audit page. It shows who accessed one person's data. It also shows how many calls each agency made in a period, by day and
-//! by the administrative procedure for which they were made.
+//! The audit page. It shows who accessed one person's data. It also shows how many calls each agency made in a period, by day
+//! and by administrative procedure (the government service for which a call was made).
 //!
 //! The accesses to a person's data are shown the way an auditor would explain them to that person, with names instead of codes.
-//! Each access comes with the command that proves that it is in the audit log. The person's identifier is sent in a POST body,
-//! because URLs stay in the browser's history.
+//! For each access, the page shows a command that proves its inclusion in the audit log. The person's identifier is sent in a
+//! POST body, because URLs stay in the browser's history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

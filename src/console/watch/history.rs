@@ -1,8 +1,8 @@
 //! Keeps the last ten minutes of a cluster's activity: calls per second, replication lag, and events such as leader changes.
 //!
-//! The console polls each node's call counter, and computes the rate from the difference between two polls. A counter starts
-//! again at 0 when its node restarts, so the first poll after a restart uses the counter's value as the difference. If a node did
-//! not respond to some polls, its calls are averaged over the whole gap.
+//! The console polls each node's call counter, and computes the rate from the counter's increase between two polls. A restart
+//! resets the counter to 0, so at the first poll after a restart, the counter's whole value counts as the increase. If a node
+//! did not respond to some polls, its calls are averaged over the whole gap.
 
 #[cfg(test)]
 mod tests;

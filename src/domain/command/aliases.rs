@@ -1,16 +1,18 @@
 //! The secondary indexes that map identifiers to people, and the life cycle of their entries.
 //!
-//! A person whom an index entry points to is a *holder* of its key.
+//! Each index is keyed by one kind of identifier. The people that an identifier maps to are its *holders*.
 //!
-//! * A **personal id** has one holder, forever. It becomes active when it is assigned, and can later be cancelled and revived.
-//!   If a new record lists cancelled ids, those ids are cancelled without ever having been active.
+//! * A **personal id** (the national identification number) has one holder, forever. It becomes active when it is assigned, and
+//!   can later be cancelled and reactivated. A new record may also list the person's former ids, which are indexed as cancelled
+//!   from the start.
 //! * A **CMND number** (the number of the former identity card) can have any number of holders.
 //! * A **credential** (a card, license or certificate) has one holder at a time.
 //! * A **household number** has up to 1,000 holders, who are the members of the household.
 //! * A **name with a birth date** can have any number of holders. This index finds people who have no identifying number.
 //!
-//! Every key except the personal id is an [`Alias`]. A record's content determines its aliases ([`aliases_of`]). When a record
-//! changes, the aliases that it no longer has are removed from the indexes, and its new ones are added.
+//! In the code, each of these identifiers except the personal id is an [`Alias`]. A record's content determines its aliases
+//! ([`aliases_of`]). When a record changes, the aliases that it no longer has are removed from the indexes, and its new ones are
+//! added.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,9 +1,9 @@
 //! Stores audit log checkpoints. Each node keeps its own append-only audit log. A checkpoint is the signed size and root hash of
 //! that log, and is replicated to all nodes.
 //!
-//! A node's first checkpoint also fixes the key that signs its later ones. The nodes do not verify the signatures when they
-//! store a checkpoint. Whoever verifies an audit log does that, using the key stored here. Checking that a later checkpoint
-//! extends an earlier one requires the log itself.
+//! A node's first checkpoint also registers the public key for all of that node's later checkpoints. Storing a checkpoint does
+//! not verify its signature. Whoever verifies an audit log later checks the signatures against the registered key. Nor does this
+//! module check that each checkpoint extends the previous one, because that requires the audit log itself.
 
 use dancu_messages::{Message, api};
 use dancu_proto::registry::{Checkpoint, ErrorReason};

@@ -2,11 +2,13 @@
 //!
 //! * A household has at most one head and at most 1,000 members. This check reads the other members' records only when a person
 //!   joins the household or becomes its head.
-//! * A link between two registered relatives must be stored in both records. A parent must be born before the child. When the
-//!   link is created, a mother must not be male and a father must not be female, but a later correction of the gender does not
-//!   remove the link.
-//! * A death event ends the person's marriage and locks their electronic identity account. No other write may therefore mark a
-//!   person as DECEASED who has a spouse or an unlocked account. Nor can a dead person be added with an unlocked account.
+//! * If two relatives are both registered, the link between them must be stored in both records. A parent must be born before
+//!   the child.
+//! * When a parent is linked to a child, a mother must not be male and a father must not be female. Correcting the parent's
+//!   gender later does not remove the link.
+//! * Recording a death event ends the person's marriage and locks their electronic identity account. Other writes do not have
+//!   these effects, so they may mark a person as DECEASED only if the person has no spouse and no unlocked account. Likewise, a
+//!   person who is added as already dead must not have an unlocked account.
 //! * Births and deaths must not be in the future, and documents must be issued between the birth date and today.
 //!
 //! `aliases.rs` ensures that each personal id and each document belongs to only one person.

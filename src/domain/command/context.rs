@@ -1,5 +1,5 @@
-//! The inputs for evaluating a command and each write in it, such as the sender and its permissions, and the result of one
-//! write.
+//! Types for evaluating a command (a request to change the registry). They hold the inputs, such as the sender and its
+//! permissions, and the result of each write in the command.
 
 use std::collections::BTreeSet;
 

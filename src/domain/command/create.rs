@@ -1,8 +1,9 @@
 //! Adds a person.
 //!
-//! An import may contain people who are already registered. They are recognized by personal id, or else by name, birth date and
-//! gender. Two people can share those three values, so a match on them counts as the same person only if the rest of the two
-//! records is equal too. Otherwise the write is rejected, because only the sender can tell whether it is the same person.
+//! An import may contain people who are already registered. They are recognized by their personal id. If that finds nobody, they
+//! are matched by name, birth date and gender. However, two different people can share those three values. Such a match
+//! therefore counts as the same person only if all other fields are equal too. If any differ, the write is rejected, because
+//! only the sender can tell whether it is the same person.
 
 use std::sync::Arc;
 

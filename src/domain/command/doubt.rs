@@ -1,10 +1,10 @@
-//! Plausibility warnings (`Doubt` in the code, `DOUBTFUL` on the wire). A warning indicates that a write is probably a mistake,
-//! although it may be correct. The write is rejected until the sender resends it and confirms the warning in the request
-//! context.
+//! Plausibility warnings (`Doubt` in the code, `DOUBTFUL` on the wire). If a write is probably a mistake but may be correct, the
+//! registry rejects it with a warning. The sender can then resend the write with a confirmation of that warning.
 //!
-//! Some warnings are milder and only mark a write as [unusual](is_unusual). Such writes are often correct, and dancu's first
-//! releases accepted them. These warnings block a write only if the request says that an officer is present to confirm them
-//! (`RequestContext.interactive`). Otherwise the write is applied, and the reply lists the warnings.
+//! Some warnings are milder and only mark a write as [unusual](is_unusual). Such writes are often correct, and clients of
+//! dancu's first releases expect them to succeed. A mild warning therefore causes a rejection only if the request says that a
+//! person is present to confirm it (`RequestContext.interactive`). Otherwise the write is applied, and the reply lists the
+//! warning as a notice.
 //!
 //! | warning | raised for |
 //! |---|---|
@@ -12,14 +12,16 @@
 //! | `RECORDED_ALREADY` | a new person who seems to be registered already (`duplicates.rs`) |
 //! | `PARENT_AGE` | an implausible age of a parent; checked when parent and child are linked or a birth date changes |
 //! | `BIRTH_INTERVAL` | siblings born implausibly close together; checked when a child is added or its birth date changes |
-//! | `LATER_MARRIAGE`, `LATER_CHANGES` | an annulment of an event after which the records changed again (`annul/`) |
+//! | `LATER_MARRIAGE`, `LATER_CHANGES` | annulling a mistaken event, if the records have changed since that event (`annul/`) |
 //! | all others | one specific kind of event; see that event's file |
 //!
-//! An annulment raises only the two warnings listed for it.
+//! An annulment can raise only `LATER_MARRIAGE` and `LATER_CHANGES`.
 //!
 //! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
-//! that it specifies. The warnings up to `LATER_CHANGES` in the `Doubt` enum exist from cluster version 1 on, and the others
-//! from version 2 on.
+//! that it specifies.
+//!
+//! Which warnings are raised also depends on the cluster version. Version 1 enables the values of the `Doubt` enum up to and
+//! including `LATER_CHANGES`, and version 2 enables the rest.
 //!
 //! Names are compared with the string matching rules in [`crate::matching`], so a change there also changes which writes raise a
 //! warning.

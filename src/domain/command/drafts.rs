@@ -1,11 +1,11 @@
-//! The unit of work of one write. A draft is the working copy of a record that the write refers to or changes.
+//! Holds the drafts of one write. A draft is a working copy of a record that the write refers to or changes.
 //!
 //! A write looks up each person by key and gets a draft, which holds both the stored row and the record as it will be after the
 //! write. The write's operation edits the drafts. `finish.rs` then checks the changed drafts and produces the rows to write.
 //!
-//! A record that a request refers to must be *in use*, that is, neither deactivated nor merged into another record. The records
-//! of the person's relatives need not be in use. A link between relatives must always be stored in both records or in neither,
-//! so a divorce, a death or a merge also removes links from records that are no longer in use.
+//! If a request refers to a record directly, that record must be *in use*: neither deactivated nor merged into another record.
+//! This rule does not extend to the records of the person's relatives. A divorce, a death or a merge updates a relative's record
+//! even if it is no longer in use, because a link between two relatives must be stored in both records or in neither.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

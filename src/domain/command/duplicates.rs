@@ -1,12 +1,13 @@
 //! Detects that a new person seems to be registered already, for example when two officers report the same birth or a form is
 //! submitted twice. There are two cases:
 //!
-//! * A **child of registered parents** is a suspected duplicate if the mother has a child with the same name and gender, or if
-//!   either parent has a child with the same name who was born at about the same time. Twins are not suspected, because their
-//!   names differ. If they have not been named yet, the sender must confirm that the second birth is not a duplicate.
-//! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date, and the two
-//!   do not differ in gender, parents or the numbers of former identity cards (CMND). A person who has a personal id is
-//!   identified by that id instead.
+//! * A **child of registered parents** is a suspected duplicate if the mother already has a child with the same name and gender.
+//!   The same applies if either parent has a child with the same name who was born at about the same time. Twins are not
+//!   suspected, because their names differ. If twins have not been named yet, the sender must confirm that the second birth is
+//!   not a duplicate.
+//! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date. The
+//!   exception is when the two differ in gender, parents or the numbers of former identity cards (CMND). This check is not
+//!   needed for a person with a personal id, because the id identifies the person.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! A read-only view of an empty registry. It is used to evaluate the addition of a record without reading any other record.
+//! A read-only view of an empty registry. With this view, the rules for adding a person run without reading any stored record.
 
 use std::convert::Infallible;
 use std::sync::Arc;

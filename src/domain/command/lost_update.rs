@@ -4,10 +4,12 @@
 //! For example, the sender reads a record at revision 12, and someone else changes the name at revision 14. If the sender then
 //! changes the name, the write is rejected. If the sender changes only the address, the write is applied.
 //!
-//! The sender passes the revision that it read in `RequestContext.seen_revision`. An update can also specify
-//! `expected_record_revision`, but that protects only one record and fails on any change to it. `seen_revision` covers every
-//! person that the write changes, and ignores concurrent changes to other fields. A person's links to their children never
-//! conflict, because a birth only adds a link and replaces none.
+//! The sender passes the revision that it read in `RequestContext.seen_revision`. The check covers every person that the write
+//! changes, but only the fields that it replaces. A person's list of children never causes a conflict, because a birth adds to
+//! the list and replaces nothing.
+//!
+//! An update can also specify `expected_record_revision`, which is a separate check. It protects only one record, and fails if
+//! any field of that record has changed.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

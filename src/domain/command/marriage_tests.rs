@@ -1,4 +1,5 @@
-//! Tests marriages that are recorded late, impossible dates, and spouses whom a record mentions without linking to their record.
+//! Tests marriages that are recorded late or have impossible dates. Also tests records that mention a spouse but have no link to
+//! the spouse's record.
 
 use ErrorReason::{EventConflict, PersonInactive};
 use MaritalStatus::{DivorcedOrWidowed, Married};

@@ -1,40 +1,43 @@
 //! Evaluates commands. A command is a request to change the registry. The pure function `decide` computes the changes that a
 //! command causes, and applies none of them. In this crate, to *decide* a command means this evaluation, not Raft consensus.
 //!
-//! The inputs of `decide` are the command, a `View` (read access to the stored rows), and the `Counters` (such as the revision).
-//! Its result is a [`Decision`], which has three parts:
+//! `decide` takes the command, a `View` (read access to the stored rows), and the registry's `Counters`. One of these counters
+//! is the *revision*, which counts the changes to the registry. The result is a [`Decision`], which has three parts:
 //!
 //! * The *effects* are the rows to write, in order.
-//! * The *reply* is stored under the request id, and is returned again if the request is retried.
-//! * The *counters* have their new values.
+//! * The *reply* is the response to the client. It is stored under the request id, and is returned again if the request is
+//!   retried.
+//! * The *counters* are the values of the `Counters` after the command.
 //!
 //! There are three kinds of command:
 //!
-//! * A **write** adds a person, replaces a record or some of its fields, records a life event, merges two records, deactivates a
-//!   record, or changes a personal id, a credential or an electronic identity account. It is atomic across all records that it
-//!   touches, and its outcome is either `Written` or `Rejected`.
-//! * A **write set** contains several writes, and has one of two modes. In mode EACH, the writes are evaluated in order, each
-//!   one sees the effects of the previous ones, and a rejection does not stop the rest. In mode ALL_OR_NOTHING, all changes
-//!   share one revision, each person may appear only once, and nothing is written if any write is rejected. The rejected write
-//!   then reports its reason, and the others report BATCH_ABORTED.
-//! * The **other commands** change no record and consume no revision. They allocate and retire node ids, store a checkpoint of a
-//!   node's audit log, store the key with which a node signs verification receipts, or update access control: policies,
-//!   consents, call quotas and guess budgets (limits on failed verification attempts).
+//! * A **write** changes people's records. It can add a person, update or deactivate a record, record a life event, or merge two
+//!   records. It can also change a personal id, a document or an electronic identity account. A write is atomic across all
+//!   records that it touches, and its outcome is either `Written` or `Rejected`.
+//! * A **write set** contains several writes, and has one of two modes:
+//!   * In mode EACH, the writes are evaluated in order. Each one sees the effects of the previous ones, and a rejection does
+//!     not stop the rest.
+//!   * In mode ALL_OR_NOTHING, each person may appear only once. If any write is rejected, nothing is written: that write
+//!     reports its reason, and the others report BATCH_ABORTED.
+//! * The **other commands** change no person's record and do not advance the revision. Some allocate and retire node ids. Some
+//!   store the signed root hash of a node's audit log (a checkpoint), or the key with which a node signs verification results
+//!   (receipts). The rest update access control: policies, consents, call quotas and guess budgets (limits on failed
+//!   verification attempts).
 //!
-//! A command has the flag `licensed` if it comes from an agency that authenticated with its certificate. Such a command is
-//! rejected as a whole if it contains any write that the agency's policies do not permit.
+//! If a command comes from an agency that authenticated with its certificate, it has the flag `licensed`, and its writes are
+//! checked against the agency's policies. If any write is not permitted, the whole command is rejected.
 //!
-//! The revision is a counter of changes. A changed record stores the counter's new value as its `record_revision`. Two changes
-//! to one person never share a revision, but all people changed by one event or one all-or-nothing write set get the same
-//! revision. If the record already has the requested content, the reply has `changed: false` and no counter advances.
+//! A change advances the revision, and each changed record stores the new value as its `record_revision`. Two changes to one
+//! person never share a revision. However, all people changed by one event or one all-or-nothing write set get the same
+//! revision. If a record already has the requested content, the reply has `changed: false` and no counter advances.
 //!
-//! When a person's personal id is removed or replaced, it moves to the record's list `cancelled_personal_ids`, so that a lookup
-//! by the old id still finds the person. An update cannot remove an id from that list (see [`aliases`]).
+//! When a personal id is removed or replaced, the old id moves to the record's list `cancelled_personal_ids`, so that a lookup
+//! by that id still finds the person. An update cannot remove an id from that list (see [`aliases`]).
 //!
 //! # Terms
 //!
-//! * A **link** is a relation that the registry stores in the records of both people. A **stated** relation only repeats what a
-//!   document says about a relative, who may not be registered.
+//! * A **link** is a family relation between two registered people, which is stored in both of their records. A **stated**
+//!   relation only repeats what a document says about a relative, who need not be registered.
 //! * A **credential** is a card, license or certificate that was issued to a person.
 //! * A **residence file** is the number that identifies a household.
 //! * A record is **in use** unless it has been deactivated or merged into another record.
@@ -72,13 +75,15 @@
 //! | `recovery.rs` | starts a cluster that continues the registry of an earlier one |
 //! | `overlay.rs` | a view that includes effects that have not been written yet |
 //! | `empty_view.rs` | a view of an empty registry |
-//! | `shared_key.rs` | determines which new people may conflict, so that all others can be added in any order |
+//! | `shared_key.rs` | finds the new people who may conflict with each other; all others can be added in any order |
 //!
 //! # Deliberately absent
 //!
-//! * Deduplication. Storage looks up the request id and calls `decide` only for a new one.
-//! * History compaction. It depends only on the stored tables, so storage performs it without calling `decide`.
-//! * A clock. Storage copies the timestamp of the batch of commands to `Counters::time_ms`, and `decide` uses that value.
+//! * Deduplication. The storage layer looks up the request id, and calls `decide` only if the id is new.
+//! * Compaction of old record versions. It depends only on the stored tables, so the storage layer performs it without calling
+//!   `decide`.
+//! * A clock. Commands arrive in timestamped batches. The storage layer copies the batch's timestamp to `Counters::time_ms`, and
+//!   `decide` uses that as the current time.
 
 mod adoption;
 mod aliases;

@@ -1,12 +1,15 @@
 //! Generates and cancels personal ids.
 //!
 //! The first six digits of a personal id encode the place of registration, the gender and the birth year. The last six are
-//! random, from 000001 to 999999. They come from a SHA-256 hash of three values: random bytes that the leader adds to the
-//! command, the position of the write in the command, and the number of the attempt.
+//! pseudorandom, from 000001 to 999999. The generator tries one candidate after another, and takes the first id that has never
+//! been assigned.
 //!
-//! Every node that evaluates the command therefore tries the same ids in the same order, and takes the first one that has never
-//! been assigned. If nearly all ids with the same first six digits are taken, all random attempts may fail. The node then
-//! searches consecutive ids, starting at one more random position.
+//! Every node that evaluates the command must try the same candidates in the same order. Each candidate therefore comes from a
+//! SHA-256 hash of three values: random bytes that the leader adds to the command, the position of the write in the command, and
+//! the number of the attempt.
+//!
+//! If nearly all ids with the same first six digits are taken, all of these attempts may fail. The generator then picks a
+//! pseudorandom starting point and tries consecutive ids from there.
 
 use dancu_messages::api;
 use dancu_proto::error::{reject, text_of};

@@ -1,9 +1,12 @@
 //! An overlay is a read-only view of the registry that includes pending *effects*, that is, rows that have been computed but not
 //! yet written. It shows the registry as it will be once those rows are written.
 //!
-//! A command with several writes uses an overlay so that each write sees the effects of the previous ones. Storage uses an
-//! overlay while it collects the effects of a log entry into a single batch of rows. The leader stacks one [`Layer`] of effects
-//! for each log entry that is not yet applied.
+//! Overlays have three uses:
+//!
+//! * In a command with several writes, each write sees the effects of the previous ones.
+//! * The storage layer sees the effects of a log entry while it is still collecting them into a single batch of rows.
+//! * The leader evaluates new commands before earlier log entries have been applied. Its overlay has one [`Layer`] of effects
+//!   for each of those entries.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

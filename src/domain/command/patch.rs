@@ -1,6 +1,6 @@
-//! Update masks. A mask lists the paths of the fields that a patch changes. This file defines which paths callers may use, and
-//! how each field is copied from the patch to the record. Fields that the registry maintains cannot be patched. They have the
-//! protobuf option `kept` (see proto/dancu/options.proto).
+//! Applies a patch, which is a partial update of a record. The patch's *update mask* lists the paths of the fields to change.
+//! This file defines which paths callers may use, and how each field is copied from the patch to the record. Fields that the
+//! registry maintains cannot be patched. They have the protobuf option `kept` (see proto/dancu/options.proto).
 //!
 //! A path replaces its whole field: a list is replaced, not extended, and a nested message that is missing from the patch is
 //! removed from the record. The parts of a name, such as the given name, can also be patched individually.

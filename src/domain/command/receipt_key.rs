@@ -1,9 +1,10 @@
-//! The keys with which nodes sign receipts. A receipt is a signed record of the results of a verification. Each node has one
-//! current key, and replicates it before signing the first receipt with it.
+//! Stores the public keys for checking receipts. A receipt is a node's signed statement of whether an agency's claims about a
+//! person matched the record. Each node has one current signing key, and replicates its public key before it signs any receipt
+//! with it.
 //!
-//! A new key becomes valid at the time when the previous key stops being valid. That time comes from the node's own clock, which
-//! also timestamps the node's receipts, so a receipt's timestamp determines which key must have signed it. Keys are never
-//! removed, because receipts are kept long after their key is replaced.
+//! A receipt's timestamp determines which key must have signed it. This works because a node's keys are valid one after another,
+//! without overlap, and because the node uses the same clock for key changes and for receipts. Keys are never removed, because
+//! receipts are kept long after their key is replaced.
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;

@@ -4,8 +4,8 @@
 //! reached revision 105, but only the changes up to revision 100 survived. Revisions 101 to 105 are lost, and the first change
 //! in the new cluster gets revision 1,000,000,000,101.
 //!
-//! The lost changes may have revoked access, for example by withdrawing a consent or suspending an agency. That access would be
-//! valid again, so the new cluster does not serve agencies until an operator confirms the recovery.
+//! The lost changes may have revoked an agency's access, for example by withdrawing a consent or suspending the agency. Losing
+//! such a change restores the access. The new cluster therefore does not serve agencies until an operator confirms the recovery.
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;

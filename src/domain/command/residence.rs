@@ -1,14 +1,15 @@
 //! Records a move, which gives people a new address. A move of the permanent residence can also change their household. A
 //! household is identified by its *residence file number*.
 //!
-//! If the move specifies a file number, the people join that household, or found it if it does not exist. If the household gets
-//! a new head, the roles of the other members are updated, because roles are relative to the head.
+//! If the move specifies a file number, the people join that household, which is created if it does not exist. If the household
+//! gets a new head, the roles of the other members (such as spouse or child) are updated, because roles are relative to the
+//! head.
 //!
 //! If the move specifies no file number, there are three cases:
 //!
-//! * The new address is the home where the people already live. They stay in their household.
-//! * All members of the household move. The household moves with them.
-//! * Only some members move, to a different home. They leave the household.
+//! * If the new address refers to the home where the people already live, they stay in their household.
+//! * If all members of the household move, the household moves with them.
+//! * If only some members move to a different home, they leave the household.
 
 use std::collections::BTreeSet;
 

@@ -4,9 +4,10 @@
 //!
 //! * people who have one of the new person's identifying numbers,
 //! * members of the new person's household, and
-//! * people with the same name and birth date, if they or the new person have no personal id.
+//! * people with the same name and birth date, unless both they and the new person have a personal id.
 //!
-//! New people who share none of these keys can be added in any order, each as if the registry were empty.
+//! The index keys that matter are therefore the identifying numbers, the household, and the name with the birth date. New people
+//! who share none of these keys can be added in any order, each as if the registry were empty.
 
 use dancu_proto::registry::{HouseholdRole, Person};
 

@@ -1,9 +1,11 @@
 //! Finds the record of a person's spouse. A marriage event links the two spouses' records. An imported record has no such link,
-//! and only repeats what a document says about the spouse.
+//! and has at most a description of the spouse, taken from a document.
 //!
-//! A document identifies the spouse by personal id, by former identity card (CMND) number, or by name. A spouse who is
-//! identified only by name must live in the same household. Two people count as a couple if the spouse described in each record
-//! matches the other person. A record that says MARRIED without describing a spouse also counts as a match.
+//! Without a link, the spouse is looked up by the personal id or the former identity card (CMND) number in that description. If
+//! it has neither number, the spouse is looked for in the person's household.
+//!
+//! Two people count as a couple if both records say MARRIED and each one's description of the spouse matches the other person.
+//! One of the two records may lack a description, but not both.
 
 use dancu_proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
 

@@ -1,5 +1,7 @@
-//! Tests events as sent by clients of dancu's first releases. Those clients cannot confirm the plausibility warnings that were
-//! added later, so such a warning may block their write only if the write would make records contradict each other.
+//! Tests that unusual but possible events still succeed for clients of dancu's first releases. The registry can reject a
+//! suspicious write until the client confirms it (a plausibility warning), but those clients cannot confirm the warnings that
+//! were added later. The later warnings may therefore block their writes only if a write would make records contradict each
+//! other.
 
 use Gender::{Female, Male};
 use HouseholdRole::{Head, Spouse, Unrelated, Unspecified};

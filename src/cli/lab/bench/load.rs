@@ -6,8 +6,8 @@
 //! * In an open loop, operations are scheduled at a fixed rate, and any free client sends the next one. This measures the latency
 //!   at that rate.
 //!
-//! A run starts with a warm-up, which is not measured. The measured period follows. It covers all operations that are sent during
-//! that period, even if they complete later.
+//! A run starts with a warm-up, followed by the measured period. The results cover all operations that are sent during the
+//! measured period, even if they complete after it.
 //!
 //! **Latency is measured from the time at which an operation was due.** In a closed loop, an operation is due when it is sent. In
 //! an open loop, it is due at its scheduled time. A server stall therefore adds to the latency of all operations that become due

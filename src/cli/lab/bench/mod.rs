@@ -14,11 +14,11 @@
 //!
 //! Each call is a single attempt with a deadline. The benchmark uses the generated gRPC clients, because the retries of
 //! [`dancu_client`] would hide errors and delays. Every response is checked, so that a fast but wrong response does not count as
-//! a success. It is an error if a verification reports a mismatch, if a write changes nothing, or if a person is not found.
-//! Errors are counted by reason, and any error results in exit code 1.
+//! a success. The benchmark counts an error if a verification of personal data reports a mismatch, if a write changes nothing,
+//! or if a person is not found. Errors are counted by reason, and any error results in exit code 1.
 //!
-//! The clients share a few HTTP/2 connections. The report includes the CPU time of the load generator, because the nodes compete
-//! for that time if they run on the same machine.
+//! The simulated clients share a few HTTP/2 connections. The report includes the CPU time of the load generator, because it
+//! competes with the nodes for CPU if they run on the same machine.
 //!
 //! Deliberately absent: comparison with other systems (see `tests/benches`), and profiling of the nodes.
 

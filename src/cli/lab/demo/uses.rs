@@ -1,6 +1,6 @@
-//! The step of `dancu demo` that shows the use cases of a population registry. They are grouped as in Decision 06/QD-TTg, the
-//! Vietnamese government's plan for the use of population data. Each case writes through one of the demo's two provincial
-//! (non-voting) nodes, and reads from the other.
+//! The step of `dancu demo` that shows the use cases of a population registry. The cases are grouped as in the Vietnamese
+//! government's plan for the use of population data (Decision 06/QD-TTg). The demo has two provincial (non-voting) nodes. Each
+//! case writes through one of them and reads from the other.
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::claim::Value as ClaimValue;

@@ -1,8 +1,8 @@
 //! A write workload for fault tests. Each writer creates one person after another, and retries a write with the same request id
 //! until it is acknowledged. Acknowledged writes are recorded, so that they can be read back later.
 //!
-//! The people have no personal id by which the registry could recognize a duplicate. Only deduplication by request id therefore
-//! prevents a retried write from being applied twice.
+//! The workload tests deduplication by request id. It creates people without a personal id (national identification number), so
+//! that the registry cannot recognize a retried write by that number instead.
 
 use std::sync::Arc;
 use std::time::Duration;

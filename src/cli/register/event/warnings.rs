@@ -1,8 +1,8 @@
 //! Adapts the help of `--confirm` to each kind of event.
 //!
-//! The registry rejects a write that looks like a mistake with a *plausibility warning*, which the user can override with
-//! `--confirm`. The help lists only the warnings that the kind of event can raise, although the option accepts all warnings. The
-//! table of warnings in this file mirrors the rules in `dancu_domain::command`.
+//! If a write looks like a mistake, the registry rejects it with a *plausibility warning*. The user can override the warning by
+//! passing its name to `--confirm`. The option accepts any warning, but the help for each kind of event lists only the warnings
+//! that such an event can raise. The table of warnings in this file mirrors the rules in `dancu_domain::command`.
 
 use std::ffi::OsStr;
 

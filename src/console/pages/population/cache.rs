@@ -1,12 +1,13 @@
 //! Fetches the *published* statistics in the background and caches them. These are the rounded population counts that any client
 //! may read. Statistics for a past point in time never change, so cached results stay valid.
 //!
-//! If all of a page's queries are cached, the page gets the results at once. Otherwise a background task fetches the missing
-//! results one by one. The page waits for at most 600 ms, and then shows the results that are available. This matters because a
-//! node takes minutes to count a whole country. Meanwhile, the node reports its progress every second.
+//! A node takes minutes to count the population of a whole country, so a page must not wait for all of its results. If all of
+//! the page's queries are cached, the page gets the results at once. Otherwise, a background task fetches the missing results
+//! one by one. The page waits for at most 600 ms, and then shows the results that are available. While a node is counting, it
+//! reports its progress every second.
 //!
-//! Published statistics describe the first day of a month. In the month in which a registry is first loaded with data, they are
-//! therefore empty, and [`add_current_counts`] falls back to today's numbers.
+//! Published statistics describe the registry as it was on the first day of a month. They are therefore empty during the month
+//! in which the registry first receives data. In that case, [`add_current_counts`] fetches today's counts instead.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | choice.rs | the user's selection: the month, the provinces before or after July 2025, one province, and what the map shows |
+//! | choice.rs | the user's selection: the month, the provincial boundaries (old or new), the province, and the map's measure |
 //! | cache.rs | fetches statistics in the background and caches them |
 //! | summary.rs | aggregates the statistics for the selection |
 //! | charts.rs | the charts, each with its data table |

@@ -2,7 +2,7 @@
 //! purpose, the legal basis, the administrative procedure that the call is for, and the person's consent.
 //!
 //! The options of `dancu console` set the defaults. The user can change the values, and hidden form fields carry them from page
-//! to page. A link carries no form fields, so the console also remembers the officer in memory.
+//! to page. Those fields are lost when the user follows a link, so the console also keeps the last officer id in memory.
 
 use std::future::Future;
 use std::sync::Arc;

@@ -1,8 +1,12 @@
 //! The form for a life event, such as a birth or a marriage. Before anything is written, a confirmation page describes what will
 //! be recorded. The event is recorded at most once, even if the form is submitted twice.
 //!
-//! A result page then shows one of four outcomes: the event was recorded, it was rejected, it looks like a mistake and needs the
-//! clerk's confirmation (a plausibility warning), or it is unknown whether the write succeeded.
+//! A result page then shows one of four outcomes:
+//!
+//! * The event was recorded.
+//! * The event was rejected.
+//! * The event looks like a mistake and needs the clerk's confirmation (a plausibility warning).
+//! * It is unknown whether the event was recorded.
 
 use std::sync::Arc;
 

@@ -11,8 +11,8 @@
 //! | field.rs | one form field |
 //! | people.rs | looks up the names of people whom a page mentions |
 //!
-//! Forms carry all state from page to page. As a result, this process stores nothing about citizens. No personal data appears in
-//! URLs or page titles either, which browsers would remember.
+//! Forms carry all state from page to page. As a result, the console stores nothing about citizens. Personal data never appears
+//! in URLs or page titles, because browsers keep those in their history.
 //!
 //! The fields of an event's form are named after the options of `dancu event`. The names of the console's own fields start with a
 //! dot, so that the two cannot collide.

@@ -1,4 +1,4 @@
-//! Queries on the history of a record.
+//! Searches the earlier versions of a record for the state that an annulment must restore.
 
 use std::sync::Arc;
 

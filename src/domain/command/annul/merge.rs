@@ -1,8 +1,9 @@
 //! Annuls the merge of a duplicate record into a surviving record, so that there are two separate records again.
 //!
-//! The duplicate gets back what the merge moved to the survivor. Family relations are the exception if they changed after the
-//! merge: the relatives' current records then take precedence, because a person has only one mother, one father and one spouse.
-//! For example, a child who has since been adopted keeps the new parents, and a marriage that has since ended is not restored.
+//! The duplicate gets back everything that the merge moved to the survivor, except for family relations that have changed since
+//! the merge. For those, the relatives' current records take precedence, because a person has only one mother, one father and
+//! one spouse. For example, a child who was adopted after the merge keeps the new parents, and a marriage that ended after the
+//! merge is not restored.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -10,25 +10,28 @@
 //! 21         death annulled      as at revision 12, but with the new address
 //! ```
 //!
-//! History is never rewritten. An annulment creates new versions of the records. Each new version states which event was
-//! annulled and on what grounds (`PersonRow.annuls`). The state to restore comes from the record's history, which is the same on
-//! all nodes (`history.rs`).
+//! An annulment never rewrites the earlier versions of a record. It looks up the state to restore in those versions, which are
+//! the same on all nodes (`history.rs`), and then writes a new version. The new version states which event was annulled and on
+//! what grounds (`PersonRow.annuls`).
 //!
-//! Later changes win: a field is restored only if it has not changed since the mistake. Sometimes keeping the later change may
-//! be wrong, for example if the widow has remarried. The annulment then raises a plausibility warning, which the sender must
-//! confirm (`doubt.rs`). If the later change contradicts the state to restore, the annulment is rejected with a message that
-//! says what to do first.
+//! Changes that were made after the mistake are handled as follows:
 //!
-//! Repeating an annulment under a new request id changes nothing.
+//! * Normally the later change is kept: a field is restored only if it has not changed since the mistake.
+//! * If keeping the later change may be wrong, the sender must confirm the annulment first (a plausibility warning, see
+//!   `doubt.rs`). An example is annulling a man's death after his wife has remarried.
+//! * If the later change contradicts the state to restore, the annulment is rejected with a message that says what to do first.
+//!
+//! Annulling the same event a second time changes nothing, even if the request id is different.
 //!
 //! # Deliberately absent
 //!
 //! * Annulling events that another write can correct. To correct a mistaken divorce, record a marriage. To correct a mistaken
-//!   birth, deactivate the record with `SetPersonStatus`. To correct a move, a correction or an adoption, record another event
-//!   of the same kind.
-//! * Annulling a marriage that was recorded after one spouse had died. Such a marriage does not link the two records, so use an
-//!   update to correct the marital status. Annulling the death does not restore that marriage either.
-//! * Annulling two mistakes oldest first. The most recent one must be annulled first.
+//!   birth, deactivate the record with `SetPersonStatus`. To correct a mistaken move, adoption or correction of personal
+//!   details, record another event of the same kind.
+//! * Annulling a marriage that was entered into the registry only after one spouse had died. The registry does not link the
+//!   spouses' records for such a marriage, so there is no link to remove, and annulling the death does not create one. Use an
+//!   update to correct the marital status.
+//! * Annulling mistakes in any order. Of two mistakes, the more recent one must be annulled first.
 
 mod death;
 mod history;

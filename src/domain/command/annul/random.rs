@@ -1,7 +1,8 @@
 //! A property test that records thousands of random events and annuls some of them.
 //!
 //! Most annulments directly follow their event and must restore the previous state. The test then records the event again, which
-//! must succeed as it did the first time. Other annulments come much later, and must leave the registry consistent.
+//! must succeed as it did the first time. The remaining annulments happen long after their event, and must leave the registry
+//! consistent.
 
 use std::sync::Arc;
 
