@@ -3,9 +3,9 @@
 //!
 //! An export has three kinds of lines, each of which is a JSON object:
 //!
-//! * The header comes first. It has the format version (`dancu_audit`), `cluster_id`, `node_id`, the position of the first
-//!   exported record (`first`), and the size of the log (`size`). It also has the Merkle tree hashes that stand in for all
-//!   records before the first exported one (`frontier`).
+//! * The header comes first. It has the format version (`dancu_audit`), `cluster_id`, `node_id`, and the positions in the log at
+//!   which the export starts (`first`) and ends (`size`). It also has the Merkle tree hashes that stand in for all records
+//!   before the first exported one (`frontier`).
 //! * A record line has the record's `position` in the log, its `hash`, its bytes (`record`), and a readable rendering of those
 //!   bytes (`access`). The hash and the bytes are in hex.
 //! * A `checkpoint` line has the log's size and root hash, signed by the node. It follows the records that it covers.
