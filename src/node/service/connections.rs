@@ -1,10 +1,10 @@
 //! Limits the number of client connections, and closes connections whose client does not read its responses.
 //!
-//! An unread response occupies memory. HTTP/2 has flow control per stream: the transport polls a response for its next chunk
-//! only when the client's window has space. This module tracks how long responses have been waiting to be polled, and closes the
-//! connection when a response has waited longer than `limits.max_unread_ms`. It closes the whole connection because the transport
-//! cannot abort a single response that it is not polling. Other calls on the connection fail with UNAVAILABLE, and the client
-//! library retries them.
+//! An unread response occupies memory. With HTTP/2, the transport polls a response for its next chunk only when the client's
+//! flow control window for that stream has space. This module tracks how long each response has been waiting to be polled. If a
+//! response waits longer than `limits.max_unread_ms`, the module closes the connection. It must close the whole connection,
+//! because the transport cannot abort a response while it is not polling that response. Other calls on the connection fail with
+//! UNAVAILABLE, and the client library retries them.
 //!
 //! HTTP/1.1 has only TCP flow control, so a blocked socket write is also treated as an unread response.
 

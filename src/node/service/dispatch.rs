@@ -1,9 +1,9 @@
 //! Routes each call to its service, and does what all calls have in common: authorization (`caller.rs`), a tracing span with a
 //! correlation id, metrics, translation of tonic's errors into this API's, and detection of unread responses (`connections.rs`).
 //!
-//! The correlation id is the caller's `dancu-correlation-id` if there is one, otherwise the request id, otherwise a random
-//! id. Ids must be short and printable before they reach a span, so that callers cannot inject lines into the log. The method
-//! name in a span or metric always comes from the API definition, never from the client.
+//! The correlation id identifies a call in the log. It is the caller's `dancu-correlation-id` header if there is one, otherwise
+//! the request id, otherwise a random id. A caller's id is used only if it is short and printable, so that callers cannot inject
+//! lines into the log. The method name in a span or metric always comes from the API definition, never from the client.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;

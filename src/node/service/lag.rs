@@ -1,9 +1,10 @@
 //! Measures the scheduling delay (lag) of this node's tasks, which is the signal for overload.
 //!
-//! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number
-//! of requests does not show how long they wait, because that depends on the machine and on the requests. Instead, a task
-//! sleeps until a given time and measures how late it wakes up. Requests suffer the same delay. The lag is the minimum of the
-//! last few measurements, because only a lasting delay means overload. A brief delay just means that the machine is busy.
+//! When requests arrive faster than the node can serve them, they wait for a CPU before their handlers even start. The number of
+//! requests does not show how long they wait, because the wait depends on the machine and on the kind of request. This module
+//! therefore measures the wait directly: a task sleeps until a given time and records how late it wakes up. Requests suffer the
+//! same delay as that task. The lag is the minimum of the last few measurements, because only a lasting delay means overload. A
+//! brief delay just means that the machine is busy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

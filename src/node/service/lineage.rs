@@ -1,11 +1,11 @@
-//! Rejects callers that were last served by a cluster that is neither this cluster nor one of its predecessors.
+//! Keeps a cluster that has been replaced from serving callers that already use its replacement.
 //!
-//! Recovery from a loss of quorum replaces a cluster with a successor that has a new id. If a caller has seen an id that this
-//! node does not know, this node may belong to the old cluster, which has come back after it was replaced. This node's responses
-//! would then be out of date, and the writes that it accepts would be lost.
+//! Recovery from a loss of quorum replaces a cluster with a successor that has a new id. If the old cluster later comes back,
+//! its responses are out of date, and any writes that it accepts are lost.
 //!
-//! Each response carries this node's cluster id in the header `dancu-cluster-id`. The caller sends the last id that it received
-//! in the same header of its next request.
+//! Each response therefore carries this node's cluster id in the header `dancu-cluster-id`. The caller sends the last id that it
+//! received in the same header of its next request. The node accepts the id of its own cluster and the ids of that cluster's
+//! predecessors. It rejects a request with any other id, because that id may belong to a successor.
 //!
 //! Requests without the header are served, because older clients do not send it and other callers are not required to.
 

@@ -11,8 +11,10 @@
 //! There is no other way to read people, so a method cannot skip authorization or auditing by mistake. The requested people are
 //! recorded even if the method rejects the request.
 //!
-//! If the caller disconnects or times out, the audit record may describe a response that the caller never received. A call that
-//! is rejected before its request body is read is audited only if the reason is that the caller may not use the method.
+//! If the caller disconnects or times out, the audit record may describe a response that the caller never received.
+//!
+//! A call that is rejected before its request body is read is normally not audited. The exception is a call that is rejected
+//! because the caller may not use the method.
 
 use std::future::Future;
 use std::ops::Deref;

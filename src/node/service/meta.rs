@@ -1,4 +1,5 @@
-//! Builds the `ResponseMeta` of a response, which says which cluster and node served it, at which revision and consistency level.
+//! Builds the `ResponseMeta` of a response. It identifies the cluster and the node that served the request, and states the
+//! revision and the consistency level of the response.
 
 use dancu_domain::matching::PROFILE;
 use dancu_proto::registry::{Consistency, ResponseMeta};

@@ -10,20 +10,22 @@
 //! 5. The call gets a tracing span with a correlation id, and is counted in the metrics (`dispatch.rs`).
 //! 6. The caller's role must allow the method. Agencies and operators may call different methods (`caller.rs`).
 //! 7. Admission control rejects excess load instead of queuing it (`call.rs`, `lag.rs`).
-//! 8. The deadline is computed from the caller's timeout, which is capped and reduced by a margin (`deadline.rs`).
+//! 8. The server caps the caller's timeout and subtracts a margin to get the deadline (`deadline.rs`).
 //! 9. The method (in `endpoints/`) uses `domain::validate` to reject bad input before it can have any effect.
-//! 10. A write goes to the Raft leader (`write.rs`). A read waits until the local state is recent enough (`lookup.rs`).
+//! 10. A write goes to the Raft leader (`write.rs`). A read waits until the node's own copy of the registry is recent enough
+//!     (`lookup.rs`).
 //! 11. A read gets its rows from one consistent view (`read.rs`). A verification also compares them with the caller's claims.
 //! 12. The response is built: either a message with a `ResponseMeta` (`meta.rs`), or an error status (`status.rs`).
 //! 13. The audit record of a read is made durable before the response is sent (`lookup.rs`).
 //!
 //! These rules apply to every method:
 //!
-//! * **Errors are specific.** Each status carries a `google.rpc.ErrorInfo` with a reason in the domain "dancu". `status.rs` lists
-//!   the exceptions, which come from gRPC itself. A claim that does not match the record is a normal result, never an error.
+//! * **Errors are specific.** Each error status carries a `google.rpc.ErrorInfo` with a reason code and the error domain
+//!   "dancu". `status.rs` lists the exceptions, which come from gRPC itself. A claim that does not match the record is a normal
+//!   result, never an error.
 //! * **Responses arrive within the caller's deadline**, including errors. The server uses a slightly earlier deadline, so
 //!   that the caller receives the cause, such as a lost quorum, instead of timing out itself.
-//! * **Load is shed before queues grow.** Requests over the limit get RESOURCE_EXHAUSTED and a retry delay (`RetryInfo`).
+//! * **Load is shed before queues grow.** Excess requests get RESOURCE_EXHAUSTED and a retry delay (`RetryInfo`).
 //!   Operators' calls and health checks are exempt, because they matter most during overload.
 //! * **A client can disconnect safely.** A write that was already sent to the leader completes. The cluster stores the reply
 //!   under the request id, and returns it if the client retries.
@@ -38,7 +40,7 @@
 //! | requests per agency | `limits.max_requests_of_an_agency` | one agency must not exhaust the node |
 //! | unread responses | the connection is closed after `limits.max_unread_ms` | unread responses occupy memory |
 //! | streams per connection | 1,024; at most 256 may be streaming calls | no client can use up `limits.max_requests_in_flight` |
-//! | partially received requests | 10 s for each 16 KiB; 64 MiB in total per connection | the received bytes occupy memory |
+//! | partially received requests | each 16 KiB must arrive within 10 s; at most 64 MiB per connection | they occupy memory |
 //! | header list | 16 KiB | headers are read before any check runs |
 //! | pending reset streams | 1,024 | stops HTTP/2 rapid-reset attacks, but lets a client cancel all of its streams at once |
 //! | keepalive | a ping every 30 s, answered within 10 s | closes half-open connections |

@@ -3,13 +3,13 @@
 //! Each call appends its audit record and passes its response to the connection without waiting. The connection buffers outgoing
 //! responses until the audit records of all of them have been synced, and then sends them in one socket write.
 //!
-//! If each call waited for the disk itself, it would need a timer and two wake-ups, and would resume with a cold CPU cache. The
-//! drawback of buffering is that other responses on the same connection wait too, for one or two syncs. The technique is also
-//! known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006).
+//! The alternative is for each call to wait for the disk itself. That costs a timer and two wake-ups per call, and the call
+//! resumes with a cold CPU cache. Buffering avoids these costs, but also delays the other responses on the same connection by
+//! one or two syncs. Output commit is also known as external synchrony (Nightingale et al., Rethink the Sync, OSDI 2006).
 //!
 //! If the audit log fails, the connection closes without sending what it has buffered. The client retries and gets an error that
-//! states the cause. If the audit log is later reopened, each connection from before that moment closes at its next response,
-//! because it may still hold responses whose audit records were lost.
+//! states the cause. The node may later reopen the audit log. A connection that existed before the reopening may still hold
+//! responses whose audit records were lost, so it closes when it is given its next response.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

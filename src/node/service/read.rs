@@ -1,5 +1,5 @@
-//! Parses the read mode of a request, and provides [`LicensedView`]: a consistent view of the registry that enforces the caller's
-//! permissions and adds the people it returns to the audit record.
+//! Parses the read mode of a request, and provides [`LicensedView`], a consistent view of the registry. The view enforces the
+//! caller's permissions, and adds each person that it returns to the call's audit record.
 
 mod counts;
 mod directory;

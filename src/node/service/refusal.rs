@@ -1,10 +1,11 @@
 //! Limits what a caller learns from the outcome of a write.
 //!
 //! A write that is rejected, or that changes nothing, can reveal the contents of a record. An agency could use such writes to
-//! guess values, so they are subject to its *guess budget*, the limit on failed guesses about one person (`budget.rs`).
+//! guess values, so these writes are subject to the agency's *guess budget*, a limit on its failed guesses about one person
+//! (`budget.rs`).
 //!
-//! The budget is checked before the write is evaluated. If the write changes a record, nothing more is needed, because the
-//! record's history shows the change. Otherwise three things happen before the response is sent:
+//! The budget is checked before the write is evaluated. A write that changes a record needs no further handling, because it
+//! leaves evidence in the record's history. For any other write, three things happen before the response is sent:
 //!
 //! - `domain::policy::refusal` removes from the outcome whatever the caller may not learn.
 //! - Failed guesses are charged to the budget.

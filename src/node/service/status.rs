@@ -7,16 +7,17 @@
 //!   log, not to the caller.
 //! - tonic's own errors, for a message that is too large or is not valid protobuf, become INVALID_ARGUMENT.
 //!
-//! Every status of this API carries a `google.rpc.ErrorInfo` with the reason, the domain "dancu", and metadata. In the metadata,
-//! `retry_safe` is "true" if the same request can succeed later (a write must keep its request id), and "false" if it would be
-//! rejected again. Other keys give details of the reason, such as `current_record_revision`. An invalid field is reported both in
-//! a `google.rpc.BadRequest` detail and under the metadata key `field`.
+//! Every error status of this API carries a `google.rpc.ErrorInfo` with a reason code, the error domain "dancu", and metadata.
+//! The metadata key `retry_safe` is "true" if the same request can succeed later, and "false" if it would be rejected again. A
+//! retried write must keep its request id. Other keys, such as `current_record_revision`, give details of the error. An invalid
+//! field is reported both in a `google.rpc.BadRequest` detail and under the metadata key `field`.
 //!
 //! The metadata key `message_id` identifies the error message, and keys of the form `arg-NAME` hold its arguments, so that a
 //! client can render it in another language. The messages are in `src/messages/locales`. An argument must not contain personal
 //! data.
 //!
-//! Transient errors carry `RetryInfo`, and the same delay in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC A6).
+//! Transient errors carry a retry delay, both in `RetryInfo` and in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC
+//! A6).
 //! Errors from gRPC itself carry no `ErrorInfo`. They occur for an unknown method, a compressed request, or a health check of an
 //! unknown service.
 

@@ -1,5 +1,6 @@
-//! Counts an agency's failed verification attempts on this node until they have been committed through Raft. The limit on such
-//! attempts therefore also holds on a partitioned node. See `budget.rs`.
+//! Tracks the failed verification attempts that this node has seen but the cluster has not yet counted. An agency may make only
+//! a limited number of such attempts about one person (see `budget.rs`), and the count is replicated through Raft. Tracking the
+//! uncommitted attempts locally enforces the limit even on a partitioned node.
 
 use std::collections::HashMap;
 

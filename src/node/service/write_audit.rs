@@ -4,7 +4,7 @@
 //! audits two other kinds of writes:
 //!
 //! - Rejected writes, because a rejection also reveals something to the caller.
-//! - Changes to policies, permissions and consents, because these have no history.
+//! - Changes to policies, permissions and consents, because the registry does not keep their earlier versions.
 
 use std::io;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Checks liveness under gray failures, in which a node keeps running but its disk or its peer port does not work properly.
 //!
-//! Each simulation run begins with one gray failure. While it lasts, writes must resume on all healthy nodes, and no node's
-//! status may hide the failure. The failure is healed only after this has been checked. The faults injected later in the run are
-//! too short and overlap too much for such a check.
+//! Each simulation run begins with one gray failure. While the failure lasts, writes must resume on all healthy nodes, and the
+//! cluster's status must report the failure. The simulation checks this and only then heals the failure. The check has a phase
+//! of its own because the faults in the rest of the run are too short and overlap too much.
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -15,8 +15,11 @@
 //! | `invariants` | conditions that must hold at every moment, one per file |
 //! | `probes` | tests the readiness probes for load balancers |
 //!
-//! Three more modules come from `tests/testkit`. `image` copies a data directory as a crash would leave it. `workload` has
-//! clients that write, read and verify on every node. `check` checks the history of their requests and responses.
+//! Three more modules come from `tests/testkit`:
+//!
+//! - `image` copies a data directory as a crash would leave it.
+//! - `workload` has clients that send writes, reads and verification requests to every node.
+//! - `check` checks the requests and responses that these clients recorded.
 //!
 //! The `turmoil` crate gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds
 //! and delays messages. `src/node/testing/simulated.rs` replaces the other sources of nondeterminism: the log's I/O thread
@@ -26,9 +29,11 @@
 //! points. Data in the log's queue or in RocksDB's memory is lost, but data that was written to files survives, even without an
 //! fsync. The loss of unsynced writes is tested by `scripts/chaos --disks`, which simulates power failures on real file systems.
 //!
-//! Deliberately absent: duplicated and reordered messages within a connection, because nodes use TCP, which prevents both.
-//! Messages on different connections between two nodes can still overtake each other, and callers retry requests. Paused nodes
-//! are also left to `scripts/chaos`, because turmoil cannot stop the clock of a single host.
+//! Deliberately absent:
+//!
+//! - Duplicated and reordered messages within a connection, because nodes use TCP, which prevents both. Reordering still occurs
+//!   between different connections, and duplicates still occur when callers retry requests.
+//! - Paused nodes, because turmoil cannot stop the clock of a single host. `scripts/chaos` tests them.
 
 mod cluster;
 mod distance;

@@ -1,14 +1,17 @@
-//! The index of the audit logs. It finds the accesses to one person's record, or all accesses, ordered by time.
+//! The index of the audit logs. It finds the accesses to one person's record, or all accesses, ordered by time. Each node writes
+//! its own audit log, and the index covers the logs of all nodes.
 //!
 //! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and then ingested into
-//! RocksDB as one sorted file. The same file records how far each node's log has been indexed, so if a crash loses buffered rows,
-//! their audit records are indexed again. The files are numbered consecutively.
+//! RocksDB as one sorted file. These files are numbered consecutively. Each file also records how far each node's log has been
+//! indexed. If a crash loses buffered rows, indexing resumes from those positions.
 //!
-//! A row points to an audit record by its timestamp, its node, and its position in that node's log. There are two kinds of rows:
+//! A row identifies an audit record by the record's timestamp, its node, and its position in that node's log. Rows are grouped
+//! into *buckets*, and the rows of one file that share a bucket are stored as one RocksDB value. There are two kinds of rows:
 //!
-//! - A *person row* links one audit record to one person. Its bucket is the person's uid modulo the number of buckets.
-//! - A *time row* covers consecutive records that one node created in the same millisecond. Its bucket is the second in which
-//!   they were created, and the newest second sorts first.
+//! - A *person row* links one audit record to one person. Its bucket is the person's uid (internal id) modulo the number of
+//!   buckets.
+//! - A *time row* covers consecutive records that one node created in the same millisecond. There is one bucket for each second
+//!   of time, and the newest bucket sorts first.
 //!
 //! ```text
 //! key (numbers are big-endian u64)   value
@@ -19,8 +22,8 @@
 //! "t", bucket, file number           time rows, each (record count, timestamp, node id, position of the last record)
 //! ```
 //!
-//! The index is written constantly and read rarely, so rows are sorted only by bucket. All rows of one file that share a bucket
-//! form one value, and a search for a person reads the whole bucket. With a billion accesses, a search reads 2 MB.
+//! The index is written constantly and read rarely, so rows are sorted only by bucket. A search for a person therefore reads
+//! that person's whole bucket, which is 2 MB in an index of a billion accesses.
 
 #[cfg(test)]
 mod tests;

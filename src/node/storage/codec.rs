@@ -1,7 +1,6 @@
 //! Encodes and decodes the values that are stored on disk. No other module does this.
 //!
-//! A *seal* is a frame with a checksum. It has nothing to do with the constant [`SEALED`], which is the format byte (2) of a
-//! value that is encrypted at rest. The `sealing` module defines the layout of those values. The layouts defined here are:
+//! This module defines three layouts:
 //!
 //! ```text
 //! function   layout                                  used for
@@ -10,10 +9,13 @@
 //! pack       bincode, always inside a seal           only `raft.mark`, the file that records what this node has acknowledged
 //! ```
 //!
-//! The format byte comes first so that a newer dancu may change everything after it: an older version then reports an unknown
-//! format instead of misreading the value. The checksum is CRC-32 (IEEE) over the format byte and the payload. Everything that is
-//! long-lived or sent to other nodes uses protobuf. Bincode has no schema evolution, so it is only for values that are read by
-//! the node that wrote them.
+//! A *seal* is the second layout above: a frame with a checksum. The checksum is CRC-32 (IEEE) over the format byte and the
+//! payload. Despite its name, the constant [`SEALED`] is unrelated: it is the format byte (2) of a value that is encrypted at
+//! rest. The `sealing` module defines the layout of encrypted values.
+//!
+//! The format byte comes first so that a newer release may change everything after it. An older release then reports an unknown
+//! format instead of misreading the value. Everything that is long-lived or sent to other nodes uses protobuf. Bincode has no
+//! schema evolution, so it is only for values that are read by the node that wrote them.
 
 use prost::Message;
 use serde::Serialize;

@@ -10,9 +10,10 @@
 //!            crc32 = "1a2b3c4d"      the checksum of all bytes before this line
 //! ```
 //!
-//! A node without an IDENTITY file is *waiting*: it belongs to no cluster and may not vote. It receives its identity once, when a
-//! cluster is formed or when the node is added to one. A node whose directory was emptied therefore waits again. It can never
-//! vote under its former id, which would be unsafe because it has lost its earlier votes.
+//! A node without an IDENTITY file is *waiting* to be added to a cluster, and may not vote. It receives its identity once, when
+//! a cluster is formed or when the node is added to one. If a node's directory is emptied, the node loses its identity and must
+//! be added again under a new id. Voting under its former id would be unsafe, because the node no longer knows how it voted
+//! before.
 
 mod identity;
 mod owner;

@@ -2,8 +2,8 @@
 //!
 //! A new file is durable once both the file and its directory are synced. A small file is written under a name that ends with
 //! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes the file or directory appear
-//! atomically. Before a directory is deleted, it is also renamed to a temporary name. At startup, the node deletes everything
-//! with a temporary name from the directories of its state machine.
+//! atomically. Before a directory is deleted, it is renamed to a temporary name. At startup, the node deletes everything that
+//! has a temporary name in the state machine's directories.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};

@@ -1,11 +1,12 @@
-//! The upgrade hold: the file `LEVEL_HELD` in the data directory, which keeps the cluster version from being raised.
+//! The upgrade hold, with which an operator keeps the cluster version from being raised. The hold is a file in the data
+//! directory, named `LEVEL_HELD` because identifiers call the cluster version the *level*.
 //!
-//! The cluster version (`level` in identifiers) determines what the Raft log may contain, and is raised only when all nodes
-//! support a newer one. While the file exists, this node advertises no support for versions above the current one.
+//! The cluster version determines what the Raft log may contain, and is raised only when all nodes support a newer version.
+//! While the file exists, this node advertises no support for versions above the current one.
 //!
-//! `dancu cluster upgrade --hold` creates the file, and `--now` deletes it. A hold is not a log entry, because it must work while
-//! the cluster has nodes that do not support holds. The file survives restarts. It also survives a downgrade to an earlier
-//! release, although that release ignores it.
+//! `dancu cluster upgrade --hold` creates the file, and `dancu cluster upgrade --now` deletes it. The hold is a file instead of
+//! a log entry because it must work even while some nodes run a release that does not support holds. The file survives restarts.
+//! It also survives a downgrade to such a release, although that release ignores it.
 
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};

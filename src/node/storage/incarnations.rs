@@ -1,17 +1,19 @@
 //! The file `incarnations` in the data directory: random ids that reveal when the directory was replaced by an older copy.
 //!
 //! A node generates an incarnation id at each start and every ten minutes while it runs. It stores the id durably and then sends
-//! it to the other members, each of which stores the newest id that it has received from this node. If a member has an id that
-//! this directory lacks, the directory was restored from an old disk image, or it is a copy that ran alongside the original. The
-//! directory may then be missing entries that the node has acknowledged. For example:
+//! it to the other members, each of which stores the newest id that it has received from this node. A member may later report an
+//! id that this directory lacks. That means that the directory was restored from an old disk image, or that it is a copy that
+//! ran alongside the original. In both cases, the directory may be missing log entries that the node has acknowledged. For
+//! example:
 //!
 //! 1. The directory has the ids A and B when a disk image is taken.
 //! 2. The node keeps running, generates C, and sends C to the other members.
 //! 3. The image is restored. The node starts and generates D, so the directory has A, B and D.
 //! 4. The other members know C, which the directory lacks. This reveals the rollback.
 //!
-//! All ids are kept, because a member may have been offline for any length of time. They take eight bytes each, or half a
-//! megabyte a year. The file is replaced atomically. A directory from an earlier release has no such file, so one is created.
+//! The node keeps all its ids, because a member may have been offline for any length of time and may know only a very old id.
+//! The ids take eight bytes each, or half a megabyte a year. The file is replaced atomically. A directory from an earlier
+//! release has no such file, so the node creates it.
 
 use std::path::{Path, PathBuf};
 

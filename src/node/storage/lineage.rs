@@ -6,8 +6,8 @@
 //!
 //! Only nodes with the same cluster id may communicate, so nodes of a predecessor are rejected. Signed data (verification
 //! receipts and audit log checkpoints) must stay valid after a recovery, so it carries the id of the first cluster in the lineage
-//! instead of the current id. All nodes of a cluster have the same lineage, which they receive when they join. A cluster without
-//! predecessors has no lineage file.
+//! instead of the current id. All nodes of a cluster have the same lineage, because a node receives it when it joins. A cluster
+//! without predecessors has no lineage file.
 
 use std::path::Path;
 

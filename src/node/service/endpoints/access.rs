@@ -1,5 +1,6 @@
-//! The DataAccess service. It reads households, and selected fields of a record. The caller either lists the fields, or specifies
-//! an official administrative procedure, for which a set of fields is defined. `domain::access` removes the other fields.
+//! The DataAccess service, which reads households and selected fields of a person's record. The caller either lists the fields,
+//! or specifies the administrative procedure that needs them, such as opening a bank account. Each such procedure has a
+//! predefined set of fields. `domain::access` removes all other fields from the response.
 
 use dancu_domain::access;
 use dancu_domain::command::Alias;

@@ -1,5 +1,5 @@
-//! The Consent service, which grants, withdraws, checks and lists people's consents to an agency's use of their data.
-//! `domain::policy` decides whether a consent covers a call.
+//! The Consent service. A consent is a person's permission for an agency to use that person's data. The service grants,
+//! withdraws, checks and lists consents. `domain::policy` decides whether a consent covers a call.
 
 use dancu_domain::policy;
 use dancu_messages::api;

@@ -1,5 +1,6 @@
 //! The Credentials and EidAccount services, which manage a person's documents (such as cards and licenses) and electronic
-//! identity account. Each write becomes one Raft command, and `domain::command` defines which status changes are allowed.
+//! identity account. Each write becomes one Raft command. `domain::command` defines how the status of a document or an account
+//! may change.
 
 use dancu_domain::policy::Licence;
 use dancu_messages::{Text, api};

@@ -5,7 +5,7 @@
 //! | `""`, and each registry service | the node is ready, which means that it serves linearizable requests |
 //! | `stale` | the node serves stale reads |
 //! | `writes` | writes sent to the node can succeed |
-//! | ClusterAdmin | the server is running, because operators must be able to reach a node that has not joined a cluster yet |
+//! | ClusterAdmin | the server is running, so that operators can reach a node that has not joined a cluster yet |
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,6 @@
-//! The Policy service. Operators use it to manage agencies, official administrative procedures and access policies. Callers can
-//! also ask it why a request would be allowed or denied. The authorization rules themselves are in `domain::policy`.
+//! The Policy service. Operators use it to manage agencies, their access policies, and the administrative procedures that
+//! agencies carry out (such as opening a bank account). Callers can also ask the service why a request would be allowed or
+//! denied. The authorization rules themselves are in `domain::policy`.
 
 use dancu_domain::{policy, validate};
 use dancu_messages::api;

@@ -1,6 +1,6 @@
 //! The UinManagement service, which generates, cancels and reissues personal ids (12-digit national identification numbers), and
-//! checks their structure. A new number has random digits. The leader puts the random value into the command, so evaluating the
-//! command picks the same unused number on any node.
+//! checks their structure. A new number has random digits. The leader generates a random value and includes it in the Raft
+//! command, so every node that evaluates the command picks the same unused number.
 
 use dancu_domain::identifier::{PersonalId, check_structure};
 use dancu_domain::{date, units};

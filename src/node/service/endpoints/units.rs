@@ -1,6 +1,6 @@
-//! The AdminUnits service, which looks up administrative units (provinces, districts and communes). It also converts between the
-//! *editions* of these units from before and after July 2025, using `domain::units`. The service does not read the registry, so
-//! a node can serve it in any state.
+//! The AdminUnits service, which looks up administrative units (provinces, districts and communes). The units were reorganized
+//! in July 2025, so there are two *editions* of them, and the service converts between the two with `domain::units`. The service
+//! does not read the registry, so it works even on a node that cannot serve reads.
 
 use dancu_domain::{text, units};
 use dancu_messages::api;

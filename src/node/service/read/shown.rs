@@ -1,5 +1,5 @@
-//! Prepares a record for the caller. Removes the documents that the caller may not see, and converts addresses to the requested
-//! edition of the administrative units (the boundaries before or after July 2025).
+//! Prepares a record for the caller. Removes the documents that the caller may not see, and converts addresses to the
+//! administrative units that the caller requested: those from before or after the reorganization of July 2025.
 
 use dancu_domain::units;
 use dancu_proto::registry::{Person, ReadOptions, UnitEdition};

@@ -1,4 +1,4 @@
-//! Tests historical reads, including compacted versions and merged records.
+//! Tests reads of past revisions, including reads of merged records and of versions that history compaction has deleted.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Durable before applied: a node's state is never ahead of the log and snapshots on its own disk.
+//! Durable before applied: a node's state machine is never ahead of the log and snapshots on the node's own disk.
 
 use super::Observed;
 

@@ -1,5 +1,5 @@
-//! State machine safety: all nodes apply the same entry at an index (Ongaro 2014, figure 3.2), with the same resulting
-//! state.
+//! State machine safety: all nodes apply the same entry at an index (Ongaro 2014, figure 3.2), and their state machines have the
+//! same content afterwards.
 
 use std::collections::BTreeMap;
 

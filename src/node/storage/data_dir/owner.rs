@@ -1,5 +1,5 @@
-//! File ownership in a data directory. Root may build a node's state, for example from a backup that only root can read. The node
-//! runs as another user, who must be able to read that state.
+//! File ownership in a data directory. An operator may fill the directory as root, for example to restore a backup that only
+//! root can read. The node runs as another user, who must be able to read the resulting files.
 
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::Path;

@@ -1,8 +1,9 @@
 //! An in-memory cache of the newest log entries.
 //!
 //! Replication reads entries that were just appended, possibly before they are in RocksDB. The cache therefore always holds every
-//! entry that is not yet durable, plus as many durable ones as its limit allows. It evicts the oldest entries first. With a slow
-//! disk it can exceed its limit, by at most the size of the write queue. Readers that lag behind the cache read from RocksDB.
+//! entry that is not yet durable, plus as many durable entries as its size limit allows. It evicts the oldest entries first.
+//! With a slow disk, the cache can exceed its limit by at most the size of the write queue. Entries that have been evicted are
+//! read from RocksDB.
 
 use std::collections::VecDeque;
 

@@ -1,8 +1,9 @@
 //! The I/O thread, which is the only writer of the Raft log and implements group commit. While it syncs one batch, the next batch
 //! accumulates. More callers therefore share each sync as the load grows, and no timer delays a lone caller.
 //!
-//! The thread also maintains the *durability watermark*: the file `raft.mark`, which records the vote and the last synced entry
-//! outside RocksDB, so that a loss of acknowledged data is detected at startup. The steps for each batch are:
+//! Besides entries, the log stores the *vote*: the term and the candidate that this node last voted for. The thread also
+//! maintains the *durability watermark*, the file `raft.mark`. This file records the vote and the last synced entry outside
+//! RocksDB, so that the node can detect at startup whether RocksDB has lost acknowledged data. The steps for each batch are:
 //!
 //! 1. Take all queued operations.
 //! 2. If they truncate the log, lower the watermark.
@@ -11,8 +12,8 @@
 //! 5. Publish the id of the last durable entry.
 //! 6. Run the callers' callbacks in order.
 //!
-//! A vote that arrives without entries is written only to the watermark file. That takes one fsync instead of two, which matters
-//! because a candidate is waiting. RocksDB receives the vote with the next batch.
+//! If a batch contains only a vote, the thread writes the vote only to the watermark file. That takes one fsync instead of two,
+//! which matters because a candidate is waiting for the response. RocksDB receives the vote with the next batch.
 //!
 //! **Every batch is synced before the next one is written**, even if it only truncates or purges. A power failure can therefore
 //! leave only the last batch partly written (torn). The `wal` module relies on this to distinguish a torn batch from corruption.

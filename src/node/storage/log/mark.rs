@@ -1,22 +1,27 @@
 //! The Raft log's *durability watermark*: the file `raft.mark`, which records what this node has acknowledged. It is stored
 //! outside the log's RocksDB database, so that it can reveal a loss of data in that database.
 //!
-//! RocksDB cannot distinguish a log that has lost its tail from one that was always short. If its write-ahead log is deleted or
-//! truncated, it opens without an error, although acknowledged entries are missing or the vote is stale. A node that votes or
-//! acknowledges in that state can undo committed writes. So after each fsync of the log, the watermark records the vote, the last
-//! synced entry and RocksDB's sequence number, and the node refuses to open a log that is behind the watermark.
+//! RocksDB cannot distinguish a log that has lost its tail from one that was always short. If RocksDB's write-ahead log is
+//! deleted or truncated, the database opens without an error. Acknowledged entries may then be missing, or the stored *vote*
+//! (the term and the candidate that this node last voted for) may be out of date. A node that continues with such a log can undo
+//! committed writes.
 //!
-//! The file has two slots, which are written alternately (see [`storage::mark`](crate::storage::mark)). Each slot is one 512-byte
-//! disk sector. It holds a write counter and the three values above, encoded with bincode, padded with zeros and checksummed.
+//! After each fsync of the log, the node therefore writes three values to the watermark: the vote, the id of the last synced
+//! entry and RocksDB's sequence number. The node refuses to open a log that is behind the watermark.
+//!
+//! The file has two slots, which are written alternately (see [`storage::mark`](crate::storage::mark)). Each slot is one
+//! 512-byte disk sector. It holds a write counter and the three values, encoded with bincode, padded with zeros and checksummed.
 //!
 //! After an append, the watermark is written but not synced. The write costs microseconds, whereas a second fsync would halve the
 //! throughput. The watermark is synced when the vote changes, when a truncation lowers the watermark, and at a clean shutdown. A
 //! vote may be durable in this file before the database receives it.
 //!
-//! If only the process ends, even by a crash, the page cache preserves the watermark, which then detects every loss. After a
-//! power failure, the watermark may be as old as the kernel's last write-back (some tens of seconds). It then covers only the
-//! entries up to that time, but its vote is always exact. There are no false alarms: the watermark is written after the entries
-//! that it covers, and it is lowered durably, in both slots, before entries are deleted.
+//! If the process crashes but the machine keeps running, the page cache preserves the latest watermark, so every loss is
+//! detected. After a power failure, the watermark may be as old as the kernel's last write-back (some tens of seconds). A loss
+//! of newer entries then goes undetected, but a lost vote is always detected.
+//!
+//! There are no false alarms, because the watermark is never ahead of an intact log. It is raised only after the entries are
+//! synced. Before entries are deleted, it is lowered in both slots and synced.
 
 use dancu_proto::store::{LogId, Vote};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,8 @@
-//! The Raft log on disk: the entries, the vote, and the commit and purge positions.
+//! The Raft log on disk. It stores the entries, the commit index, the id of the last purged entry, and the *vote*: the term and
+//! the candidate that this node last voted for.
 //!
 //! A node may acknowledge an entry only after an fsync, which takes as long as encoding a thousand entries. This module therefore
-//! lets as many entries as possible share an fsync (group commit). It stops at the first sign of an unreliable disk.
+//! lets as many entries as possible share an fsync (group commit). It stops writing at the first sign of an unreliable disk.
 //!
 //! ```text
 //! append, vote, purge ──> write queue ──> I/O thread ──> RocksDB
@@ -10,7 +11,8 @@
 //!                            cache ──── newest entries ──> read
 //! ```
 //!
-//! - `write_queue` holds the log as callers see it, and the queue of operations. An appended entry is readable at once.
+//! - `write_queue` holds the queued operations, and makes them visible to callers before they reach the disk. An appended entry
+//!   is therefore readable at once.
 //! - `cache` holds the newest entries, so that replication and the state machine rarely read from RocksDB.
 //! - `mark` maintains the *durability watermark*: the file `raft.mark`, which records the vote and the last synced entry outside
 //!   RocksDB, so that a lost tail of the log is detected.
@@ -25,10 +27,10 @@
 //! 2. Each callback is called exactly once, in the order of the calls: with `Ok` after the fsync, or with `Err` after a
 //!    failure.
 //! 3. After a failure nothing more is written, and every later call returns that failure. No fsync is retried.
-//! 4. The durable id never refers to a truncated entry: a truncation lowers it.
+//! 4. The durable id never refers to a truncated entry, because a truncation lowers the id.
 //! 5. An entry is read exactly as it was written, or the read fails. A missing entry is always an error.
-//! 6. A log that lacks something that this node has acknowledged cannot be opened. The `mark` module states the limits of this
-//!    check.
+//! 6. The log refuses to open if it has lost an entry or a vote that this node has acknowledged. The `mark` module states the
+//!    limits of this check.
 //!
 //! # Deliberately absent
 //! - An index other than RocksDB's, because entries are small and few are read.

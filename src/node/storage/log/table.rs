@@ -3,7 +3,7 @@
 //! ```text
 //! column family   key                    value
 //! log             entry index, u64 BE    store::Entry with a checksum; possibly encrypted at rest (see the `sealing` module)
-//! meta            "vote"                 store::Vote
+//! meta            "vote"                 store::Vote, the term and the candidate that this node last voted for
 //! meta            "committed"            store::LogId of the last entry known to be committed
 //! meta            "purged"               store::LogId of the last purged entry
 //! ```

@@ -4,18 +4,20 @@
 //! The I/O thread writes a batch only after the previous one is synced. A power failure therefore tears at most the last batch,
 //! which has not been acknowledged. The file may still have its full size, with zeros or old blocks in place of the pages that
 //! did not reach the disk. RocksDB tolerates a torn batch only if the file ends in the middle of the batch. It reports any other
-//! torn batch as a checksum mismatch, just like corruption. It can even loop forever: if the stray bytes look like a record type
-//! that is reserved for recycled WAL files, its reader cannot skip the record.
+//! torn batch as a checksum mismatch, just like corruption. RocksDB can even loop forever, because its reader cannot skip stray
+//! bytes that look like a record type reserved for recycled WAL files.
 //!
-//! This module therefore examines the bytes after the last intact batch:
+//! This module therefore examines the bytes after the last intact batch, before RocksDB reads the file:
 //!
 //! - If there are none, or only zeros, the WAL is intact.
-//! - If they contain the start of a later batch, the unreadable batch had been synced, so the WAL is corrupt.
+//! - If they contain the start of a later batch, the WAL is corrupt, because a later batch proves that the unreadable batch had
+//!   been synced.
 //! - Otherwise, the unreadable batch is torn and is removed. The Raft log is then checked as usual against the *durability
 //!   watermark*: the separate file `raft.mark`, which records what this node has acknowledged.
 //!
-//! A torn batch is removed by truncating and syncing the file. A crash during that leaves the file either unchanged or truncated.
-//! No copy is kept: the batch was never acknowledged, and a copy would retain personal data for longer than the log does.
+//! This module removes a torn batch by truncating and syncing the file. A crash during the removal leaves the file either
+//! unchanged or truncated. No copy of the batch is kept: the batch was never acknowledged, and a copy would retain personal data
+//! for longer than the log does.
 //!
 //! Limitation: corruption of the last synced batch looks the same as a torn batch. Only the watermark can tell them apart, and
 //! after a power failure the watermark may be some tens of seconds out of date.

@@ -3,12 +3,13 @@
 //!
 //! What happens at startup depends on whether the node has a master key:
 //!
-//! - Without a master key, the node refuses to start if the file has wrapped keys. Otherwise the file stays unchanged, and keys
-//!   that the node later receives from other nodes are stored in plaintext, like its values.
-//! - With a master key, the node uses it to wrap all keys that are in plaintext or wrapped with the previous master key, and
-//!   makes one key active. Before it encrypts any value, it increments the file's count of starts, which is part of every nonce.
+//! - Without a master key, the node refuses to start if the file has wrapped keys. Otherwise it leaves the file unchanged. If it
+//!   later receives data keys from other nodes, it stores them in plaintext.
+//! - With a master key, the node wraps every data key that is still in plaintext or wrapped with the previous master key. It
+//!   then makes one data key active. The file also counts the node's starts, and this count is part of every nonce. The node
+//!   increments the count before it encrypts any value.
 //!
-//! The file is replaced atomically and synced. After a crash, it always has its former keys, and possibly the new ones too.
+//! The file is replaced atomically and synced. A crash during an update therefore never loses a key that the file already had.
 
 use std::collections::BTreeMap;
 use std::path::Path;

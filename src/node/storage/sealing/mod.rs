@@ -19,15 +19,17 @@
 //! decrypt. A directory may also contain plaintext values, whose format byte is 1 (see the `codec` module): values written before
 //! encryption was enabled stay in plaintext until they are rewritten.
 //!
-//! Entries in transit are not encrypted with these keys, and the hashes by which nodes compare their states are computed over
-//! plaintext. Nodes with different keys, or with none, therefore still agree.
+//! These keys do not encrypt the entries that nodes send to each other. The hashes that nodes compare to detect divergence are
+//! computed over plaintext. One cluster can therefore contain nodes with different keys, or with none.
 //!
 //! # Why a nonce is never reused with a key
 //! Only one node encrypts with a given data key. Other nodes receive the key with a snapshot and use it only to decrypt. The
 //! nonce has two parts. The first is the number of times that the node has started, which the keyring stores durably before the
-//! first value is encrypted. The second is a counter that increases with each value. A key therefore lasts for 2^32 starts of
-//! 2^64 values each. The counter begins at a random value. So even if an old copy of the keyring is restored and a start number
-//! is repeated, the probability of reusing a nonce is only about one in 2^63 for each value written.
+//! first value is encrypted. The second is a counter that increases with each value. A key therefore lasts for 2^32 starts, with
+//! 2^64 values after each start.
+//!
+//! A start number can repeat if someone restores an old copy of the keyring. The counter begins at a random value, so even then
+//! the probability of reusing a nonce is only about one in 2^63 for each value written.
 //!
 //! # Deliberately absent
 //! - Row keys are not encrypted, because RocksDB searches by them. The row keys of the `alias` table, which indexes the records,

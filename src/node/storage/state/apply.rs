@@ -4,12 +4,14 @@
 //! releases, an entry carries the commands instead, and every node evaluates them itself (see the `decide` module). Nodes that
 //! apply the same log write the same bytes, however they group the entries into calls of `apply`.
 //!
-//! Applying some entries requires reading the tables directly, so all earlier changes must already have been written. Each of
-//! the following entries therefore starts a new write batch:
+//! Several entries normally share one write batch. Some entries read the tables directly, however, so all earlier changes must
+//! have been written first. A new write batch therefore starts at each of these entries:
 //!
-//! - a history compaction, which deletes old record versions, and the entry after it;
-//! - an entry that carries rows after one that carried commands, or the reverse;
-//! - an entry whose commands this node evaluates again in order to check the leader's rows.
+//! - an entry that requests a history compaction, which deletes old record versions;
+//! - the entry after a history compaction;
+//! - an entry that carries rows when the previous entry carried commands, or the reverse;
+//! - an entry that also includes the commands behind its rows, if this node evaluates those commands to check the leader's
+//!   result.
 
 use dancu_domain::command::Overlay;
 use dancu_domain::level::CHANGES;

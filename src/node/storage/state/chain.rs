@@ -1,8 +1,13 @@
-//! Keeps recent state hashes, which nodes compare to detect divergence. A *point* is a log index with the hash after that entry.
+//! Keeps recent hashes of the state machine's data, which nodes compare to detect divergence. A *point* is a log index together
+//! with the hash after the entry at that index.
 //!
-//! Nodes are rarely at the same index at the same time. Nodes that are close together compare the hash after the last applied
-//! entry, so that even an idle cluster detects a difference. A lagging node compares at indexes that are multiples of 64, whose
-//! hashes are kept for longer. The latest of those hashes is also stored on disk, with the state machine's position in the log.
+//! Two nodes can compare hashes only for the same index, but they have rarely applied the same number of entries. Each node
+//! therefore keeps two series of points:
+//!
+//! - One point for each of the most recently applied entries. Nodes that are nearly in sync compare these points, so even an
+//!   idle cluster detects a difference.
+//! - One point for each index that is a multiple of 64. This series reaches further back, and is used for a node that lags. Its
+//!   latest point is also stored on disk, with the state machine's position in the log.
 
 use std::collections::VecDeque;
 

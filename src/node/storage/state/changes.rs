@@ -1,23 +1,25 @@
 //! Log entries that carry row changes: the leader computes the rows, and every node writes them unchanged.
 //!
-//! The *chain hash* of a state is a running hash over every applied entry and every row that it wrote.
+//! Rows are valid only for the data from which the leader computed them. To identify that data, each node keeps a *chain hash*:
+//! a running hash over every entry that the node has applied and every row that those entries wrote.
 //!
-//! 1. The leader evaluates commands on the state after some entry N. It proposes an entry with the resulting rows and counters
-//!    (such as the revision), and sets the entry's field `decided_on` to the chain hash after N.
+//! 1. The leader evaluates commands against its database as of some entry N. It proposes an entry with the resulting rows and
+//!    counters (such as the revision), and sets the entry's field `decided_on` to the chain hash after N.
 //! 2. Every node that applies the entry compares `decided_on` with its own chain hash. If they are equal, the node writes the
 //!    rows. Otherwise the entry has no effect.
 //!
-//! An entry therefore takes effect only on exactly the state from which it was computed, and the outcome is the same on every
-//! node. This holds even if a membership entry came in between, if openraft rejected the previous entry, or if the entry comes
-//! from a former leader. It does not depend on the order in which openraft appends entries. The leader learns whether its entry
-//! took effect, and evaluates the commands again if it did not.
+//! An entry therefore takes effect only on exactly the data from which it was computed, and the outcome is the same on every
+//! node. The check does not depend on the order in which openraft appends entries. It also covers the cases in which a
+//! membership change follows N, openraft refuses to append the leader's previous entry, or the entry comes from a former leader.
+//! The leader learns whether its entry took effect. If the entry had no effect, the leader evaluates the commands again.
 //!
-//! When a record changes, the entry does not contain the old version. Every node already has that version as the person's current
-//! row, and copies the row to the history. The entry carries only the old version's checksum (see the `replaced` module).
+//! When a record changes, its old version moves to the `history` table. The entry does not contain that old version, because
+//! every node already has it as the person's current row and can copy it. The entry carries only the old version's checksum (see
+//! the `replaced` module).
 //!
 //! If the leader computed wrong rows, they would spread to all nodes. Some entries therefore also include the commands from which
-//! their rows were computed (an [`Account`]). Nodes that run the same build as the leader evaluate those commands again on their
-//! own state and compare the results.
+//! their rows were computed (an [`Account`]). Nodes that run the same build as the leader evaluate those commands against their
+//! own database, and compare the result with the leader's rows.
 
 use bytes::Bytes;
 use dancu_domain::command::Overlay;

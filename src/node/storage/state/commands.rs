@@ -1,10 +1,10 @@
 //! The commands of a log entry, kept in both encoded and decoded form.
 //!
-//! The request table, which deduplicates retries, stores a hash of each command in order to reject a request id that is reused
-//! with different content. The hash covers the command's encoded bytes, except for two fields that may differ in a retry:
-//! `context` (the request's metadata) and `entropy` (random bytes that the leader adds). The leader encodes a command once, with
-//! its fields in field number order. The encoded form is kept because encoding the command again on every node would take longer
-//! than hashing it.
+//! The encoded form is needed for hashing. The request table, which deduplicates retries, stores a hash of each command in order
+//! to reject a request id that is reused with different content. The hash covers the command's encoded bytes, except for two
+//! fields that may differ in a retry: `context` (the request's metadata) and `entropy` (random bytes that the leader adds). The
+//! leader encodes a command once, with its fields in field number order. Nodes keep these bytes, because encoding the command
+//! again would take longer than hashing it.
 
 use bytes::Bytes;
 use dancu_proto::store::{Batch, Command, LogId};

@@ -1,22 +1,24 @@
 //! History compaction: permanently deletes record versions that were superseded long ago.
 //!
 //! The `history` table holds the earlier versions of each record. The `superseded` table has a row for each time that a version
-//! was replaced: its key is the revision and uid of the newer version, and its value is the time.
+//! was replaced. The key of that row is the revision of the newer version and the record's uid (internal id), and the value is
+//! the time of the change.
 //!
 //! The leader proposes a command with a cutoff time and the maximum number of versions to delete. Compaction reads `superseded`
-//! in order, and deletes each row together with the version that was replaced. It stops at the cutoff time or at the maximum. The
-//! revision in the last deleted row becomes the *first revision*, from which on the history is complete. Reads as of that
-//! revision or a later one are unaffected. Which versions are deleted depends only on the command and the tables. The remaining
-//! versions are not read.
+//! in order, and deletes each row together with the version that was replaced. It stops at the cutoff time or at the maximum,
+//! and does not read the remaining versions. Which versions are deleted depends only on the command and the tables.
+//!
+//! The revision in the last deleted row becomes the *first revision*: the earliest revision whose history is still complete.
+//! Reads as of that revision or a later one are unaffected.
 //!
 //! For example, a record was written at revision 4 and changed at revisions 9 and 15. If the cutoff lies between the two changes,
 //! compaction deletes the version written at revision 4, and reads as of revision 9 or later still work.
 //!
-//! The `alias` table indexes records by number, household and name. When a record loses such a value, its alias row stays, for
-//! reads as of earlier revisions. The row stores the revision at which the record lost the value, and is deleted together with
-//! the last version that had the value. If the record regained the value and lost it again, the row stores the later revision and
-//! is deleted correspondingly later. If a merge transferred the value to the surviving record, the row is marked `handed_on` and
-//! is never deleted.
+//! Compaction also cleans up the `alias` table, which maps lookup keys (numbers, households and names) to records. When a record
+//! loses a lookup key, for example through a change of name, the alias row stays for reads as of earlier revisions. The row
+//! stores the latest revision at which the record lost the key. Compaction deletes the row together with the last version that
+//! had the key. There is one exception: when two records are merged and the key moves to the surviving record, the old alias row
+//! is marked `handed_on` and is never deleted.
 //!
 //! A read as of a revision before the first revision must fail, because versions may be missing. See `Generation::begin_at`.
 

@@ -1,10 +1,12 @@
-//! Evaluates the commands of a log entry against the state after all earlier entries.
+//! Evaluates the commands of a log entry against the state machine's database, as it stands after all earlier entries.
 //!
 //! In identifiers, to *decide* a command means to evaluate it: to compute its effects and its reply. No consensus is involved.
-//! `domain::command::decide` evaluates a command from a view of the state and from the replicated counters (such as the revision
-//! and the next uid). This file provides the view (the tables, overlaid with the changes of earlier commands), turns the effects
-//! into rows, and stores the replies. It reads no clock and no random source, and iterates over no unordered collection, so the
-//! same entry on the same state yields the same rows on every node.
+//! The rules are in `domain::command::decide`, which needs a view of the database and the replicated counters, such as the
+//! revision and the next uid (internal person id). This file provides the view, which is the tables overlaid with the changes of
+//! earlier commands. It then turns the effects into rows, and stores the replies.
+//!
+//! Evaluation is deterministic: it reads no clock and no random source, and iterates over no unordered collection. The same
+//! entry and the same database therefore yield the same rows on every node.
 //!
 //! The leader uses this file to compute the rows that it proposes (see the `decider` module). Every node uses it to apply entries
 //! that carry commands instead of rows (see `apply`), and to check the rows that the leader computed (see `changes`).

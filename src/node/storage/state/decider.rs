@@ -1,28 +1,34 @@
-//! The *decider* evaluates commands on the leader and turns them into the rows of the next log entry. It does not wait for
-//! earlier entries that are *in flight*, that is, proposed but not yet applied.
+//! The leader evaluates each write command and replicates the resulting row changes. The *decider* does this evaluation and
+//! builds the log entries. It starts on the next entry without waiting for earlier entries that are *in flight*, that is,
+//! proposed but not yet applied to the state machine's tables.
 //!
-//! Each entry in flight has an in-memory *layer*, which holds the entry's effects by key, including its changes to the table that
-//! deduplicates requests. A read goes through the layers, newest first, and then to the tables. For example, if entry N has been
-//! applied and N+1 and N+2 are in flight, the commands for N+3 read the layer of N+2, then the layer of N+1, and then the tables.
+//! Commands must see the changes of the entries in flight. The decider therefore keeps the changes of each such entry in an
+//! in-memory *layer*. A read goes through the layers, newest first, and then to the tables. For example, if entry N has been
+//! applied and N+1 and N+2 are in flight, the commands for N+3 read the layer of N+2, then the layer of N+1, and then the
+//! tables.
 //!
-//! Meanwhile, entries in flight may be applied to the tables. Every read is still correct:
+//! While the decider reads, the node may be applying entries in flight to the tables. Every read is still correct:
 //!
-//! - A row that an entry in flight wrote is in a layer, which shadows the row in the tables, whether or not the tables have been
-//!   updated. No entry in flight changes any other row.
-//! - The people who have an alias (a lookup key, such as a document number) form a set: those in the tables, minus those that the
-//!   layers remove, plus those that the layers add. Removals and additions are idempotent, so it does not matter how many of the
-//!   entries the tables already include.
-//! - The same holds for the expiry rows of requests and for old record versions: if a layer wrote or deleted a key, the layer
-//!   determines whether the key exists.
-//! - Only history compaction, which deletes old record versions, reads rows that the layers do not track. A compaction is
-//!   therefore evaluated only when nothing is in flight, and so is the entry after it (see [`Decider::readiness`]).
+//! - If an entry in flight wrote a row, the read finds that row in the entry's layer and never reaches the tables. All other
+//!   rows stay the same when these entries are applied.
+//! - A lookup key, such as a document number, may belong to several people. The decider takes the people listed in the tables,
+//!   and then repeats the removals and additions in the layers. Both operations are idempotent, so it does not matter how many
+//!   of the entries the tables already include.
+//! - Old record versions, and the rows that record when each stored reply to a request expires, are treated in the same way. If
+//!   a layer wrote or deleted such a row, the layer determines whether the row exists.
+//! - History compaction, which deletes old record versions, is the only command that reads rows that the layers do not track.
+//!   The decider therefore waits until nothing is in flight before it evaluates a compaction. It waits again before it evaluates
+//!   the following entry (see [`Decider::readiness`]).
 //!
 //! A layer is dropped once its entry is applied, so memory is bounded by the entries in flight.
 //!
-//! The decider predicts the log id of each entry, and from that the *chain hash* after the entry: the running hash over all
-//! applied entries and their rows. If the state's hash matches none of the predictions, the log took a different course: a
-//! membership entry came in between, an entry was rejected, or another leader took over. The entries computed since then have no
-//! effect on any node (see the `changes` module), and the leader starts a new decider from the current state.
+//! The decider assumes that its entries are applied in order, with no other entry in between. It checks this with the *chain
+//! hash*, a running hash over all applied entries and their rows. For each entry in flight, the decider predicts the chain hash
+//! that the state machine will have after applying that entry.
+//!
+//! The actual hash can differ from the predictions for three reasons: a membership change was appended between two entries,
+//! openraft refused to append an entry, or another leader took over. The entries that were built on a wrong prediction have no
+//! effect on any node (see the `changes` module). The leader then starts a new decider from the current tables.
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,4 +1,4 @@
-//! A digest of a node's whole state, for comparison with other nodes.
+//! A digest of the state machine's whole database, for comparison with other nodes.
 
 use dancu_domain::policy::Policies;
 use dancu_sha256::Sha256;

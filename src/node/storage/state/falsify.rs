@@ -1,4 +1,5 @@
-//! Corrupts a state on purpose, to test how nodes detect divergence. This simulates a bit flip in memory, or a bug.
+//! Corrupts the state machine's database on purpose, to test how nodes detect divergence. This simulates a bit flip in memory,
+//! or a bug.
 
 use dancu_proto::store::{Applied, PersonRow};
 use rocksdb::IteratorMode;

@@ -2,14 +2,16 @@
 //!
 //! Changes need no table of their own, because two tables already list them in revision order:
 //!
-//! - The `superseded` table lists the changes to existing records. Its key is the revision and uid of the new version.
-//! - The `person` table lists the additions. Its key is the uid, and uids are assigned in the order in which people are added.
+//! - The `superseded` table lists the changes to existing records. Its key is the revision of the change and the record's uid
+//!   (internal id).
+//! - The `person` table lists the people who were added. Its key is the uid, and uids are assigned in the order in which people
+//!   are added.
 //!
 //! A scan for changes merges the two lists by revision and then by uid. It returns whole revisions, so its result never contains
 //! only part of an event that changed several records. The store keeps no per-reader state between scans.
 //!
-//! History compaction deletes old record versions. Once it has made a revision too old to read, a scan for the changes after that
-//! revision fails too.
+//! History compaction deletes old record versions, after which the oldest revisions can no longer be read. A scan for changes
+//! fails if it starts from such a revision.
 
 use std::collections::VecDeque;
 use std::iter::from_fn;

@@ -1,4 +1,4 @@
-//! Searches people by name, in the order of the index: birth date, then uid.
+//! Searches people by name. Results are in the order of the name index: by birth date, and then by uid (internal id).
 
 use std::fmt;
 

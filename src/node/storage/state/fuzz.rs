@@ -1,4 +1,4 @@
-//! Fuzz targets that decode arbitrary bytes as the state's stored values. See `crate::testing::fuzz`.
+//! Fuzz targets that decode arbitrary bytes as the state machine's stored values. See `crate::testing::fuzz`.
 
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::Policies;

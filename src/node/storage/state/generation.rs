@@ -1,4 +1,4 @@
-//! A *generation* of the state: one RocksDB database in its own directory.
+//! A *generation* of the state machine's data: one RocksDB database in its own directory.
 //!
 //! The file `state/CURRENT` holds the name of the live generation. Installing a snapshot creates the next generation and updates
 //! that file. Readers of the old generation can finish, and its directory is deleted when the last of them is done.

@@ -1,11 +1,12 @@
-//! A single-hash Bloom filter of the (agency, person) pairs whose guess budget is exhausted, that is, for which the agency has
-//! made too many failed verification attempts.
+//! An agency may make only a limited number of failed verification attempts about one person (its *guess budget*). This module
+//! is a single-hash Bloom filter of the (agency, person) pairs whose budget is exhausted.
 //!
-//! Every verification must check whether its pair is in this set, but hardly any pair is. Without the filter, looking up the
-//! missing row in RocksDB would take an eighth of the time that a batch verification spends on each person.
+//! Every verification must check whether its budget is exhausted, but hardly any budget is. Without the filter, the check would
+//! look for the pair's row in RocksDB, which usually does not exist. That lookup would take an eighth of the time that a batch
+//! verification spends on each person.
 //!
-//! When the state is opened, the existing pairs are loaded into the filter. Once loading is complete, a clear bit proves that the
-//! pair is not in the set. If the bit is set, the caller must read the pair's row from RocksDB.
+//! When the node opens the state machine's database, it loads the exhausted pairs into the filter. Once loading is complete, a
+//! clear bit proves that a pair's budget is not exhausted. If the bit is set, the caller must look up the pair's row in RocksDB.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

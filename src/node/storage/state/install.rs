@@ -1,5 +1,5 @@
-//! Installs a snapshot. The snapshot becomes a new generation (a RocksDB database) next to the live one, and a single rename
-//! makes it live.
+//! Installs a snapshot. The snapshot becomes a new *generation*: a RocksDB database next to the state machine's live database. A
+//! single rename then makes the new generation live.
 //!
 //! Crash tests can kill the process at a named failpoint after each step. In this example, the new generation is `g000002`:
 //!
@@ -12,8 +12,8 @@
 //! Published    new readers use g000002 (a change in memory only)            new
 //! ```
 //!
-//! The snapshot's own directory stays intact, so a crash before `Swapped` loses no work: at the next start, the store finds a
-//! snapshot that is ahead of its state and installs it.
+//! The snapshot's own directory stays intact, so a crash before `Swapped` loses no work. At the next start, the node finds that
+//! the snapshot is ahead of the live database, and installs it.
 
 use std::fs;
 use std::path::Path;

@@ -4,12 +4,12 @@
 //! revision has a row in one of two tables:
 //!
 //! - A revision that changed an existing record has a row in the `superseded` table, which is ordered by revision.
-//! - A revision that added a person has a row in the `person` table. That table is ordered by uid, and uids are assigned in
-//!   revision order. The oldest version of the person's record gives the revision and its time.
+//! - A revision that added a person has a row in the `person` table. That table is ordered by uid (the record's internal id),
+//!   and uids are assigned in revision order. The oldest version of the person's record gives the revision and its time.
 //!
-//! History compaction deletes old record versions and their rows in `superseded`, but only up to the earliest revision that can
-//! still be read. If a person has lost versions in this way, their oldest remaining version was written at or before that
-//! revision. The search therefore stays correct for all times that can still be read.
+//! History compaction deletes old record versions and their rows in `superseded`. After that, a person's oldest remaining
+//! version may not be the version that added the person. This does not mislead the search: such a version is never newer than
+//! the earliest revision that can still be read. The search therefore stays correct for all times that can still be read.
 
 use dancu_proto::store::{PersonRow, SupersededRow};
 use rocksdb::ReadOptions;

@@ -15,14 +15,14 @@
 //! table            key                                     value
 //! person           uid                                     the record's current version
 //! history          uid, revision (descending)              an earlier version of the record
-//! superseded       revision, uid                           the time at which that version replaced an earlier one
+//! superseded       revision, uid                           the time at which this revision replaced a version of the record
 //! alias            'p', personal id                        the uid that has this id, and those that had it before merges
 //! alias            'c', old ID card (CMND) number, uid     whether the person still has the number
 //! alias            'd', document type and number, uid      whether the person still has the document
 //! alias            'h', household file number, uid         whether the person is still in the household
 //! alias            'n', name, birth date, uid              whether the person still has the name and birth date
-//! request          agency, request id                      the first reply, which a retry receives again
-//! request_expiry   expiry time, agency, request id         empty
+//! request          agency, request id                      the reply to a write, which is returned again for a retry
+//! request_expiry   expiry time, agency, request id         empty; the keys order the stored replies by expiry time
 //! node             node id                                 the node's name when the id was assigned
 //! policy           see `tables::policy_key`                agencies, policies, consents, guess budgets, feeds and so on
 //! meta             "applied"                               the last applied entry, and counters such as the revision
@@ -30,31 +30,33 @@
 //! ```
 //!
 //! # Writing
-//! The leader evaluates commands before it proposes them (see the `decider` module). The `domain` crate computes the effects of
-//! each command, and the resulting rows, replies and counters form the next log entry. In logs of earlier releases, entries
-//! contain commands instead of rows, and each node evaluates those commands when it applies them (see `decide`).
+//! The leader evaluates commands and replicates the resulting row changes (see the `decider` module). The `domain` crate
+//! computes the effects of each command, and the resulting rows, replies and counters form the next log entry. In logs of
+//! earlier releases, entries contain commands instead of rows, and each node evaluates those commands when it applies them (see
+//! `decide`).
 //!
-//! Each state has a *chain hash*: a running hash over every applied entry and every row that it wrote. The `apply` module takes
-//! entries in order. It writes their rows, the chain hash and the log position of the last entry in a single write batch (see
-//! `changes` and `rows`). The tables therefore always hold the state after some entry, together with the position of that entry.
+//! Each node keeps a *chain hash*, by which nodes detect divergence. It is a running hash over every applied entry and every row
+//! that those entries wrote. The `apply` module takes entries in order. It writes their rows, the chain hash and the log
+//! position of the last entry in a single write batch (see `changes` and `rows`). The tables therefore always hold the result of
+//! applying the log up to some entry, together with the position of that entry.
 //!
 //! # Why there is no write-ahead log
 //! The Raft log already serves that purpose. Writes stay in memory until RocksDB flushes all tables together (`atomic_flush`).
-//! After a crash, the tables hold the state after some earlier entry, and replaying the log from there reproduces the same state,
+//! After a crash, the tables are as they were after some earlier entry. Replaying the log from there reproduces the lost rows,
 //! byte for byte. Two rules in the `raft` module make this safe:
 //!
-//! - An entry is applied only once it is durable in this node's log, so the state is never ahead of the log.
-//! - The log is purged only up to a durable snapshot. Taking a snapshot starts with a flush, so the tables on disk are never
-//!   behind the newest snapshot. If the tables are behind nevertheless, because `state/` was emptied, the store installs the
-//!   snapshot at startup.
+//! - An entry is applied only once it is durable in this node's log, so the tables are never ahead of the log.
+//! - The log is purged only up to a durable snapshot. Taking a snapshot starts with a flush, so the tables on disk are normally
+//!   not behind the newest snapshot. They can be behind if someone has emptied `state/`, and then the node installs the snapshot
+//!   at startup.
 //!
 //! # Reading
-//! Every version of a record is kept until history compaction, so a consistent view is simply a revision number (see `view`). A
-//! view is an owned value that needs no locks, and reads of the present and of the past work in the same way. The `instant`
-//! module finds the revision at a point in time, and `feed` reads the changes since a revision from the tables.
+//! Every version of a record is kept until history compaction deletes it, so a consistent view is simply a revision number (see
+//! `view`). A view needs no locks, and reads of the present and of the past work in the same way. The `instant` module finds the
+//! revision at a point in time, and `feed` reads the changes since a revision from the tables.
 //!
-//! A lookup key resolves to the person who had it at the view's revision (see `resolve`). A canceled number still resolves to its
-//! former holder, and a key of a merged record resolves to the surviving record.
+//! A lookup key resolves to the person who had it at the view's revision (see `resolve`). A canceled number still resolves to
+//! its former holder. If a record was merged into another, its keys resolve to the surviving record.
 //!
 //! Recently read records and personal ids are cached (see `row_cache`). An agency may make only a limited number of failed
 //! verification attempts about one person (its *guess budget*), and an in-memory filter tracks the exhausted budgets (see
@@ -63,16 +65,17 @@
 //! # History compaction
 //! Special log entries delete the versions that were superseded before a cutoff time (see `compact`). Each entry deletes a few
 //! versions, in the order in which they were superseded, so the result depends only on the log. The `meta` table stores the
-//! earliest revision whose history is complete. Reads as of that revision or later are unaffected, and earlier ones are rejected.
+//! earliest revision whose history is complete. Reads as of that revision or later are unaffected, and reads as of an earlier
+//! revision are rejected.
 //!
 //! # Generations
-//! A snapshot from the leader replaces the whole state at once (`install`). It becomes a new *generation*: a RocksDB database
-//! next to the live one, built from hard links. A single rename makes it live. Readers of the old database can finish, and its
-//! directory is deleted when the last of them is done. A crash at any point leaves either the old or the new generation, and the
-//! next start deletes unfinished files.
+//! A snapshot from the leader replaces all tables at once (`install`). The snapshot becomes a new *generation*: a RocksDB
+//! database next to the live one, built from hard links. A single rename makes it live. Readers of the old database can finish,
+//! and its directory is deleted when the last of them is done. A crash at any point leaves either the old or the new generation,
+//! and the next start deletes unfinished files.
 //!
 //! # Bulk loading
-//! The `load` module builds the initial state of a cluster from files, in the same tables but without a log.
+//! The `load` module builds a new cluster's initial database from input files. It fills the same tables, but bypasses the log.
 //!
 //! # Failures
 //! Any error in `apply` or `install` is permanent: the store accepts no more entries, and the node stops. If a flush or a RocksDB
@@ -81,7 +84,8 @@
 //! # Deliberately absent
 //! - An in-memory snapshot.
 //! - Locks that are held while reading.
-//! - Compaction of personal ids and of numbers that merges have transferred, because they must resolve to their person forever.
+//! - Compaction of the `alias` rows for personal ids, and for numbers that a merge moved to another record. These keys must
+//!   resolve to their person forever.
 
 mod apply;
 mod chain;

@@ -1,4 +1,4 @@
-//! Opens the state store: finds the live generation and the newest snapshot, and deletes unfinished files.
+//! Opens the state machine's storage: finds the live database and the newest snapshot, and deletes unfinished files.
 
 use parking_lot::{Mutex, RwLock};
 use std::path::Path;

@@ -1,9 +1,9 @@
-//! The settings of the state store, its RocksDB tuning, and the observer of its events.
+//! The settings of the state machine's storage, its RocksDB tuning, and the observer that receives its events.
 //!
 //! # The size of a record
 //! Records have similar content, so zstd with one dictionary per file compresses them well. The table shows measurements on
-//! 50,000 synthetic people (611 bytes of protobuf each) after compaction into the last level. The tests in `tests::size` print
-//! current results. The last two columns are the CPU time of a random read that misses or hits the block cache.
+//! 50,000 synthetic people (611 bytes of protobuf each) after RocksDB compacted them into its last level. The last two columns
+//! are the CPU time of a random read that misses or hits the block cache. The tests in `tests::size` print current results.
 //!
 //! ```text
 //! block size   compression               bytes per record   cache miss   cache hit
@@ -16,8 +16,8 @@
 //! ```
 //!
 //! The `person` and `history` tables use 4 KiB blocks and a 16 KiB dictionary. A 64 KiB dictionary needs four times the memory.
-//! Larger blocks save less than a dictionary does, and make each read slower. The measurements used zstd's default level, whereas
-//! the store uses the fastest level (`ZSTD_LEVEL`).
+//! Larger blocks save less space than a dictionary does, and make each read slower. The measurements used zstd's default
+//! compression level, whereas dancu uses the fastest level (`ZSTD_LEVEL`).
 //!
 //! The rows of other tables are too short and too random for a dictionary. For example, the `alias` table took 59.9 bytes per
 //! person without a dictionary and 61.1 with one.

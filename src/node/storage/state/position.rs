@@ -1,4 +1,5 @@
-//! The position of the state machine in the log, with the replicated counters (such as the revision and the next uid) there.
+//! The position of the state machine in the log, and the values of the replicated counters at that position. Examples of these
+//! counters are the revision and the next uid (internal person id).
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Decodes only selected fields of a record. Verifying name, birth date and gender needs three of more than thirty fields, and
-//! decoding the others takes longer than finding the row.
+//! Decodes only selected fields of a record. A verification of name, birth date and gender needs only three of a record's more
+//! than thirty fields. Decoding the other fields would take longer than finding the row.
 
 use bytes::{Buf, BufMut};
 use dancu_domain::fields::Fields;

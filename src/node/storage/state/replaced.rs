@@ -1,14 +1,17 @@
 //! Checksums of the records that a log entry replaces. They keep a corrupt row on the leader from spreading.
 //!
-//! The leader builds a new version of a record from its own copy. If that copy is corrupt, the states of the leader and the
-//! followers diverge at this entry. The later entries that the leader has already proposed then have no effect on the followers,
-//! because they were computed from a different state. The entry therefore lists the records that it replaces, with their
-//! checksums, and a voter compares them with its own records before it acknowledges the entry. The check needs no round trip,
-//! only a lookup that applying the entry needs anyway.
+//! The leader builds a new version of a record from its own copy of the old version. If that copy is corrupt, the leader's data
+//! and the followers' data diverge when they apply the entry. Any later entries that the leader has already proposed then have
+//! no effect on the followers, because those entries are valid only for the leader's data.
 //!
-//! A record is not listed if it was written by an entry that the leader has proposed but not yet applied. The leader's copy of
-//! such a record comes from the log, and a follower may not have applied that entry yet. No listed record therefore changes
-//! between the leader's last applied entry and this entry, so a follower can check the list at any position in that range.
+//! To catch this early, each entry lists the records that it replaces, with their checksums. A voter compares the checksums with
+//! its own records before it acknowledges the entry. The check needs no round trip, only a lookup that the voter needs anyway to
+//! apply the entry.
+//!
+//! The list omits a record if an earlier entry changes that record and the leader has not yet applied that entry. The leader's
+//! copy of such a record comes from the log, and a follower may not have the same version yet. Because of this omission, no
+//! listed record changes between the leader's last applied entry and the new entry. A follower can therefore check the list as
+//! soon as it has applied the log up to any position in that range.
 
 use std::collections::BTreeSet;
 

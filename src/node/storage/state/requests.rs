@@ -1,12 +1,15 @@
 //! The request table, which deduplicates writes: each (agency, request id) is applied at most once, and a retry gets the first
-//! reply.
+//! reply. Each row stores one reply, and expires after a time.
 //!
-//! Each log entry's batch of commands begins by deleting expired rows, earliest first. It deletes at most [`EXPIRE_MAX`] of them,
-//! so that no single entry pays for a long backlog. An expired row that still exists counts as absent.
+//! Expired rows are deleted, earliest first, before the commands of each log entry are evaluated. Each entry deletes at most
+//! [`EXPIRE_MAX`] rows, so that no single entry pays for a long backlog. An expired row that still exists counts as absent.
 //!
-//! One call of `apply` may cover several entries. Rows written earlier in the same call are treated as if they were on disk, so
-//! the result depends only on the log, and not on how entries are grouped into calls. The leader treats the rows of entries that
-//! it has proposed but not yet applied in the same way, and keeps them in one [`RequestLayer`] per entry.
+//! Lookups must also see rows that are not on disk yet. There are two such cases:
+//!
+//! - One call of `apply` may cover several entries. Later entries see the rows of earlier entries in the same call, so the
+//!   result depends only on the log, and not on how entries are grouped into calls.
+//! - The leader evaluates new commands before it has applied all the entries that it proposed. It keeps the rows of each such
+//!   entry in a [`RequestLayer`].
 
 use std::collections::BTreeMap;
 

@@ -1,16 +1,19 @@
-//! Resolves a lookup key to the person who had it at the revision being read. The `alias` table maps keys to uids.
+//! Resolves a lookup key to the person who had it at the revision being read. The `alias` table maps keys to uids, the internal
+//! ids of records. A *merge* combines two records of the same person, and moves the keys of one to the other, which survives.
 //!
 //! - A personal id has one alias row, which lists the uid that has the id now and those that had it before merges. The id
 //!   resolves to whichever of these records had it at that revision.
 //! - An old ID card (CMND) number has one alias row for each past or present holder. It resolves to the holder at that revision.
-//!   If there were several, the result is ambiguous.
+//!   If the number had several holders at that revision, the result is ambiguous.
 //! - A document (credential) number is stored and resolved in the same way.
 //! - A uid needs no alias row. It resolves to its own record or, if that record had been merged by then, to the surviving record.
 //!
 //! A number moves to another record only in a merge, and moves back only if the merge is annulled. The merged record does not
-//! change in between. Two things permanently show which record a key used to identify: the alias row that a merged record leaves
-//! behind (marked `HolderRow.handed_on`), and the list of earlier uids of a personal id. History compaction, which deletes old
-//! record versions, keeps both and therefore does not affect how a key resolves.
+//! change between the merge and its annulment.
+//!
+//! History compaction, which deletes old record versions, does not affect how a key resolves. It keeps the two things that show
+//! which record a key identified before a merge: the merged record's alias row (marked `HolderRow.handed_on`), and a personal
+//! id's list of earlier uids.
 
 use std::collections::BTreeSet;
 use std::iter;

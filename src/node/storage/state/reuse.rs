@@ -1,9 +1,8 @@
-//! Reuses local files when another node offers a snapshot. RocksDB never modifies a table file, so two snapshots of one node
-//! share most of their files. A transfer that continues with a newer snapshot does not need to send those again. There are two
-//! sources of reusable files:
+//! Reuses local files when another node offers a snapshot, so that those files need not be transferred. RocksDB never modifies a
+//! table file, so two snapshots of one node share most of their files. There are two sources of reusable files:
 //!
-//! - The files from an interrupted transfer of another snapshot are moved, including partly received ones.
-//! - The table files of this node's own newest snapshot are hard-linked.
+//! - An interrupted transfer of another snapshot. Its files, including partly received ones, are moved to the new transfer.
+//! - This node's own newest snapshot. Its table files are hard-linked into the new transfer.
 //!
 //! Two files count as equal if their names, sizes and checksums are equal. `Incoming::finish` reads every file back before it is
 //! used. RocksDB also checks the unique id in each table file against its own manifest (`verify_sst_unique_id_in_manifest`), so

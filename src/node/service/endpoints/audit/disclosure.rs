@@ -1,7 +1,7 @@
 //! DiscloseAccesses, which lists the accesses that agencies have made to a person's data, for disclosure to that person.
 //!
-//! An access can be hidden from the person for a time. A hidden access leaves no trace in the response: the page has as many
-//! entries as if the access had never happened, and the next-page token refers to the last access shown.
+//! An access can be hidden from the person for a time. A hidden access leaves no trace in the response: each page of results has
+//! as many entries as if the access had never happened, and the next-page token refers to the last access shown.
 
 use dancu_proto::registry::{
     AccessRecord, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess, Operation,

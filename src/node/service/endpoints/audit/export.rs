@@ -1,5 +1,6 @@
-//! Export, which streams the records of an audit log exactly as they were hashed. They are interleaved with checkpoints, which
-//! are signed statements of the log's size and root hash. The stream ends with the newest checkpoint.
+//! Export, which streams the records of an audit log as exactly the bytes that the log's hashes cover. The records are
+//! interleaved with checkpoints, which are signed statements of the log's size and root hash. The stream ends with the newest
+//! checkpoint.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

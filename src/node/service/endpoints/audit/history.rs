@@ -1,5 +1,5 @@
-//! AccessHistory and Query, which search the audit records of all nodes. They use the index of these records that each voter
-//! keeps.
+//! AccessHistory and Query, which search the audit records of all nodes. Each voter keeps an index of these records, and both
+//! methods use that index.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! One open stream of a change feed. This module decides when the next message is produced.
+//! One open stream of a change feed, which sends the registry's changes to a consumer. This module decides when the next message
+//! is produced.
 //!
 //! The transport polls for a message once the consumer has accepted the previous message. The stream then waits for a change to
 //! the registry, for at most one second, and sends one message.

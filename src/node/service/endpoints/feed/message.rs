@@ -4,7 +4,7 @@
 //! - the changes after the consumer's position in the feed (its *cursor*);
 //! - the people whose consent to the agency's use of their data has begun or ended.
 //!
-//! Each message is built from a linearizable read, so it reflects every acknowledged policy change.
+//! Each message is built from a linearizable read, so it obeys every change to the access policies that has been acknowledged.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;

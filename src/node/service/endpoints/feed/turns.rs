@@ -1,9 +1,9 @@
 //! Schedules the registry reads of a node's change feed streams.
 //!
 //! There are two queues, and each runs one read at a time. Up-to-date streams use the first queue and never pause. Streams that
-//! are catching up use the second queue, and pause between reads to leave capacity for client calls. They share one throttle
-//! ([`Pace`]), so together they cost no more than a single background task. A stream pauses before it joins the queue, so it
-//! holds no lock or permit while paused.
+//! are catching up use the second queue, and pause between reads to leave capacity for client calls. All streams in the second
+//! queue share one throttle ([`Pace`]), so together they cost no more than a single background task. A stream pauses before it
+//! joins the queue, so a paused stream does not block the others.
 
 use std::sync::Arc;
 

@@ -5,9 +5,10 @@
 //! A page may therefore contain few or no people even though more pages follow, for example in a search for a common name in a
 //! small administrative unit.
 //!
-//! An agency that is limited to certain provinces must not learn about people elsewhere, not even from the index position in a
-//! page token. For such an agency, each page therefore reads more index rows, and the token holds the position of the last person
-//! that the agency may see.
+//! A page token normally holds the position of the last index row that was read. Some agencies are limited to certain provinces,
+//! and that position could reveal a person who lives elsewhere. For such an agency, the token instead holds the position of the
+//! last person that the agency may see. Each page then reads more index rows, so that it can get past the people in other
+//! provinces.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::units::{self, Coverage};

@@ -5,8 +5,8 @@
 //!
 //! The node reads the next chunk from the stream only when fewer than four are in flight, so HTTP/2 flow control slows the sender
 //! to the speed of the disks. Each chunk runs in its own task, so its write continues even if the client reads slowly or
-//! disconnects. The stream ends at the first chunk that fails as a whole. All chunks acknowledged before it are durable,
-//! and the client resumes after them on a new stream.
+//! disconnects. If a whole chunk fails, and not just individual people in it, the stream ends. All chunks that were acknowledged
+//! before the failure are durable, and the client sends the remaining chunks on a new stream.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Page tokens for FindPersons. A token holds the position in the name index, the revision, and a digest of the search.
+//! Page tokens for FindPersons, the search by name. A token holds the revision that the search reads, the position that the
+//! search has reached in the name index, and a digest.
 //!
 //! | field | bytes | contents |
 //! |---|---|---|
@@ -10,8 +11,8 @@
 //! | digest | 8 | see below |
 //!
 //! Numbers are big-endian. The digest covers the rest of the token and the search criteria, so it detects a token that was
-//! modified or comes from another search. It guards only against mistakes. Forgery needs no protection, because a forged token
-//! returns nothing that the caller could not find with the search itself.
+//! modified or comes from another search. The digest guards against mistakes, not against forgery. A forged token is harmless,
+//! because it returns nothing that the caller could not find with an ordinary search.
 
 use dancu_domain::text;
 use dancu_proto::registry::{Address, FindPersonsRequest};

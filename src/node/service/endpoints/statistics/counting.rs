@@ -1,6 +1,6 @@
 //! Runs the long scans behind statistics in the background, one at a time, and caches their results.
 //!
-//! A request is served from the cache if possible. Otherwise its scan waits for its turn, and then runs page by page on
+//! A request is served from the cache if possible. Otherwise the request's scan is queued, and later runs page by page on
 //! background threads. If the result is not ready after one second, the response reports only the progress. The scan continues,
 //! so a later request finds the result in the cache.
 

@@ -1,4 +1,4 @@
-//! VerifyCredential, which checks whether a document is in force and whether the claims about its holder are true.
+//! VerifyCredential, which checks whether a document is in force and whether the caller's claims about its holder are true.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::{credential, validate};

@@ -1,6 +1,7 @@
-//! Issues receipts, which are signed records of the result of a verification, and implements VerifyReceipt.
+//! Issues receipts, which are signed records of the result of a verification, and implements VerifyReceipt, which checks a
+//! receipt. A verification that returns a receipt has these steps:
 //!
-//! 1. Before the read, the node checks that it has a signing key.
+//! 1. The node checks that it has a signing key.
 //! 2. It reads the person's record, compares the claims, and builds an unsigned receipt.
 //! 3. It appends the audit record for the call.
 //! 4. It signs the receipt. This comes last, because the receipt contains the position of the audit record.

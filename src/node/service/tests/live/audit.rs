@@ -1,4 +1,4 @@
-//! Tests that every read method leaves an audit record, whatever the outcome, and that no response is sent without one.
+//! Tests that every read method leaves an audit record, whatever the outcome, and that no response is sent without its record.
 
 use dancu_proto::DESCRIPTORS;
 use dancu_proto::registry::audit_client::AuditClient;

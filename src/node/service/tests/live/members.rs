@@ -1,5 +1,5 @@
-//! Tests that need a second node: adding a node after an interrupted attempt, the calls that a node may make to its peers, and a
-//! cluster in which one node has stopped.
+//! Tests that need a second node. They cover retrying an interrupted attempt to add a node, the calls that a node may make to
+//! its peers, and a cluster in which one node has stopped.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Tests statistics over TCP. Exact counts must equal a direct count of the records, at several revisions and with the
-//! administrative units from both before and after July 2025.
+//! Tests statistics over TCP. Exact counts must equal a direct count of the records. This is checked at several revisions, and
+//! with the administrative units from both before and after the reorganization of July 2025.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,5 +1,5 @@
 //! Tests administrative units over TCP. Looks units up, and checks that a record can be read with the units from before or after
-//! July 2025 without changing what is stored.
+//! the reorganization of July 2025. Such a read must not change the stored record.
 
 use dancu_proto::registry::admin_units_client::AdminUnitsClient;
 use dancu_proto::registry::data_access_client::DataAccessClient;

@@ -1,4 +1,5 @@
-//! Tests verification over TCP: streams, claims about the past, and searches whose pages all show one revision.
+//! Tests verification over TCP, including streams and claims about a past revision of a record. Also tests that all pages of a
+//! search show the same revision.
 
 use dancu_proto::registry::verify_stream_response::Result as Answer;
 use dancu_proto::registry::{FindPersonsRequest, VerifyStreamRequest};

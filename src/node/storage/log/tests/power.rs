@@ -1,6 +1,6 @@
 //! Tests of power failures. If only a part of the last batch reaches the disk, the log must open with all acknowledged entries.
-//! Corruption of synced data must be rejected, even if `raft.mark`, the file that records what the node has acknowledged, is too
-//! old to reveal the loss.
+//! If synced data is corrupt, the log must refuse to open. This must hold even if the power failure left `raft.mark` (the file
+//! that records what the node has acknowledged) too old to reveal the loss.
 
 use rand::{Rng, RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;

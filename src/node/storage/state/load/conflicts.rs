@@ -1,12 +1,14 @@
-//! The last step of a bulk load: builds the state from RocksDB table files and resolves conflicts. A person is *contested* if
-//! they share a lookup key that only one person may have, such as a personal id. The caller uses these functions in order:
+//! The last step of a bulk load: builds the state machine's database from RocksDB table files, and resolves conflicts. People
+//! are *contested* if they share a lookup key that only one person may have, such as a personal id. The caller uses these
+//! functions in order:
 //!
 //! 1. `build` ingests the files. It keeps the records of contested people, but removes their keys from the `alias` table, which
 //!    maps lookup keys to records.
 //! 2. `contested` returns the next contested people, in input order.
-//! 3. `decide` accepts or rejects each of them. It restores the keys of an accepted person, and deletes the record of any other.
+//! 3. `decide` accepts or rejects each of them. It restores the keys of an accepted person, and deletes the record of a person
+//!    who is not accepted.
 //!    Steps 2 and 3 repeat until no contested people remain.
-//! 4. `finish` makes the new state live, by writing its name to the file `CURRENT`.
+//! 4. `finish` makes the new database live, by writing its name to the file `CURRENT`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

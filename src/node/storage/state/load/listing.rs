@@ -1,5 +1,5 @@
-//! Lists all records and lookup keys of a registry, so that tests can compare two registries. Uids may differ between the two, so
-//! the list identifies each person by their position in uid order.
+//! Lists all records and lookup keys of a registry, so that tests can compare two registries. The same person may have a
+//! different uid (internal id) in each registry, so the list identifies each person by their position in uid order.
 
 #![allow(clippy::unwrap_used, reason = "only tests call it")]
 

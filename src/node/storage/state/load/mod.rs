@@ -6,26 +6,28 @@
 //!
 //! 1. The input is split into *parts*, which are contiguous ranges of rows. Any number of parts are converted at once, each on
 //!    its own thread. Part 7, for example, produces these files:
-//!    - `000007.people` is a table file that maps uids to records.
+//!    - `000007.people` is a table file that maps uids (internal ids) to records.
 //!    - `000007.keys` holds the lookup keys of these people, sorted.
 //!    - `000007.lines` holds the input line number of each row.
 //!    - `000007.done` marks the part as complete.
 //! 2. All `.keys` files are merged into the table files of the `alias` table. This step also finds the contested people.
-//! 3. `state/` is built from hard links to the table files. The contested people are then accepted or rejected one at a time, in
-//!    input order.
+//! 3. The state machine's database is built in `state/`, from hard links to the table files. The contested people are then
+//!    accepted or rejected one at a time, in input order.
 //!
-//! **Uids** are the row numbers across all inputs, so they do not depend on the number of threads. A row that yields no person
-//! leaves a gap. A record's revision equals its uid, so revisions increase with uids, as in any registry.
+//! **A person's uid is the number of their input row**, counted across all inputs, so uids do not depend on the number of
+//! threads. A row that yields no person leaves a gap. A record's revision equals its uid, so revisions increase with uids, as in
+//! any registry.
 //!
 //! **The rules are the same as for any write.** [`decide`](dancu_domain::command::decide), which evaluates write commands,
 //! creates each record as if there were no other people. The result is correct for everyone except contested people (see
 //! [`SharedKey`](dancu_domain::command::SharedKey)). Step 3 therefore first removes the keys of all contested people, and then
 //! evaluates each of them again. Each evaluation sees all uncontested people, and the contested people accepted so far.
 //!
-//! **The chain hash**, by which nodes compare their states, normally covers the applied log entries. After a bulk load, it covers
-//! all records in uid order, and the outcome for each contested person.
+//! **The chain hash** is a running hash that nodes compare to detect divergence. It normally covers the applied log entries.
+//! After a bulk load, it covers all records in uid order, and the outcome for each contested person.
 //!
-//! Deliberately absent: history, stored replies to requests, and policies. These begin when the cluster starts.
+//! Deliberately absent: earlier versions of records, stored replies to requests, and policies. The registry has these only after
+//! the cluster has started.
 
 mod author;
 mod conflicts;

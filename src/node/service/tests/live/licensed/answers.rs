@@ -1,5 +1,5 @@
-//! Normalizes responses to text, so that the responses of two nearly identical registries can be compared for leaks. Also
-//! classifies the differences that are allowed.
+//! Converts responses to normalized text, so that tests can compare the responses of two nearly identical registries. A
+//! difference may be a leak of information, so this module also identifies the kinds of differences that are allowed.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -1,9 +1,9 @@
 //! A randomized noninterference test. It searches for requests that leak the value of a field that an agency may not read.
 //!
 //! Two registries are identical except for one field of one person. An agency without permission for that field sends the same
-//! requests to both. In half of the runs, the agency identifies people by tokens (pseudonymous ids). As long as all responses are
-//! equal, so is everything that can be computed from them: differences between statistics, counts of failed attempts, ids,
-//! revisions, the contents of receipts, and disclosed accesses.
+//! requests to both. In half of the runs, the agency identifies people by tokens (pseudonymous ids). The test compares the
+//! responses. If they are all equal, nothing that the agency derives from them can reveal the field. This covers differences
+//! between statistics, counts of failed attempts, ids, revisions, the contents of receipts, and disclosed accesses.
 //!
 //! Responses may differ only in the ways that `docs/access-control.md` documents, and each of these must leave evidence:
 //!
