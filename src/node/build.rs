@@ -1,6 +1,6 @@
 //! Computes the rules digest: a hash of every file that can affect the result of a write (code, protocols, messages and data
-//! tables). The digest identifies builds that must evaluate writes identically. If a node evaluates a write and gets a different
-//! result than the leader did, it reports the mismatch only if both were built with the same digest.
+//! tables). Builds with the same digest must evaluate writes identically. Nodes check some of the leader's writes by evaluating
+//! them again. A node that gets a different result reports the mismatch only if its digest is the same as the leader's.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};

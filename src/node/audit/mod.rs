@@ -1,8 +1,8 @@
 //! The audit trail. Every access is recorded durably before its response leaves the node.
 //!
-//! The service first computes the response to a read or verification, and appends an audit record to this node's log. One fsync
-//! makes many records durable, and the connection holds each response back until then. A Merkle tree over the records gives one
-//! hash for the whole log.
+//! For a read or a verification, the service first computes the response and then appends an audit record to this node's audit
+//! log. The connection holds the response back until the record is durable. One fsync covers many records. A Merkle tree over the
+//! records gives one hash for the whole log.
 //!
 //! Each node keeps its own log of the requests that it served. Recording never waits for another machine, so a provincial
 //! (non-voting) node can continue to serve and record during a network partition. A record is identified by its node and its
@@ -28,7 +28,7 @@
 //!
 //! Deliberately absent:
 //!
-//! * Audit records for successful writes, because the history of the changed person already shows them.
+//! * Audit records for successful writes, because those writes already appear in the change history of the person's record.
 //! * Audit records for requests that were rejected before they were decoded (overload, malformed protobuf), because those
 //!   requests revealed no data.
 //! * The identity numbers by which people were looked up, which are personal data.

@@ -1,6 +1,8 @@
-//! Audit log checkpoints (signed sizes and Merkle roots) in the format that public witnesses use. A *witness* is an independent
-//! service that cosigns a checkpoint if it is consistent with the earlier ones. The format is a C2SP tlog-checkpoint
-//! (<https://c2sp.org/tlog-checkpoint>) inside a C2SP signed note (<https://c2sp.org/signed-note>):
+//! Writes audit log checkpoints in the format that public witnesses use. A *checkpoint* is a signed statement of a log's size and
+//! Merkle root. A *witness* is an independent service that cosigns a checkpoint if it is consistent with the earlier ones.
+//!
+//! The format is a C2SP tlog-checkpoint (<https://c2sp.org/tlog-checkpoint>) inside a C2SP signed note
+//! (<https://c2sp.org/signed-note>):
 //!
 //! ```text
 //! dancu/<cluster id>/audit/<node id>
@@ -13,8 +15,10 @@
 //! The first line identifies the log (its *origin*), and is also the name of the node's key. The last line has the four-byte id
 //! of that key, followed by the Ed25519 signature of the first three lines. A witness appends its own signature lines.
 //!
-//! The node signs this format and dancu's own format ([`super::checkpoint`]) with the same key. Their first lines differ, so one
-//! cannot be mistaken for the other. A verifier must obtain the public key from another source, as one line of the form
+//! The node uses the same key to sign checkpoints in this format and in dancu's own format ([`super::checkpoint`]). The two
+//! formats have different first lines, so one cannot be mistaken for the other.
+//!
+//! A checkpoint does not contain the public key. A verifier must obtain the key separately, as one line of the form
 //! `<key name>+<key id>+<key>`.
 
 use std::fmt;

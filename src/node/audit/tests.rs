@@ -1,4 +1,4 @@
-//! Tests that verification reports the first bad record of a tampered log, and tests reopening and retention.
+//! Tests of the audit log: reopening it, deleting old records, and finding the first bad record after the log was tampered with.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! Verifies an audit log offline and reports the first bad record. The log is checked against its stored Merkle tree and its
 //! *checkpoints*, in which the node has signed the log's size and Merkle root.
 //!
-//! - Each record must be intact, come from the log's node, state its own position, and match its hash in the tree. Otherwise that
-//!   record is reported.
+//! - Each record must be intact, come from the node that owns the log, contain its own position, and match its hash in the tree.
+//!   Otherwise that record is reported.
 //! - Each checkpoint must have a valid signature, and its root must match the records that it covers. Otherwise the first record
 //!   after the last good checkpoint is reported.
 //! - The log must have at least as many records as were acknowledged or signed. Otherwise the first missing record is reported.

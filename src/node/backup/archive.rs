@@ -1,21 +1,21 @@
-//! Writes log segments and base backups to an *archive*, which holds the backups of one cluster that are encrypted for one backup
-//! key. The `pruning` module deletes outdated ones.
+//! Writes backups to an *archive*. An archive belongs to one cluster, and is encrypted with one backup key. It holds base backups
+//! and log segments. The `pruning` module deletes the outdated ones.
 //!
-//! A log segment is written to `log/`. Only when it is durable does the node update the object `newest`, which records how far
-//! the log has been archived.
+//! A *log segment* is a sequence of consecutive Raft log entries, and is written to `log/`. Only when the segment is durable does
+//! the node update the object named `newest`, which records how far the log has been archived.
 //!
-//! A base backup is a snapshot of the state, and is written in this order:
+//! A *base backup* is a snapshot of the node's database, and is written in this order:
 //!
 //! 1. The list of the snapshot's files is written to `refs/`.
 //! 2. The files are uploaded to `files/`.
 //! 3. The snapshot's manifest is written to `base/`.
-//! 4. Any files that another node's pruning has deleted in the meantime are uploaded again.
+//! 4. Another node that prunes the archive may have deleted some of these files in the meantime. Those are uploaded again.
 //!
 //! If the process is killed between two steps, everything that could be restored before can still be restored.
 //!
-//! A node has only the public backup key, so it cannot decrypt and verify a file that it archived earlier. Step 2 therefore
-//! uploads even the files that older base backups already have, which repairs any damaged copies. It skips only the files that an
-//! interrupted attempt has uploaded since the last complete base backup.
+//! Step 2 uploads even the files that older base backups already have, which repairs any damaged copies. The node cannot check
+//! those copies instead, because it has only the public backup key and cannot decrypt them. There is one exception: if an attempt
+//! was interrupted since the last complete base backup, the files that this attempt uploaded are skipped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

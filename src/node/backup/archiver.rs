@@ -2,14 +2,14 @@
 //!
 //! - It uploads the new Raft log entries as a small log segment.
 //! - It merges every 360 small segments into one. It reads their entries from the node's own log, because the node cannot decrypt
-//!   the archive. The small segments are deleted at the following merge.
-//! - It uploads a base backup (a snapshot of the state), by default every week. A base backup is due immediately if the newest
-//!   entries cannot be restored, or if a test restore (a *drill*) has failed. See `catalog::Tail`.
+//!   the archive. The small segments are not deleted until the next merge.
+//! - It uploads a base backup (a snapshot of the database), by default every week. A base backup is due immediately if the newest
+//!   entries cannot be restored from the archive, or if a test restore (a *drill*) has failed. See `catalog::Tail`.
 //! - It deletes outdated objects. See `Catalog::outdated` and the `pruning` module.
 //!
 //! The archiver never reads this machine's wall clock, because a wrong clock would make it report a stale backup as fresh, or
-//! delete a good one. It measures the archive's freshness by the last time at which the voters confirmed that the node was up to
-//! date.
+//! delete a good one. Instead, it uses the last time, by the voters' clocks, at which this node had all committed entries. Once
+//! those entries are uploaded, the archive counts as up to date as of that time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,11 +1,11 @@
-//! Restore drills. A drill restores the backup into a scratch directory, compares the result with the running cluster's state at
-//! the same log entry, and discards the restored state.
+//! Restore drills, which test a backup. A drill restores the backup into a scratch directory, compares the restored database with
+//! the running cluster's database as of the same log entry, and then discards the restored copy.
 //!
 //! The outcome is stored in the backup archive, so that `dancu backup status` can show it. It is signed with the private backup
 //! key, so access to the backup location alone is not enough to forge an outcome.
 //!
-//! The restored state is encrypted at rest with a master key that exists only in memory. If the drill's process is killed, the
-//! values that it leaves on disk therefore cannot be decrypted.
+//! The restored copy is encrypted at rest with a master key that exists only in memory. So if the drill's process is killed,
+//! nobody can decrypt the values that it leaves on disk.
 
 use std::path::Path;
 use std::sync::Arc;

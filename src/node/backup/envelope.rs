@@ -7,8 +7,8 @@
 //! nonce    [chunk number u64 BE][three zero bytes][u8: 1 for the last chunk, otherwise 0]
 //! ```
 //!
-//! The AES key is derived with HKDF-SHA-256 from the X25519 shared secret of the ephemeral key and the backup key. The salt is
-//! the ephemeral public key, and the info parameter is the name of the object.
+//! The AES key is derived with HKDF-SHA-256. Its input is the X25519 shared secret between the ephemeral key and the backup key.
+//! Its salt is the ephemeral public key, and its info parameter is the name of the object.
 //!
 //! Decryption fails if a chunk was moved, dropped or repeated, or if the object was truncated or renamed. This is the STREAM
 //! construction (Hoang, Reyhanitabar, Rogaway, Vizár: "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance").

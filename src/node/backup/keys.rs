@@ -1,13 +1,13 @@
 //! The backup key pair. Nodes have only the public key, so they can write a backup but cannot read it. A restore needs the
-//! private key.
+//! private key. The two keys are written as these strings:
 //!
 //! ```text
 //! dancu-backup-private-<seed, 32 bytes><checksum>
 //! dancu-backup-public-<two public keys, 64 bytes><checksum>
 //! ```
 //!
-//! Two key pairs are derived from the seed. The X25519 pair encrypts and decrypts backup objects. The Ed25519 pair signs and
-//! verifies the results of test restores (drills).
+//! The private key is a seed, from which two key pairs are derived. The X25519 pair encrypts and decrypts backup objects. The
+//! Ed25519 pair signs and verifies the results of test restores (drills).
 //!
 //! Both strings are written in hexadecimal and end with a checksum, because the private key may be typed in from paper.
 

@@ -1,24 +1,28 @@
-//! Backup and point-in-time recovery. Nodes archive base backups and the Raft log to a directory or an S3-compatible object
-//! store, from which the state at any point in time can be restored.
+//! Backup and point-in-time recovery. Nodes archive base backups (snapshots of the database) and the Raft log. From these, the
+//! database can be restored as of any point in time.
 //!
-//! The backup location has one *archive* for each cluster and backup key, in the directory `<cluster id>.<key id>/`. In the names
-//! of its objects, `<index>`, `<first>` and `<last>` are Raft log indexes.
+//! The *backup location* is a directory or an S3-compatible object store. It has one *archive* for each combination of cluster
+//! and backup key, in the directory `<cluster id>.<key id>/`. An archive contains the following objects. In their names,
+//! `<index>`, `<first>` and `<last>` are Raft log indexes, and `<revision>` is the registry's change counter.
 //!
 //! ```text
 //! object                                 content
 //! base/<index>-<revision>-<time>         a base backup: a snapshot's manifest and the keys that decrypt its values
 //! files/<sha-256>                        a snapshot file; base backups share the files that did not change
 //! refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
-//! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the state after them
+//! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the database after them
 //! newest                                 how far the log has been archived, and when; plaintext
 //! drills/<time>                          the signed result of a test restore (a drill); plaintext
 //! ```
 //!
-//! A restore verifies the state while it replays the log. Every state has a *chain hash*, a running hash over all applied entries
-//! and their rows (see `storage::state`). Each segment records the hash that the archiving node had after the segment's last
-//! entry. If the restored state has a different hash, the restore fails. The exception is a recorded hash that no quorum had
-//! confirmed, because the archiving node itself may have diverged. A base backup and the log after it are therefore sufficient,
-//! and there are no incremental backups.
+//! A restore verifies the database while it replays the log. The database keeps a *chain hash*, which is a running hash over all
+//! applied entries and the rows that they wrote (see `storage::state`). Each segment records the hash that the archiving node had
+//! after the segment's last entry. If the restored database has a different hash at that entry, the restore fails.
+//!
+//! There is one exception. If no quorum had confirmed the recorded hash, the archiving node itself may have diverged, so a
+//! mismatch causes only a warning.
+//!
+//! Because replay is verified, a base backup and the log after it are sufficient. There are no incremental backups.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -31,8 +35,8 @@
 //! | `pruning` | deletes outdated and unreferenced objects |
 //! | `archiver` | the task that a node runs every few seconds |
 //! | `condition` | checks the health of an archive |
-//! | `restore` | rebuilds the state at a recovery target |
-//! | `withdrawn` | keeps a restore of an earlier state from reviving consents and permissions that were withdrawn since |
+//! | `restore` | rebuilds the database as of a recovery target |
+//! | `withdrawn` | keeps a restore from reviving consents and permissions that were withdrawn after the recovery target |
 //! | `trial` | checks at startup that the node can write to the backup location |
 //! | `drill` | performs a test restore and compares it with the running cluster |
 //!

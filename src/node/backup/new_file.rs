@@ -1,8 +1,8 @@
 //! Writes a large backup object to a local directory. The file gets its final name only once it is complete and durable.
 //!
 //! Each megabyte is synced separately, so that this node's requests do not have to wait for one large sync (see
-//! [`dancu_runtime::background`]). A segment of new log entries is urgent, and is synced only at the end. Otherwise, a disk that
-//! needs 50 ms per sync would limit log archiving to 20 MB per second.
+//! [`dancu_runtime::background`]). The exception is a file of new Raft log entries, which is urgent and is synced only at the
+//! end. Syncing each megabyte would limit log archiving to 20 MB per second on a disk that needs 50 ms per sync.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write};

@@ -4,9 +4,10 @@
 //! A disk that is not mounted looks like an empty directory. A backup directory therefore has a marker file, which a node checks
 //! before each write. If the marker is missing when the node opens the directory, there are three cases:
 //!
-//! - The directory already has this cluster's backups, written by a release without markers. The node creates the marker.
-//! - The node has never written to this location. It creates the marker.
-//! - Otherwise, the node has written there before, so it reports that the disk is not mounted.
+//! - The directory already has this cluster's backups, written by a release that did not use markers. The node creates the
+//!   marker.
+//! - The node has never written to this directory. It creates the marker.
+//! - The node has written to this directory before, but the backups are not there. It reports that the disk is not mounted.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,4 @@
-//! Retention: deletes the objects of an archive that no restore needs any more.
+//! Retention: deletes the objects of a backup archive that no restore needs any more.
 //!
 //! A base backup consists of a manifest in `base/`, a list of its files in `refs/`, and the files themselves in `files/`, which
 //! base backups may share. Log segments are in `log/`. There are two operations:
@@ -8,9 +8,9 @@
 //! - A *sweep* deletes files that no list refers to, and lists that have no manifest. It deletes an object only if the previous
 //!   sweep also found it unused.
 //!
-//! Another node may be writing a base backup at the same time. That node writes its file list before any file, and checks at the
-//! end that all files are still there (see the `archive` module). The files that it needs are therefore either spared or uploaded
-//! again.
+//! While these operations run, another node may be writing a base backup. That node writes its file list before any file, so a
+//! sweep that sees the list spares the files. At the end, the node also checks that all of its files are still there, and uploads
+//! any missing ones again (see the `archive` module).
 
 use std::collections::BTreeSet;
 

@@ -1,11 +1,11 @@
-//! Point-in-time recovery: rebuilds the state at a recovery target from a backup archive.
+//! Point-in-time recovery: rebuilds the database from a backup archive, as of a chosen point (the *recovery target*).
 //!
 //! 1. A base backup is installed like a snapshot from another node (`StateStore::receive` and `install`).
-//! 2. The log segments after it are applied up to the target, as a node would apply them (`StateStore::apply`). After each
-//!    segment, the running hash of the restored state is compared with the hash that the segment recorded.
+//! 2. The log segments after the base backup are applied up to the target, as a node would apply them (`StateStore::apply`).
+//!    After each segment, the running hash of the restored database is compared with the hash that is recorded in the segment.
 //!
-//! Later segments are downloaded while one is applied. An interrupted restore can be rerun on the same state store, and resumes
-//! where it stopped.
+//! While one segment is applied, the next ones are downloaded. An interrupted restore can be rerun on the same `StateStore`, and
+//! resumes where it stopped.
 
 use bytes::{Buf, Bytes, BytesMut};
 use dancu_proto::store::{BackupBase, BackupSegment, Entry, Lineage};

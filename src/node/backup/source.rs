@@ -1,11 +1,12 @@
-//! The source of a restore: the archive of one cluster, the private key that decrypts it, and the objects found to be unusable.
+//! Reads a backup archive for a restore. A `Source` holds the archive of one cluster, the private key that decrypts it, and a
+//! list of the objects that turned out to be unusable.
 //!
-//! One object can often substitute for another. If a base backup is damaged, replaying the log on an older base backup yields the
-//! same state. If a log segment is damaged, another node may have archived the same entries. So an object that cannot be read or
-//! decrypted is excluded, and the restore is planned again with the remaining objects.
+//! If an object cannot be read or decrypted, it is excluded, and the restore is planned again with the remaining objects. This
+//! often succeeds, because one object can substitute for another. If a base backup is damaged, replaying the log on an older base
+//! backup yields the same database. If a log segment is damaged, another node may have archived the same entries.
 //!
-//! Several archives in one backup location may be related. A cluster that was restored or recovered writes its own archive, which
-//! continues that of its predecessor.
+//! This module also finds related archives in the same backup location. A restore or a recovery from quorum loss creates a new
+//! cluster. The new cluster writes its own archive, which continues the archive of the old cluster.
 
 use std::sync::Arc;
 

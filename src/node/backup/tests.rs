@@ -1,5 +1,5 @@
-//! Tests with a registry whose log is archived as it grows. Restoring to any point in time must yield the state that the registry
-//! had then, even if the process that wrote the archive was killed.
+//! Tests of backup and restore, with a registry whose log is archived as it grows. Restoring to any point in time must yield the
+//! data that the registry had at that time, even if the process that wrote the archive was killed.
 
 mod gray;
 mod judge;

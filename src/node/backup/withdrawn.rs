@@ -1,22 +1,26 @@
 //! Keeps a point-in-time recovery from reviving consents and permissions that were withdrawn after the recovery target.
 //!
-//! Whichever state is restored, it is compared with the newest archived state, and these later changes are carried over:
+//! The restored database is compared with the newest database that the archives contain. The following changes that were made
+//! after the target are then repeated in the restored database:
 //!
-//! - Node ids and the public keys for receipts are registered again, so no id is assigned twice and signed receipts stay valid.
-//! - The keys behind tokens (each agency's pseudonyms for people) are copied, so agencies keep their tokens and invalidated
-//!   tokens stay invalid.
+//! - Newer node ids are registered, so that no id is assigned twice.
+//! - Newer public keys for receipts (signed verification results) are registered, so that the receipts stay valid.
+//! - The keys from which tokens are derived are copied. A *token* is one agency's pseudonym for a person. Agencies thus keep
+//!   their tokens, and invalidated tokens stay invalid.
 //! - Agencies that were suspended are suspended again.
-//! - Consents and administrative procedures that were withdrawn are withdrawn again.
-//! - Policies that were taken away from an agency are taken away again.
-//! - Policies and change feeds that were deleted are deleted again.
+//! - Consents that were withdrawn are withdrawn again, and so are administrative procedures (such as opening a bank account).
+//! - Access policies that were taken away from an agency are taken away again.
+//! - Access policies and change feeds that were deleted are deleted again.
 //!
-//! These changes are applied as log entries on top of the restored state, and their commands are evaluated by the usual rules.
+//! These changes are applied to the restored database as additional log entries. Their commands are evaluated like any other.
 //!
-//! Two kinds of changes are only reported, because only an operator can tell which of them were mistakes: the suspension or
-//! revocation of a person's document (credential), and any other edit to an agency, procedure, policy or feed.
+//! Two kinds of changes are reported but not repeated, because only an operator can tell which of them were mistakes:
 //!
-//! The newest state may belong to a successor of the restored cluster and may lack some rows altogether. A missing row counts as
-//! withdrawn.
+//! - The suspension or revocation of a person's document (credential).
+//! - Any other edit to an agency, procedure, policy or feed.
+//!
+//! The newest database may belong to a later cluster, which was itself restored or recovered, and so may lack some rows
+//! altogether. A missing row counts as withdrawn.
 
 #[cfg(test)]
 mod tests;

@@ -8,11 +8,12 @@
 //!
 //! **Safety.** The announcement arrives on a connection authenticated with node 3's certificate. Each call to B specifies the
 //! cluster and the node id, so any other node at B rejects the call. A wrong address therefore only wastes a connection and can
-//! never create a second leader. A clone of the node that runs elsewhere changes nothing as long as the original responds.
+//! never create a second leader. If a clone of node 3 announces another address, nothing changes as long as the original
+//! responds.
 //!
 //! **If a majority of the voters moves at once**, the cluster cannot commit the new addresses, and announcements go to the old
-//! addresses, where no node is listening. For this case, the setting `known_peers` lists further addresses. The node calls each
-//! of these addresses to find out which member is listening there.
+//! addresses, where no node is listening. For this case, an operator can list the new addresses in the setting `known_peers`. A
+//! node calls each of these addresses to find out which member is listening there.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
-//! An upper bound on the staleness of a node's state, computed without comparing the clocks of different machines.
+//! An upper bound on the staleness of a node's database, computed without comparing the clocks of different machines.
 //!
 //! A ReadIndex round is the exchange in which a node learns from a quorum which log entry it must apply to be up to date. Suppose
-//! that a round *started* at local time `t` and returned the index `i`. Once entry `i` is applied, the local state is at most
-//! `now - t` old, whether or not any read is still waiting for that round.
+//! that a round *started* at local time `t` and returned the index `i`. Once entry `i` is applied, the local database is at most
+//! `now - t` out of date. This holds even if the read that started the round is no longer waiting for it.
 //!
-//! The age counts from the start of the round, not from the moment when `i` is applied. Otherwise a node that applies entries
-//! slowly would report an old state as fresh. The clock ([`Moment`]) keeps running while the machine is suspended.
+//! Staleness is measured from the start of the round, not from the moment when `i` is applied. Otherwise a node that applies
+//! entries slowly would report old data as fresh. The clock ([`Moment`]) keeps running while the machine is suspended.
 
 use std::collections::VecDeque;
 use std::time::Duration;

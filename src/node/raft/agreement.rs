@@ -1,4 +1,5 @@
-//! Detects nodes whose state has diverged, by comparing state hashes, and uses a quorum to decide which node is wrong.
+//! Detects nodes whose *state* (the replicated database) has diverged. Nodes compare hashes of their states, and a quorum
+//! determines which node is wrong.
 //!
 //! Nodes that apply the same log have the same state, unless a bit has flipped or dancu has a bug. A leader with a wrong state
 //! would acknowledge writes that the other nodes do not have. A leader therefore serves reads and writes only while a quorum,
@@ -6,23 +7,26 @@
 //!
 //! Nodes exchange hashes in three ways:
 //!
-//! - Each voter calls `Confirm` on the other voters at least twice a second. A response says "my state after entry i has hash h".
+//! - Each voter calls the `Confirm` RPC on the other voters at least twice a second. A response says "my state after entry i has
+//!   hash h".
 //! - The leader sends its hash with the entries that it replicates. A voter with a different hash acknowledges no later entry.
 //! - A node that serves a linearizable read sends its hash to the voters, which compare it with their own before they respond.
 //!
 //! A mismatch alone does not show which node is wrong. If a quorum has the same state, the nodes that differ from it stop
 //! serving. Otherwise the divergence is *unresolved*, for example when one of three voters is down and the other two differ.
-//! Until more voters respond, the cluster then accepts no writes, serves no linearizable reads and adds no voters.
+//! While it is unresolved, the cluster accepts no writes, serves no linearizable reads and adds no voters.
 //!
 //! A node completes a snapshot only once it knows that a quorum had the same state as of the snapshot's last entry. Any snapshot
-//! is therefore safe to send at any time. A node that has installed a snapshot counts toward a quorum like any other node,
-//! because it has applied all later entries independently.
+//! is therefore safe to send at any time. A node that has installed a snapshot got its state from another node, but still counts
+//! toward a quorum, because it has applied all later entries independently.
 //!
-//! **Limitation.** The hash covers what was written, not what is on disk now, so a corrupt record is detected only when a log
-//! entry next modifies it. Voters whose copy of the record differs from the leader's do not acknowledge that entry. If the
-//! leader has the corrupt copy, it commits nothing and is replaced as a stalled leader (see `stall.rs`). Once the entry is
-//! committed, it takes effect only on nodes whose copy matches that of the leader that proposed it. The hashes then diverge, and
-//! the nodes that differ from the quorum stop serving.
+//! **Limitation.** The hash covers what was written, not what is on disk now. A record that is corrupted on disk is therefore
+//! detected only when a log entry next modifies it. The entry carries a checksum of the leader's copy of the record:
+//!
+//! - A voter whose copy differs does not acknowledge the entry. So if the corrupt copy is the leader's, the leader cannot commit
+//!   anything, and is replaced because it makes no progress (see `stall.rs`).
+//! - If the entry is committed, it takes effect only on nodes whose copy matches the checksum. The state hashes then diverge, and
+//!   the nodes that differ from the quorum stop serving.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

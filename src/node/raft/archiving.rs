@@ -1,14 +1,16 @@
 //! The backup task of a node. It archives new log entries every few seconds and takes a base backup from time to time.
 //!
-//! The `backup` module decides what is due. This file supplies that module with the log, with snapshots, and with the times at
-//! which a quorum confirmed that this node was up to date.
+//! The `backup` module decides what is due. This file supplies that module with the log and with snapshots. It also supplies the
+//! last time at which this node had all committed entries, as confirmed by a quorum. The `backup` module records that time in the
+//! archive, to show how fresh the backup is.
 //!
-//! Log entries are archived in files called *segments*, and small segments are later merged into larger ones. Log compaction
-//! (`trimming.rs`) retains each entry until it has been archived and its segment has been merged, but only up to the size limit
-//! that also applies to entries retained for lagging nodes (`raft.catch_up_mb`).
+//! Log entries are archived in files called *segments*, and small segments are later merged into larger ones. The merge reads the
+//! entries from this node's log. Log compaction (`trimming.rs`) therefore retains each entry until it has been archived and its
+//! segment has been merged.
 //!
-//! Beyond that limit the log is purged anyway. If this leaves a gap in the archive, the node logs an error, increments a metric
-//! and takes a new base backup immediately.
+//! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. (The same limit applies to entries retained for
+//! lagging nodes.) If purging leaves a gap in the archive, the node logs an error, increments a metric and takes a new base
+//! backup immediately.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -5,9 +5,10 @@
 //! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records, verifies them against that node's
 //!   checkpoint, and indexes them for searches.
 //!
-//! A checkpoint is signed after its records were written, and responses to clients do not wait for it, so a partitioned node can
-//! keep serving. If the cluster rejects a checkpoint, or if the last checkpoint does not match this node's audit log, records
-//! have been lost or altered. The node then stops serving reads of the registry.
+//! Responses to clients wait for their audit records, but not for a checkpoint, so a partitioned node can keep serving.
+//!
+//! If the cluster rejects a checkpoint, or if this node's audit log does not match its last checkpoint, audit records have been
+//! lost or altered. The node then stops serving reads of the registry.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

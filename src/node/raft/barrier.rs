@@ -2,16 +2,18 @@
 //!
 //! Reads are batched into *ReadIndex rounds*. A round obtains a *read index* and has a quorum confirm it. The read index is a log
 //! position that covers every write acknowledged before the round began. Once this node has applied the log up to that position,
-//! all reads of the round are served from the local state. Leases are never used.
+//! all reads of the round are served from the local database. Leases are never used.
 //!
 //! `leadership.rs` implements a round on the leader, and `quorum_read.rs` implements it on followers and learners.
 //!
 //! Normally one round is in flight at a time. A read that arrives during a round joins the next round, because the index of the
 //! current round may predate a write that was acknowledged before the read arrived. A failed round is retried, and a late
-//! response to the failed round is never used. If the voters are far away, rounds overlap: the next round starts
-//! [`PIPELINE_AFTER`] after the start of the current round. A read then takes one round trip instead of up to two.
+//! response to the failed round is never used.
 //!
-//! The same rounds also bound the staleness of the local state: see `age.rs`.
+//! If the voters are far away, rounds overlap: the next round starts once the current round has lasted for [`PIPELINE_AFTER`]. A
+//! read then takes one round trip instead of up to two.
+//!
+//! The same rounds also bound the staleness of the local database: see `age.rs`.
 
 use std::sync::Arc;
 use std::time::Duration;

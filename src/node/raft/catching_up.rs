@@ -1,8 +1,9 @@
 //! The leader's bookkeeping for lagging nodes. For each such node, it records the snapshot that is being sent, and a cancellation
 //! token that aborts the transfer if the node falls too far behind. `trimming.rs` decides when to abort.
 //!
-//! Each heartbeat carries the index of the first entry that the leader retains for lagging nodes. The other central nodes (those
-//! that can become the leader) retain the same entries, so that the next leader has them too.
+//! The leader retains the log entries that lagging nodes still need, and each heartbeat carries the index of the first such
+//! entry. The other central nodes (those that can become the leader) retain the same entries, so that the next leader has them
+//! too.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

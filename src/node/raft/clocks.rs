@@ -1,10 +1,11 @@
 //! The timestamps that a leader assigns to log entries.
 //!
-//! The state machine takes time only from the log, and that time never decreases. If a leader's clock were a month ahead, all
-//! nodes would permanently jump ahead with it: request ids would expire before clients could retry, old record versions would be
-//! deleted too early, and people's consents would expire. Each voter therefore reports its clock in its responses to `Confirm`,
-//! a call that the voters make to each other twice a second. If the leader's clock is far from the median of the voters' clocks,
-//! the leader uses the median instead.
+//! The state machine takes the current time only from these timestamps, and that time never decreases. If a leader's clock were a
+//! month ahead, all nodes would permanently jump ahead with it. The request ids that deduplicate writes would expire before
+//! clients could retry, old record versions would be deleted too early, and people's consents would expire.
+//!
+//! To prevent this, the leader compares its clock with the median of the voters' clocks, and uses the median if the two are far
+//! apart. The voters report their clocks in their responses to `Confirm`, an RPC that they call on each other twice a second.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

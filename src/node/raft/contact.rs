@@ -1,16 +1,20 @@
-//! The task by which a node contacts the voters when it may have been cut off, or when its address in the membership is outdated.
+//! A background task that contacts the voters when this node may have been cut off from the cluster, or has moved to an address
+//! that the membership does not list yet.
 //!
-//! A node may have been cut off if it is *unconfirmed*, which means that it has not completed a ReadIndex round recently.
+//! A node assumes that it may have been cut off if it is *unconfirmed*: no quorum has recently responded to its ReadIndex
+//! requests.
 //!
 //! - A node that is unconfirmed or has moved sends its address to every voter (`Peer.Announce`). The voter either replies that
 //!   the node was removed from the cluster, or starts using the new address.
 //! - An unconfirmed node also calls the addresses in the setting `known_peers`, to find members that have moved. See
 //!   `address_change.rs`.
 //!
-//! **Removal.** The leader stops replicating to a node as soon as it appends the entry that removes the node, so the node never
-//! receives that entry and has to ask. A voter looks the node up in the replicated table of nodes. The ids of removed nodes stay
-//! in that table forever, so even an outdated table never reports a removal wrongly. Once a node knows that it was removed, it
-//! rejects every request with this reason, but its process keeps running.
+//! **Removal.** A removed node learns of its removal from such a reply. It never receives the log entry that removes it, because
+//! the leader stops replicating to the node as soon as it appends that entry.
+//!
+//! The voter looks the node up in the replicated table of nodes. A removal stays in that table forever, so even a voter with an
+//! outdated table never reports a removal wrongly. Once a node knows that it was removed, it rejects every request with an error
+//! that says so, but its process keeps running.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};

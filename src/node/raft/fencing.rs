@@ -4,18 +4,19 @@
 //! A *recovery* creates a new cluster from one surviving node after quorum was lost. The new leader then sends `Peer.Fence` to
 //! each voter of the old cluster every few seconds, until that voter gives a final response:
 //!
-//! - A voter that was cut off from its quorum stops serving permanently, but keeps its data. An operator can move it to the new
-//!   cluster with `dancu recover join`.
-//! - A voter that has been in contact with a quorum without interruption since before the recovery refuses, because the recovery
-//!   was a mistake. Both sides log an error. Without this rule, recovering an isolated node by mistake could stop the healthy
-//!   cluster.
+//! - A voter that has been cut off from the old cluster's quorum stops serving permanently, but keeps its data. An operator can
+//!   move it to the new cluster with `dancu recover join`.
+//! - A voter refuses to stop if it has been in uninterrupted contact with a quorum since before the recovery. In that case the
+//!   old cluster is healthy, and the recovery was a mistake, which must not stop it. The voter and the new leader both log an
+//!   error.
 //!
-//! **Authorization.** A voter accepts the request only from a node that its own membership lists as central (eligible to vote).
-//! A provincial node, which is always a learner, must not be able to shut down the cluster. If the surviving node was provincial,
-//! the old voters therefore keep serving, and the new leader logs a message that asks operators to stop them.
+//! **Authorization.** A voter accepts `Peer.Fence` only from a node that the old cluster's membership lists as *central*
+//! (eligible to vote). The other nodes, called *provincial*, are always learners, and must not be able to shut down the cluster.
+//! If the surviving node was provincial, the old voters therefore keep serving, and the new leader logs a message that asks
+//! operators to stop them.
 //!
-//! Unreachable nodes and nodes that run an earlier release are not fenced either. A node that was not fenced still rejects
-//! clients that have seen the new cluster (see `service::lineage`).
+//! Unreachable nodes and nodes that run an earlier release are not fenced either. Even without fencing, a node of the old cluster
+//! rejects clients that have already used the new cluster (see `service::lineage`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};

@@ -1,9 +1,10 @@
-//! Checks that a leader's log is consistent with the entries applied here, and that this node may stand for election.
+//! Two checks that guard against lost log entries: the leader's log must be consistent with the entries that this node has
+//! applied, and this node must not stand for election while it lacks a committed entry.
 //!
-//! Raft itself makes these checks unnecessary as long as every voter keeps what it has acknowledged. But a voter can lose entries
-//! unnoticed, if its disk is rolled back to an old copy while every node with later entries is down. A leader may then lack
-//! committed entries. Without these checks, openraft would overwrite entries that this node has applied, or skip the leader's
-//! entries at those indexes. The states of the nodes would diverge permanently without any error.
+//! Raft needs neither check as long as every voter keeps what it has acknowledged. But suppose that a voter's disk is rolled back
+//! to an old copy while every node with later entries is down. Nobody notices the loss, and a node that lacks committed entries
+//! may become the leader. Without the checks, openraft would then overwrite entries that this node has applied, or skip the
+//! leader's entries at those indexes. The nodes' databases would diverge permanently without any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,27 +1,29 @@
 //! ReadIndex on the leader: proves that this node is still the leader, and computes the *read index*, which is the log position
 //! that a node must have applied before it serves a linearizable read.
 //!
-//! A *vote* is a term together with the id of the node that was voted for. A node's vote never decreases, and no node becomes the
-//! leader without the votes of a quorum. So as long as a quorum holds the same vote as leader L, there is no later leader, and L
-//! has applied every acknowledged write.
+//! In openraft, a node's *vote* is a pair: a term, and the id of the candidate that the node last voted for. Votes are ordered by
+//! term and then by id, and a node's vote never decreases. A candidate becomes the leader only when a quorum holds its vote. So
+//! as long as a quorum holds the same vote as leader L, there is no later leader, and L has applied every acknowledged write.
 //!
-//! The `Confirm` call returns a voter's current vote. For example, in a cluster of three voters:
+//! The `Confirm` RPC returns a voter's current vote. For example, in a cluster of three voters:
 //!
 //! - To serve a read, L calls `Confirm` on a follower. If the follower holds L's vote, the two form a quorum.
 //! - To serve a read, a learner calls `Confirm` on L and on a follower, and counts the votes itself (see `quorum_read.rs`). L's
 //!   response also contains the read index.
 //!
-//! Other nodes may have applied more entries than L, because a slow disk or a snapshot can delay L, and clients may have read
-//! those entries. The read index therefore also covers every commit index that L has sent to another node ([`AdvertisedCommit`]).
-//! Otherwise a later read on another node could return an older state.
+//! L's applied index is not sufficient as the read index. A slow disk or a snapshot can delay L, so other nodes may have applied
+//! more entries than L, and clients may already have read those entries. A later read must not return older data. The read index
+//! therefore also covers every commit index that L has sent to another node ([`AdvertisedCommit`]).
 //!
 //! A voter reads its vote from the log store, because a new vote is stored there before the candidate learns of it. openraft's
-//! metrics may show the new vote only later. A node considers itself the leader only if three conditions hold (`LeaderClaim`):
+//! metrics may show the new vote only later.
 //!
-//! - openraft reports this node as the leader, which means that the node has won an election since its process started. The vote
-//!   on disk is not enough: after a restart, it may be for this node even though the node's state lacks entries that the node
-//!   acknowledged earlier (openraft #1511).
+//! A node considers itself the leader only if three conditions hold (`LeaderClaim`):
+//!
 //! - The vote in the log store is for this node.
+//! - openraft reports this node as the leader, which means that the node has won an election since its process started. The
+//!   stored vote alone does not show this. After a restart, the vote may still be for this node, while the node's database lacks
+//!   entries that the node acknowledged before the restart (openraft #1511).
 //! - The node has applied an entry that it proposed since its election. All entries acknowledged by earlier leaders precede that
 //!   entry.
 //!

@@ -1,4 +1,5 @@
-//! Raises the cluster version, which determines what the log may contain. The code calls it the *level*: see `domain::level`.
+//! Raises the cluster version, which determines what the log may contain. Identifiers call the cluster version `level`: see
+//! `domain::level`.
 //!
 //! In its responses to the leader, each member *offers* the highest cluster version that it supports. Once all members have been
 //! offering more than the current version for `raft.raise_level_after_ms`, the leader appends an entry that raises the version.

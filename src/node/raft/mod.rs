@@ -15,16 +15,18 @@
 //! Terms used throughout this module:
 //!
 //! - A *central* node may vote and lead. A *provincial* node is always a learner.
-//! - A *vote* is openraft's pair of a term and the id of the node that was voted for. Votes are ordered by term, then by id.
+//! - The *state* is the state machine's database.
+//! - A node's *vote* is a pair: a term, and the id of the candidate that the node last voted for. Votes are ordered by term, then
+//!   by id.
 //! - A node is *confirmed* when it completes a ReadIndex round, which shows that it is in contact with a quorum.
 //! - A node *stops serving* after a fatal error (a `Fault`): it rejects all requests and no longer votes.
 //! - A *recovery* creates a new cluster from a surviving node, and a *restore* creates a new cluster from a backup.
-//! - A *lineage* lists the earlier clusters whose data this cluster took over in either way. Each item of the list, called a
-//!   *fork*, records where one of those clusters ended.
+//! - A cluster's *lineage* lists the earlier clusters whose data it took over through a recovery or a restore. Each item of the
+//!   list, called a *fork*, records where one of those clusters ended.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `node` | the life cycle of a node: waiting for a cluster, running as a member, stopping |
+//! | `node` | the life cycle of a node: waiting to be added to a cluster, running as a member, stopping |
 //! | `replica` | the components of a cluster member, and the write path |
 //! | `read` | the read modes, from linearizable to historical |
 //! | `context` | the components that a replica's tasks share |
@@ -65,13 +67,13 @@
 //! | `peer` | the protocol between nodes |
 //! | `convert`, `types` | conversion between openraft's types and the protobuf types |
 //!
-//! **Exactly once.** The outcome of a write is unknown if the leader disappeared or openraft discarded the entry. The write may
-//! still have been applied, so `Replica::write` retries with the same request id. The state machine stores replies by request
-//! id, and returns the stored reply instead of applying the write twice.
+//! **Exactly once.** If the leader disappears or openraft discards an entry, the outcome of a write is unknown: it may or may not
+//! have been applied. `Replica::write` then retries with the same request id. The state machine stores replies by request id, and
+//! returns the stored reply instead of applying the write twice.
 //!
-//! **Durable before applied.** openraft may apply a committed entry before it is durable on this node's own disk. The state store
-//! writes without an fsync, but its write could still reach the disk before the entry does. `StateMachine` therefore waits until
-//! the log is durable up to the entry, which ensures that the state is never ahead of the log after a crash.
+//! **Durable before applied.** After a crash, the state must never be ahead of the log. But openraft may pass a committed entry
+//! to the state machine before the entry is durable on this node's own disk. The state is written without an fsync, yet that
+//! write could still reach the disk first. `StateMachine` therefore applies an entry only once the local log is durable up to it.
 //!
 //! Deliberately absent:
 //!

@@ -1,11 +1,11 @@
-//! The life cycle of a node: it waits for a cluster, runs as a member of it, and shuts down gracefully.
+//! The life cycle of a node: it waits to be added to a cluster, runs as a member, and shuts down gracefully.
 //!
 //! The file `IDENTITY` in the data directory records the node's cluster and id. If that file exists at startup, the node runs as
-//! a member at once. Otherwise it waits for a `Peer.Adopt` call, which makes it a member. It receives that call when an operator
-//! forms a cluster (`Init`) or adds the node to a cluster (`AddNode`).
+//! a member at once. Otherwise it waits for the `Peer.Adopt` RPC, which assigns it a cluster and an id. It receives that call
+//! when an operator forms a cluster (`Init`) or adds the node to a cluster (`AddNode`).
 //!
 //! A node's id is assigned by the cluster and never comes from the configuration. A node that has lost its data directory
-//! therefore waits for a cluster again and cannot vote under its old id.
+//! therefore cannot vote under its old id. Like a new node, it waits to be added to a cluster.
 
 use std::io;
 use std::net::SocketAddr;

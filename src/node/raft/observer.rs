@@ -1,4 +1,4 @@
-//! Forwards the stores' events to the metrics, so that the `storage` module does not depend on metrics.
+//! Updates metrics when the `storage` module reports an event, so that `storage` itself does not depend on metrics.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,28 +1,29 @@
 //! Detects a node that runs on an old copy of its data directory, or on a clone while the original is still running. The goal is
 //! to catch such a node before it votes or acknowledges entries.
 //!
-//! An *incarnation* is a random id that a node generates at each start (its *start incarnation*), and periodically while it runs.
-//! A node keeps all of its own incarnations in its data directory (`storage::incarnations`). Each peer stores the newest
-//! incarnation that it has seen from that node.
+//! An *incarnation* is a random id. A node generates one at each start (its *start incarnation*), and further ones periodically
+//! while it runs. It keeps all of its own incarnations in its data directory (`storage::incarnations`), so an old copy of that
+//! directory lacks the newest ones. Each peer stores the newest incarnation that it has seen from the node.
 //!
-//! Every peer call carries the caller's start incarnation, and the newest incarnation of the receiver that the caller knows. In
-//! addition, nodes call `Identify` on each other at startup and every two seconds. That call also carries the last entry that
-//! each of the two nodes has acknowledged to the other.
+//! Every peer call carries two incarnations: the caller's start incarnation, and the receiver's newest incarnation as far as the
+//! caller knows. In addition, nodes call the `Identify` RPC on each other at startup and every two seconds. That call also
+//! carries the last log entry that each of the two nodes has acknowledged to the other. The rules are:
 //!
 //! - **If the caller knows an incarnation of the receiver that the receiver itself lacks**, the receiver runs on an old copy. The
-//!   same is true if the receiver lacks an entry or a vote that it has acknowledged. That second check is needed because a disk
-//!   image of a running node may contain the node's newest incarnation and still be outdated.
-//! - **This node gives a peer no vote and no acknowledgment until the peer has durably stored this node's start incarnation.**
-//!   If this node's data directory is later replaced by an old copy, that peer will notice.
+//!   same is true if the receiver has forgotten an entry that it acknowledged, or the leader to which it acknowledged that entry.
+//!   That second check is needed because a disk image of a running node may contain the node's newest incarnation and still be
+//!   outdated.
+//! - **This node neither votes for a peer nor acknowledges its entries until the peer has durably stored this node's start
+//!   incarnation.** If this node's data directory is later replaced by an old copy, that peer will notice.
 //! - **If two processes have the same node id**, the real member is the one that listens at the member's address. When a call
-//!   carries an unknown start incarnation, the receiver queries that address, and accepts the call only if it gets the same
-//!   incarnation back. If a different process responds there after the caller's first call, both processes are running, and the
-//!   caller is the clone.
+//!   carries an unknown start incarnation, the receiver asks the process at that address for its start incarnation. It accepts
+//!   the call only if the two are equal. If they differ, two processes are running at once, and the caller is the clone. A
+//!   response that was obtained before the caller's first call does not count, because the member may have restarted since.
 //!
 //! Nodes that run earlier releases send no incarnations and are accepted without these checks.
 //!
-//! **Limitation.** If a node's data directory is rolled back while every peer that knows of later entries is down or partitioned
-//! away, the node looks as if it had merely restarted. Writes that only those peers have are then lost, as if the node's disk had
+//! **Limitation.** A rollback goes unnoticed if every peer that knows of the node's later entries is down or unreachable. The
+//! node then looks as if it had merely restarted. Writes that only those peers still have are lost, as if the node's disk had
 //! failed.
 
 use std::collections::BTreeMap;

@@ -1,8 +1,11 @@
 //! Linearizable reads on followers and learners. The reading node queries all voters in parallel, and does not need a leader.
 //!
-//! Each voter returns its vote (a term and the id of the node that it voted for) and its last log index. The leader also returns
-//! its *read index*, which is the entry that the reader must apply before it reads. This exchange is called a ReadIndex round.
-//! The responses can prove in two ways that a read is safe:
+//! Each voter returns its last log index and its *vote*, which is a pair: a term, and the id of the candidate that it last voted
+//! for. Votes are ordered by term, then by id. The leader also returns its *read index*, which is the entry that the reader must
+//! apply before it reads. This exchange is called a ReadIndex round.
+//!
+//! A response counts only if the voter's database is known to match the reader's (see `agreement.rs`). In a joint configuration,
+//! a quorum is a majority of each of the two sets of voters. The responses can prove in two ways that a read is safe:
 //!
 //! - *By votes:* a quorum holds the same vote as the leader, so the leader's read index is valid.
 //! - *By logs:* the log of each voter in a quorum ends at or before the last entry that the reader has applied.
@@ -12,26 +15,27 @@
 //! node. The proofs rely on these properties of Raft:
 //!
 //! - **Votes.** A node's vote never decreases, and a leader needs the votes of a quorum.
-//! - **Entries.** A committed entry is in the logs of a quorum and stays there. Here "quorum" refers to the newest membership in
-//!   the log of the leader that committed the entry. All logs that contain the entry have the same entries before it.
+//! - **Entries.** A committed entry is in the logs of a quorum and stays there. That quorum belongs to the membership that was
+//!   newest in the leader's log when the leader committed the entry. All logs that contain the entry have the same entries before
+//!   it.
 //! - **Memberships.** A membership is proposed only after the previous one is committed, and the quorums of two consecutive
 //!   memberships intersect.
 //!
 //! # By votes
 //!
-//! The leader L has returned its vote `v`, its read index and its membership `m`. A quorum of `m` has responded with the vote
-//! `v`.
+//! The leader L has returned its vote `v`, its read index, and the newest membership in its log, `m`. A quorum of `m` has
+//! responded with the vote `v`.
 //!
 //! 1. No later leader existed when the round began. The responding quorum held `v` after the round began, so it held `v` or a
-//!    lower vote when the round began. Suppose that later leaders had been elected by then, and consider the first of them. L has
-//!    committed an entry of its own, so that leader's log was a prefix of L's log. There are two cases for the newest membership
-//!    in that leader's log, and both are impossible:
-//!    - It was `m`, or the membership directly before or after `m`. Every quorum of such a membership intersects the responding
-//!      quorum, whose nodes cannot have voted for a later leader.
-//!    - It was an even earlier membership. Then a newer membership had already been committed, and the quorum that committed it
-//!      does not vote for a candidate whose log lacks it.
-//! 2. Step 1 requires that the votes are counted in L's membership. The reader may know a different membership, whose quorum
-//!    proves nothing. In that case the reader asks L to count the votes ([`Context::ask_leader`]).
+//!    lower vote when the round began. Suppose that later leaders had been elected by then, and call the first of them N. L
+//!    returns a read index only after it has committed an entry of its own. N needed that entry to be elected, so at its election
+//!    N's log was a prefix of L's log. There are two cases for the newest membership in N's log, and both are impossible:
+//!    - It was `m`, or the membership directly before or after `m`. Then the quorum that elected N intersects the responding
+//!      quorum. But no node of the responding quorum had voted for a leader later than L.
+//!    - It was an even earlier membership. Then a newer membership, which N's log lacks, had already been committed. The nodes of
+//!      the quorum that committed it would not have voted for N.
+//! 2. Step 1 requires a quorum of `m`. The reader may know a different membership, whose quorum proves nothing. In that case the
+//!    reader asks L to count the votes ([`Context::ask_leader`]).
 //! 3. Every entry that was committed before the round began was therefore committed by L or by an earlier leader. L's read index
 //!    covers these entries, including those that other nodes have applied before L (see `leadership.rs`).
 //!
@@ -39,7 +43,7 @@
 //!
 //! The reader has applied the entries up to index `a`, and `m` is the membership as of `a`. A quorum of `m` has responded that
 //! their logs end at or before `a`. Suppose that an entry `w` after `a` was nevertheless committed before the round began. The
-//! leader that committed `w` had all entries up to `a`, and therefore had `m`. There are two cases:
+//! leader that committed `w` had all entries up to `a` in its log, including `m`. There are two cases:
 //!
 //! 1. The newest membership in that leader's log was `m` or its successor. Then `w` was in the log of at least one voter that
 //!    responded, so that voter's log ended after `a`.
@@ -47,7 +51,7 @@
 //!    at least one voter that responded. The successor comes after `a`, because `m` is the newest membership up to `a`. Again,
 //!    that voter's log ended after `a`.
 //!
-//! Both cases contradict the responses, so there is no such `w`, and the local state may be read.
+//! Both cases contradict the responses, so there is no such `w`, and the reader may read its local database.
 //!
 //! This proof has two limits:
 //!
@@ -57,9 +61,9 @@
 //!   cannot tell whether the later entries are committed. It must not apply them on its own, because the former leader may still
 //!   be serving reads that do not include them.
 //!
-//! `quorum_read/model.rs` checks both proofs against random histories. For each step there is an injected bug, which shows that
-//! the tests notice a violation. Letting a follower count the votes itself is proposed in tikv/raft-rs #427. Reads without a
-//! leader are due to Charapko et al., Linearizable Quorum Reads in Paxos (HotStorage 2019).
+//! `quorum_read/model.rs` checks both proofs against random executions of Raft. For each step of the proofs, an injected bug
+//! violates that step, which shows that the tests would notice. Letting a follower count the votes itself is proposed in
+//! tikv/raft-rs #427. Reads without a leader are due to Charapko et al., Linearizable Quorum Reads in Paxos (HotStorage 2019).
 
 #[cfg(test)]
 mod model;

@@ -1,16 +1,16 @@
-//! The four read modes ([`ReadMode`]), and what each of them waits for before the local state may be read. A read can be
+//! The four read modes ([`ReadMode`]), and what each of them waits for before the local database may be read. A read can be
 //! linearizable, reflect at least a given revision, have a bounded staleness, or be historical.
 //!
-//! The result of a historical read at time T must never change, so such a read may have to wait. Each entry carries the time at
-//! which its leader proposed it, and that time never decreases along the log. Once this node has applied an entry that is later
-//! than T, no leader can write at or before T any more. In a busy cluster such an entry arrives soon, but in an idle cluster it
-//! does not. The read takes the following steps, and stops as soon as this node has applied an entry that is later than T:
+//! A historical read returns the data as of a time T. Its result must never change, so the read has to wait until no more writes
+//! at or before T are possible. Each entry carries the time at which its leader proposed it, and that time never decreases along
+//! the log. The read is therefore safe once this node has applied an entry that is later than T. In a busy cluster such an entry
+//! arrives soon, but in an idle cluster it does not. The read takes the following steps, and stops as soon as it is safe:
 //!
 //! 1. Check the last applied entry. If T is far enough in the past, the read is served immediately, even on a partitioned node.
 //! 2. Catch up as for a linearizable read, because this node may be behind.
 //! 3. Propose a no-op entry. All reads that are waiting at this step share one entry.
-//! 4. If even the no-op entry is not later than T, the leader's clock is behind. Wait until it passes T, and propose another
-//!    no-op.
+//! 4. If even the no-op entry is not later than T, the leader's clock is behind. Wait until that clock passes T, and propose
+//!    another no-op.
 
 use std::time::Duration;
 

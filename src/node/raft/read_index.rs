@@ -1,5 +1,6 @@
-//! The `ReadIndex` call, in which a follower or learner requests a read index that the leader has confirmed with a quorum. This
-//! file also defines the timeouts that all ReadIndex rounds share.
+//! The `ReadIndex` RPC. Before a linearizable read, a follower or learner asks the leader for the *read index*, which is the log
+//! entry that it must apply first. The leader confirms its leadership with a quorum before it responds. This file also defines
+//! the timeouts for all ways of obtaining a read index.
 //!
 //! The call takes two round trips: from the caller to the leader, and from the leader to the other voters. A node therefore
 //! normally queries the voters directly (`quorum_read.rs`), and uses this call only as a fallback. The call works whenever there

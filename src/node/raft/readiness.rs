@@ -3,14 +3,14 @@
 //! | HTTP path | gRPC health service name | the probe passes while the node |
 //! |---|---|---|
 //! | `/readyz` | `""`, or the name of a service | is ready, which means that it serves linearizable requests |
-//! | `/readyz/stale` | `stale` | serves BOUNDED_STALE reads, however old its state is and even if it is partitioned |
-//! | `/readyz/writes` | `writes` | is ready and not stalled, which means that it reaches a leader that commits entries |
+//! | `/readyz/stale` | `stale` | serves reads that allow stale data (`BOUNDED_STALE`), even if it is partitioned or far behind |
+//! | `/readyz/writes` | `writes` | is ready, and can reach a leader that is committing entries |
 //! | `/healthz` | none | has no disk operation that has been hanging for 20 s |
 //!
 //! **Grace period.** An election interrupts linearizable requests on all nodes at once. If they all became unready for that
-//! moment, a load balancer would have no node left. A node that cannot complete a ReadIndex round therefore stays ready for a
-//! grace period, which is three times `raft.election_timeout_max_ms` but at least ten seconds. It becomes ready again as soon as
-//! a round succeeds. Every other problem makes a node unready immediately.
+//! moment, a load balancer would have no node left. A node that cannot reach a quorum for linearizable reads therefore stays
+//! ready for a grace period, which is three times `raft.election_timeout_max_ms` but at least ten seconds. After that it is
+//! unready until a ReadIndex round succeeds. Every other problem makes a node unready immediately.
 
 use std::time::Duration;
 

@@ -11,7 +11,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `plan` | choosing the survivor |
-//! | `apply` | making the survivor the only voter; also used to start a cluster from data that was loaded from files |
+//! | `apply` | making the survivor the only voter; also starts a new cluster from bulk-loaded data |
 //! | `joining` | letting the other nodes join with their existing data |
 //! | `gate` | rejecting agencies' requests until an operator has confirmed the recovery |
 

@@ -1,10 +1,10 @@
 //! Creates the first node of a new cluster from a backup.
 //!
 //! 1. A marker file named `restoring` is created in the data directory. A node refuses to start while this file exists.
-//! 2. The backup's state is restored as a snapshot, and the log is set to start after that snapshot. The id of the backup's
-//!    cluster is recorded in the marker file.
-//! 3. The `IDENTITY` file is written, with a new node id in the backup's cluster. The directory now looks like that of a stopped
-//!    member, which is what the `recovery` module expects.
+//! 2. The database is restored from the backup as a snapshot, and the Raft log is set to start after that snapshot. The id of the
+//!    cluster that wrote the backup is recorded in the marker file.
+//! 3. The `IDENTITY` file is written, with that cluster's id and a new node id. The directory now looks like that of a stopped
+//!    member of the old cluster, which is what the next step expects.
 //! 4. The `recovery` module makes the node the only voter of a new cluster.
 //! 5. The marker file is deleted. A node started now becomes the leader of the new cluster.
 //!

@@ -1,9 +1,10 @@
-//! History retention: the leader proposes the deletion of record versions that were superseded longer ago than the retention
-//! period.
+//! Retention of old record versions. A version is kept for the retention period after a newer version has replaced it. Then the
+//! leader proposes a command that deletes it.
 //!
-//! The leader chooses only the cutoff time. Every node derives the versions to delete from the log (see compaction in
-//! `storage::state`), so a command that is proposed twice, or by a former leader, does no harm. Each command deletes only a few
-//! versions, so that it does not delay writes for long. No command is proposed while there is nothing to delete.
+//! The command specifies a cutoff time, not the individual versions. Every node works out from the log which versions to delete
+//! (see compaction in `storage::state`), so a command that is proposed twice, or by a former leader, does no harm. Each command
+//! deletes only a few versions, so that it does not delay writes for long. No command is proposed while there is nothing to
+//! delete.
 //!
 //! The cutoff is computed from the timestamps of log entries, which a single wrong clock cannot shift: see `clocks.rs`.
 

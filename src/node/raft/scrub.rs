@@ -1,9 +1,9 @@
 //! The scrubber, which slowly and repeatedly reads this node's RocksDB table files to find corruption in data that no request
 //! reads.
 //!
-//! A node with a corrupt file stops serving, so that it is replaced before a second node fails. Each pass begins at a random
-//! file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread from
-//! disk.
+//! A node with a corrupt file stops serving, so that operators replace it before a second node fails. Each pass begins at a
+//! random file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread
+//! from disk.
 
 use std::fs::File;
 use std::io;

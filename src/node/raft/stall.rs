@@ -4,24 +4,26 @@
 //! waiting for. A wait that has made no progress for longer than the *stall limit* is a *stall*. The limit is two seconds or the
 //! maximum election timeout, whichever is longer. A stall has one of these causes:
 //!
-//! - **Disk.** An operation on the Raft log, the state or the audit log does not complete. As in CockroachDB, an operation is
-//!   timed while it is still in progress. Consecutive slow log writes count as one long wait if the other voters are fast.
+//! - **Disk.** An operation on the Raft log, the database or the audit log does not complete. As in CockroachDB, an operation is
+//!   timed while it is still in progress. If the other voters' disks are fast, consecutive slow log writes count as one long
+//!   wait.
 //! - **Commit.** The next entry in the leader's log is not being committed. The leader reports this wait to the other nodes.
 //! - **Inbound.** Calls from other nodes do not arrive. A leader expects calls from a quorum, and any other node expects calls
 //!   from the leader.
 //! - **Leader.** No leader responds to this node.
 //!
-//! **Yielding.** A leader that is stalled for one of the first three causes *yields*: for two election timeouts, it sends no
-//! heartbeats and accepts no writes or reads. The other voters then elect a successor as they would after a crash. Unlike a
-//! leadership transfer, this does not need a successor that has the whole log, and the leader simply resumes if nobody wins.
-//! Yielding affects only timing, never safety.
+//! **Yielding.** A leader with a disk, commit or inbound stall *yields*: for two election timeouts, it sends no heartbeats and
+//! accepts no writes or reads. The other voters then elect a successor as they would after a crash. Unlike a leadership transfer,
+//! this does not need a successor that has the whole log, and the leader simply resumes if nobody wins. Yielding affects only
+//! timing, never safety.
 //!
-//! **No flapping.**
+//! Three rules keep the leadership from flapping:
+//!
 //! - A leader yields only if the other voters could do better: they form a quorum without it, respond to it, and are not stuck
 //!   themselves. Nothing happens if all disks are slow, or if the cluster is overloaded but making progress.
 //! - If no successor is elected, the leader waits before it yields again. This wait doubles with each such yield.
-//! - A lack of commits does not prove that another leader would do better, because all links may be slow. Each yield for a lack
-//!   of commits therefore doubles the stall limit for commits during the next ten minutes.
+//! - Each yield for a commit stall doubles the stall limit for commits during the next ten minutes. The cause may be that all
+//!   network links are slow, in which case another leader would do no better.
 //!
 //! Deliberately absent:
 //! - Probing an idle disk. A stalled disk is detected at the next write.

@@ -1,4 +1,4 @@
-//! Opens a replica's stores: the log, the state, the audit log.
+//! Opens a replica's stores: the Raft log, the state machine's database and the audit log.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

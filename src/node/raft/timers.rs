@@ -1,12 +1,13 @@
-//! Triggers the leader's heartbeats and the voters' elections. openraft has its own timers, but their timeouts are fixed at
-//! startup, whereas the round-trip time between nodes is known only after they have communicated.
+//! Triggers the leader's heartbeats and the voters' elections, with timeouts that adapt to the round-trip times between nodes.
+//! openraft's own timers cannot do this, because their timeouts are fixed at startup, before any round trip has been measured.
 //!
 //! - The leader sends a heartbeat every `heartbeat_interval_ms`.
 //! - A follower that has not heard from the leader for an election timeout starts a pre-vote, and then an election. The timeout
 //!   is random, between `election_timeout_min_ms` and `election_timeout_max_ms`. If the voters are far apart, these two bounds
 //!   are raised to 8 and 16 times the round-trip time to a quorum.
-//! - The voters call `Confirm` on each other twice a second, to measure the round-trip times. These calls also keep the
-//!   connection for vote requests open (`peer::client`), and tell a new leader the voters' clocks before its first write.
+//! - The voters call the `Confirm` RPC on each other twice a second, to measure the round-trip times. These calls also keep open
+//!   the connection that vote requests use (`peer::client`). The responses include the voters' clocks, which a new leader needs
+//!   before it can timestamp its first write.
 //!
 //! openraft's *leader lease* does not adapt, and always lasts `election_timeout_min_ms`. It has three effects:
 //!
@@ -14,8 +15,8 @@
 //! - A leader that has not heard from a quorum for that duration accepts no writes.
 //! - A heartbeat or a vote request times out after that duration.
 //!
-//! The lease must therefore exceed two round trips plus a heartbeat interval. The default is enough for round trips of up to 250
-//! ms.
+//! The lease must therefore exceed two round trips plus a heartbeat interval. The default lease is long enough if a round trip
+//! takes at most 250 ms.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,15 +1,16 @@
 //! Log compaction: decides when this node takes a snapshot, and how much of the log it purges afterward.
 //!
-//! openraft's own policy is not sufficient. It only counts entries, although one entry of an import holds hundreds of people, and
-//! it does not consider nodes that are still receiving a snapshot.
+//! openraft's own policy is not sufficient. It counts entries and ignores their size, although one entry of an import holds
+//! hundreds of people's records. It also ignores nodes that are still receiving a snapshot. This file applies these rules
+//! instead:
 //!
-//! - After a snapshot, the node keeps the last `raft.keep_entries` entries before the snapshot, but no more bytes of them than
-//!   half of `raft.snapshot_every_mb`. It purges older entries, unless a lagging node needs them.
-//! - The leader retains the entries that another node lacks, or will still lack after installing the snapshot that it is
-//!   receiving. If these entries exceed `raft.catch_up_mb` or the free disk space, the leader aborts the transfer to that node
-//!   and sends it a newer snapshot.
-//! - A snapshot delays applying entries while RocksDB flushes its memtables. Most of that data is therefore flushed beforehand,
-//!   and snapshots are staggered, so that the nodes never all flush at the same entry.
+//! - After a snapshot, the node keeps the last `raft.keep_entries` entries before the snapshot. It keeps fewer if their size
+//!   exceeds half of `raft.snapshot_every_mb`. It purges older entries, unless a lagging node needs them.
+//! - The leader retains the entries that a lagging node lacks. If that node is receiving a snapshot, these are the entries after
+//!   the snapshot. If they exceed `raft.catch_up_mb` or the free disk space, the leader aborts the transfer to that node and
+//!   sends it a newer snapshot.
+//! - While a node takes a snapshot, it cannot apply entries until RocksDB has flushed its memtables. To keep that pause short,
+//!   most of the data is flushed beforehand. Snapshots are also staggered, so that the nodes never all pause at the same entry.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
 //! Completes an interrupted change of voters.
 //!
 //! A change takes two entries (joint consensus). After the first entry, a quorum needs majorities of both the old and the new
-//! voters. After the second, it needs only the new voters. The admin request writes both entries, but its deadline or a leader
-//! change may end it in between. The current leader then writes the second entry.
+//! voters. After the second, it needs only a majority of the new voters. Normally the operator's request writes both entries. If
+//! the request times out or the leader changes after the first entry, the current leader writes the second one.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};

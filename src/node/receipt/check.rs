@@ -1,4 +1,4 @@
-//! Verifies receipts. This needs only the receipt and the cluster's public keys. Any input, however malformed, yields a result.
+//! Verifies receipts. This needs only the receipt and the cluster's public keys. Malformed input never causes a panic.
 
 use std::collections::BTreeMap;
 

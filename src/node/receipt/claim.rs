@@ -1,5 +1,6 @@
-//! Encodes values for a receipt. A claim (a statement about a person that an agency wants verified) becomes JSON, which the
-//! receipt's holder can disclose separately. An enum value becomes a string in the receipt's signed payload.
+//! Encodes claims and enum values for a receipt. A *claim* is a statement about a person that an agency wants verified. It is
+//! encoded as JSON, outside the receipt's signed payload, so that the holder can choose whether to reveal it. An enum value is
+//! encoded as a string in the signed payload.
 
 use dancu_proto::json::{self, Words, named};
 use dancu_proto::registry::claim::Value as Claimed;

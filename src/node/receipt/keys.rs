@@ -6,10 +6,11 @@
 //!                                "node_id": 4, "since_ms": 1764310000123, "until_ms": 1764400000456}, ..]}
 //! ```
 //!
-//! `since_ms` and `until_ms` delimit the validity period, and `until_ms` is absent while the key is in use. These two members,
-//! `cluster_id` and `node_id` are dancu's extensions. Adding them is safe because RFC 7517 requires readers to ignore unknown
-//! members. A general-purpose library ignores them too, so a verifier that uses one must itself check that the receipt's time is
-//! within the key's validity period.
+//! `since_ms` and `until_ms` delimit the validity period, and `until_ms` is absent while the key is in use.
+//!
+//! The fields `since_ms`, `until_ms`, `cluster_id` and `node_id` are dancu's extensions. Adding them is safe because RFC 7517
+//! requires readers to ignore unknown fields. A general-purpose JWT library therefore does not check the validity period. A
+//! verifier that uses such a library must itself check that the receipt's time is within that period.
 
 use base64::Engine as _;
 use dancu_proto::store::ReceiptKeysRow;

@@ -11,28 +11,30 @@
 //! The JWS has the header `{"alg":"EdDSA","kid":"..","typ":"dancu-receipt+sd-jwt"}`. RFC 9864 has a newer name for this
 //! algorithm, `Ed25519`, but most libraries support only `EdDSA`. The payload is a JSON object with these members:
 //!
-//! * `version` is 2. Nodes issue version 1, which lacks `iss` and `iat`, as long as any node of the cluster supports only that.
+//! * `version` is 2. While any node of the cluster supports only version 1, all nodes issue version 1, which lacks `iss` and
+//!   `iat`.
 //! * `cluster_id` and `node_id` identify the serving node, and `time_ms` is the time by its clock in milliseconds since 1970.
 //! * `iss` and `iat` repeat the cluster id and the time (in whole seconds) under the names that JWT libraries expect (RFC 7519).
 //! * `agency` is the agency in the caller's certificate.
-//! * `procedure` is the code of the administrative procedure for which the agency asked, if the request has one.
-//! * `revision`, `consistency` and `staleness_bound_ms` are the revision that was read, the read mode, and an upper bound on the
-//!   staleness of the data, as in the response.
+//! * `procedure` is the code of the administrative procedure (such as opening a bank account) for which the agency made the
+//!   request. It is absent if the request specifies none.
+//! * `revision` is the registry's change counter at the time of the read, `consistency` is the read mode, and
+//!   `staleness_bound_ms` is an upper bound on the staleness of the data. All three are copied from the response.
 //! * `all_match` is true if every claim matched.
 //! * `verdicts` has one object for each claim, in order. It holds the `attribute` that was compared, the `verdict`, how closely
 //!   two strings matched (`strength`), and the `precision` to which two dates were compared.
-//! * `audit` holds the `node_id` and `position` of the audit record, for `dancu audit prove NODE/POSITION`.
+//! * `audit` holds the `node_id` and `position` of the audit record. `dancu audit prove NODE/POSITION` proves that it exists.
 //! * `_sd` lists hashes of disclosures. Each object in `verdicts` has its own `_sd` too. `_sd_alg` specifies SHA-256.
 //!
-//! A **disclosure** is the base64url encoding of `["SALT", "NAME", VALUE]`. Its hash is the base64url encoding of the SHA-256
-//! of exactly those characters, so no canonical form is needed. The salt has 16 random bytes. Without it, anyone who has the
-//! JWS could recover a personal id by trying all 12-digit numbers. The receipt's holder passes on only the disclosures that a
-//! third party may see. A receipt has these disclosures:
+//! A **disclosure** is the base64url encoding of `["SALT", "NAME", VALUE]`. Its hash is the SHA-256 of that encoded string, again
+//! in base64url, so the JSON needs no canonical form. The salt has 16 random bytes. Without it, anyone who has the JWS could
+//! recover a personal id by trying all 12-digit numbers. The receipt's holder passes on only the disclosures that a third party
+//! may see. A receipt has these disclosures:
 //!
 //! * `subject` is the identifier by which the person was looked up.
-//! * `request_sha256` is the hash of the `VerifyRequest` as the node understood it, encoded as protobuf. It covers the request's
-//!   context, subject and options, in that order, but not the field `receipt`. Each message has its fields in field number order
-//!   and omits default values.
+//! * `request_sha256` is the hash of the `VerifyRequest`, which the node decodes and then encodes again as protobuf. This
+//!   encoding has the request's context, subject and options, in that order, but not the field `receipt`. Within each message,
+//!   fields are in field number order, and default values are omitted.
 //! * `record_revision` is the revision of the person's last change. It is kept out of the JWS because it would reveal that two
 //!   receipts are about the same person.
 //! * `claim` is the claim that a verdict refers to. There is one for each verdict.
@@ -54,9 +56,9 @@
 //! | `signer` | this node's signing key |
 //! | `check` | verifies receipts |
 //!
-//! Deliberately absent: marking a key as compromised from a given time. An attacker with the key can backdate a receipt to
-//! any time in the key's period, so a cutoff would not help. The defense is the audit record that each receipt refers to,
-//! because a forged receipt has no such record.
+//! Deliberately absent: marking a key as compromised from a given time. An attacker with the key can backdate a receipt to any
+//! time in the key's period, so a cutoff would not help. Instead, a forged receipt is exposed by the audit log, which has no
+//! matching record.
 
 mod check;
 mod claim;

@@ -4,8 +4,9 @@
 //! A new key is first stored on disk and then registered with the cluster. The node issues no receipts until the cluster has
 //! accepted the key, and then signs with it until the next rotation.
 //!
-//! A receipt is valid only if its time falls within its key's validity period, so both are taken from the same clock. A new key's
-//! period starts after the last receipt signed with the previous key, even if the clock was set back.
+//! A receipt is valid only if its time falls within its key's validity period, so the receipt's time and the period are taken
+//! from the same clock. A new key's period starts after the last receipt signed with the previous key, even if the clock was set
+//! back.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

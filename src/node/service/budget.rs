@@ -1,7 +1,8 @@
 //! Enforces an agency's daily call quota and its guess budgets.
 //!
-//! A guess budget limits the failed verification attempts (claims that do not match the record) that an agency may make about
-//! one person, so that the agency cannot discover values by trying them.
+//! In a verification, an agency submits *claims* about a person, such as a birth date. A claim that does not match the record is
+//! a *failed attempt*. A guess budget limits an agency's failed attempts about one person, so that the agency cannot discover
+//! values by trying them.
 //!
 //! Quotas and budgets are replicated, so they apply across all nodes. Before a node tells the agency which claims matched, it
 //! commits all failed attempts of that request in one Raft command. Correct claims do not use up the budget.
@@ -9,9 +10,9 @@
 //! A node reserves calls from the daily quota in blocks, so most calls need no Raft command. If the node stops, the unused part
 //! of its block is lost for that day. A block is at most 1% of the quota.
 //!
-//! A partitioned node still serves verifications that allow a stale read, as long as all their claims are correct. It cannot
-//! commit a failed attempt, so it returns an error if a claim is wrong. That error also tells the agency that a claim was wrong,
-//! so the node counts such attempts locally until the cluster has counted them (see `uncounted.rs`).
+//! A partitioned node still serves verifications that allow a stale read, as long as all their claims are correct. If a claim is
+//! wrong, the node cannot commit the failed attempt, and returns an error. But the agency can infer from that error that a claim
+//! was wrong. The node therefore counts such attempts locally until it can commit them (see `uncounted.rs`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

@@ -1,9 +1,10 @@
 //! Role-based authorization: which methods each kind of caller may call. This is decided only here, before the request body is
 //! read.
 //!
-//! - An **agency** may call the methods that concern people, on its own behalf and within its permissions (see `domain::policy`).
-//! - An **operator** has one of three rights. An *administrator* may manage the cluster, the policies and the change feeds. An
-//!   *observer* may only view them. An *auditor* may only read the audit trail.
+//! - An **agency** (a client organization) may call the methods that read or write people's records. It may do so only on its own
+//!   behalf and within its permissions (see `domain::policy`).
+//! - An **operator** has one of three roles. An *administrator* may manage the cluster, the access policies and the change feeds.
+//!   An *observer* may only view them. An *auditor* may only read the audit trail.
 //! - **Every client** may call health checks, reflection, statistics, and a few methods that return no person records, such as
 //!   lookups of administrative units.
 //!

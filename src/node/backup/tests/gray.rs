@@ -1,4 +1,4 @@
-//! Tests that a backup survives gray failures: a corrupt file, a writer whose state has diverged, and a full disk.
+//! Tests that a backup survives gray failures: a corrupt file, an archiving node whose database has diverged, and a full disk.
 
 use super::*;
 

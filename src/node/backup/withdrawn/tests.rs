@@ -1,4 +1,4 @@
-//! Tests that consents and permissions that were withdrawn after the recovery target are also withdrawn in the restored state.
+//! Tests that a restore does not revive consents and permissions that were withdrawn after the recovery target.
 
 use std::path::Path;
 

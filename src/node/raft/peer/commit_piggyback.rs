@@ -1,13 +1,14 @@
 //! Piggybacks the commit index on the next AppendEntries.
 //!
 //! openraft notifies each follower of a commit immediately, in a separate request if there are no entries to send. That doubles
-//! the number of messages, and each message wakes a connection, openraft's main task and a disk queue on both sides. This adapter
-//! briefly holds such a request back. If a request with entries follows, the adapter drops the first request, because the second
-//! carries the same or a higher commit index. Reads are not delayed, because a follower that serves a linearizable read also
-//! learns the commit index from its ReadIndex round (see `raft::barrier`).
+//! the number of messages, and each message wakes a connection, openraft's main task and a disk queue on both sides.
 //!
-//! A dropped request gets no response. That is safe, because openraft identifies a response by its log id and does not count
-//! responses.
+//! This adapter briefly holds such an empty request back. If a request with entries follows, the adapter drops the empty request,
+//! because the new one carries the same or a higher commit index. Reads are not delayed, because a follower that serves a
+//! linearizable read also learns the commit index from its ReadIndex round (see `raft::barrier`).
+//!
+//! openraft gets no response to a dropped request. That is safe, because openraft identifies a response by its log id and does
+//! not count responses.
 
 use std::time::Duration;
 

@@ -1,30 +1,34 @@
 //! The protocol between nodes.
 //!
-//! A node keeps up to four connections to each peer, called *channels*, so that a heartbeat or a vote is never queued behind a
-//! snapshot:
+//! A node keeps up to four connections to each peer, called *channels*, so that a heartbeat or a vote request is never queued
+//! behind a snapshot:
 //!
 //! - The **log channel** carries `Append`, a long-lived stream of entries from the leader. The receiver acknowledges the entries
-//!   in order, once they are on disk. The commit index travels with the entries (see `commit_piggyback`), or in the response to
-//!   a ReadIndex request.
-//! - The **urgent channel** carries heartbeats, which are `Append` requests without entries, as well as `Vote`, `PreVote`,
-//!   `TransferLeader` and `Confirm`. Any node calls `Confirm` on the voters before a linearizable read. A voter returns its vote
-//!   and its last log index, and the leader also returns its read index. Between voters this channel is always open, because a
-//!   candidate has no time to connect.
+//!   in order, once they are on disk. The commit index travels with the entries (see `commit_piggyback`), or in the response to a
+//!   ReadIndex request.
+//! - The **urgent channel** carries heartbeats (`Append` requests without entries), `Vote`, `PreVote`, `TransferLeader` and
+//!   `Confirm`, which is described below. Between voters this channel is always open, because a candidate has no time to connect.
 //! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from the leader. A transfer resumes after an
 //!   interruption.
-//! - The **call channel** carries the other calls. `Forward` and `Admin` pass writes and administrative requests to the leader.
-//!   `ReadIndex` asks the leader for a read index if the responses to `Confirm` were not sufficient. `Adopt`, `NodeStatus` and
-//!   `Identify` can go to any node.
+//! - The **call channel** carries all other calls. For example, `Forward` and `Admin` pass writes and administrative requests to
+//!   the leader. `Adopt` assigns a cluster and an id to a new node, `NodeStatus` returns a node's status, and `Identify` checks
+//!   whether a node's data directory was cloned or rolled back.
+//!
+//! Before a linearizable read, a node calls `Confirm` on the voters to learn the *read index*, which is the log entry that it
+//! must apply first. Each voter returns its last log index, its term, and the candidate that it last voted for. The leader also
+//! returns the read index, and the other responses show whether it is still the leader. If the responses are not sufficient, the
+//! node calls `ReadIndex` on the call channel, which asks the leader to confirm the read index with a quorum.
 //!
 //! Heartbeats, `Confirm` and `ReadIndex` use streams that stay open, instead of one gRPC call per request.
 //!
 //! The metadata of every call specifies the cluster, the sender and the intended receiver, and [`auth`] rejects a call if they
-//! are not what the receiver expects. A node that has lost its data directory waits for a cluster again and rejects calls for its
-//! old id. The metadata also carries the incarnations of sender and receiver, which are random ids that reveal a cloned or
-//! rolled-back data directory (`crate::raft::peer_incarnations`).
+//! are not what the receiver expects. For example, a node that has lost its data directory has no id until it is added to a
+//! cluster as a new node, so it rejects calls for its old id. The metadata also carries the *incarnations* of the sender and the
+//! receiver. These are random ids that reveal a cloned or rolled-back data directory (`crate::raft::peer_incarnations`).
 //!
-//! With `peer_tls`, each connection uses mutual TLS (`dancu_runtime::tls`). The connecting node expects the certificate of the
-//! intended member, and a member's call must arrive on a connection with that member's certificate.
+//! If `peer_tls` is configured, each connection uses mutual TLS (`dancu_runtime::tls`). The connecting node checks that the
+//! certificate belongs to the member that it meant to call. The receiver checks that each call comes from the member whose
+//! certificate authenticated the connection.
 
 pub mod append;
 pub mod auth;

@@ -5,8 +5,8 @@
 //! - Entries are pipelined on an append stream, which has its own connection and stays open until openraft drops it.
 //! - Heartbeats use another stream that stays open. openraft treats each heartbeat as a separate call, but the stream saves the
 //!   cost of setting up a call.
-//! - Each vote request gets a new `Network`. All of these share one open connection to the node, because each vote would
-//!   otherwise wait for a handshake.
+//! - Each vote request gets a new `Network`. These instances share one open connection to the target node, so that a vote request
+//!   does not have to wait for a handshake.
 
 use std::future::Future;
 use std::sync::Arc;

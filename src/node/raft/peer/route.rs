@@ -2,8 +2,10 @@
 //!
 //! The members' addresses are part of the replicated membership. If a majority moves at once, the cluster cannot commit the new
 //! addresses until the nodes can reach each other. A node therefore also uses addresses that it discovers outside the membership,
-//! for example from a peer's announcement, until the membership has a new address for that peer. openraft does not recreate its
-//! client for a member whose address changes, so each connection looks up the current address itself.
+//! for example when a peer announces that it has moved. It uses such an address until the membership has a new one for that peer.
+//!
+//! openraft does not recreate its client for a member whose address changes, so each connection looks up the current address
+//! itself.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

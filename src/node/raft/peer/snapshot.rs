@@ -5,8 +5,8 @@
 //! sending the same snapshot until it has arrived, regardless of how many connections or hours that takes and how many newer
 //! snapshots exist by then. An attempt has no overall deadline and times out only if the receiver is silent.
 //!
-//! The receiver verifies the length and checksum of every file before it installs the snapshot, and the sender verifies them as
-//! it reads. A sender that finds corruption on its disk stops serving, so that it does not send the same corrupt data forever.
+//! The receiver verifies the length and checksum of every file before it installs the snapshot. The sender also verifies each
+//! file as it reads it. A sender that finds a corrupt file stops serving, so that it does not send the same corrupt data forever.
 
 use std::fs::File;
 use std::io::{self, Read};

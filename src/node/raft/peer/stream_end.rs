@@ -1,5 +1,5 @@
-//! Stream adapters with which the leader ends the append stream to a follower. openraft then opens a new stream or sends a
-//! snapshot.
+//! Stream adapters that end the leader's append stream to a follower if the follower stops responding, or needs entries that have
+//! been purged. openraft then opens a new stream or sends a snapshot.
 
 use std::future::ready;
 use std::sync::Arc;

@@ -1,18 +1,20 @@
-//! Evaluates write commands on the leader, in log order. Evaluating a command against the state yields the rows to write and the
-//! reply. The log entry then carries the rows. The code calls this step *deciding*, which has nothing to do with consensus.
+//! Evaluates write commands on the leader, in log order. Evaluating a command against the database yields the rows to write and
+//! the reply for the client. The leader replicates the rows in a log entry. The code calls this evaluation *deciding*, although
+//! it has nothing to do with consensus.
 //!
-//! 1. The leader evaluates each command against the applied state plus the changes of all entries that are still in flight.
+//! 1. The leader evaluates each command against its database plus the changes of all entries that are still in flight.
 //! 2. It appends the resulting entries in the same order.
-//! 3. Once an entry is committed and applied on the leader, the replies are sent. An entry has no effect if it is applied to a
-//!    different state than it was evaluated against. Its commands are then evaluated again.
+//! 3. Once an entry is committed and applied on the leader, the replies are sent. Even a rejection waits until then, because it
+//!    may depend on changes that were still in flight.
 //!
-//! A leader starts evaluating once it has applied an entry that it proposed since its election, and no other entry follows in the
-//! log. Everything that earlier leaders could still commit precedes that entry. The changes in flight are held by a [`Decider`],
-//! which is dropped as soon as one of its entries is rejected, has no effect, or is lost. They therefore never carry over into
-//! a later term.
+//! An entry takes effect only if it is applied to exactly the data that it was evaluated against. Otherwise the leader evaluates
+//! its commands again.
 //!
-//! Replies, including rejections, are held back until their entry has taken effect, because the state that they describe must be
-//! committed first.
+//! A new leader starts evaluating once it has applied its whole log, and the last entry is one that it proposed since its
+//! election. Everything that earlier leaders could still commit precedes that entry.
+//!
+//! A [`Decider`] holds the changes in flight. The leader drops it as soon as openraft rejects or loses one of its entries, or an
+//! entry does not take effect. Changes in flight therefore never carry over into a later term.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

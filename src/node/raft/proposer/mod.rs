@@ -2,8 +2,9 @@
 //! collected for the next entry.
 //!
 //! 1. A submitted command waits in a bounded queue (this file) until fewer than `max_entries_in_flight` entries are in flight.
-//! 2. The leader evaluates the queued commands against the state, which yields the rows to write (`decisions.rs`).
-//! 3. It proposes all of these rows to openraft as one entry, and then sends each command its reply (`worker.rs`).
+//! 2. The leader evaluates the queued commands against its database, which yields the rows to write (`decisions.rs`).
+//! 3. It proposes all of these rows to openraft as one entry. Once the entry is applied, it sends each command's reply
+//!    (`worker.rs`).
 //!
 //! There is no batching timer. An idle leader proposes the first command immediately, and a busy leader proposes all commands
 //! that have accumulated. If the voters are far away, entries are pipelined: the next one is sent 10 ms after the previous one,
@@ -12,7 +13,7 @@
 //! The queue is bounded by number of commands, by bytes and by waiting time. Under overload, accepted writes still get their
 //! replies quickly, and the rest are rejected immediately with a retry delay.
 //!
-//! Step 2 requires the cluster version [`CHANGES`](dancu_domain::level::CHANGES). From that version on, an entry carries the
+//! Step 2 requires at least the cluster version [`CHANGES`](dancu_domain::level::CHANGES), in which an entry carries the
 //! resulting rows (`store::Changes`). In a cluster with a lower version, an entry carries the commands themselves
 //! (`store::Batch`), and every node evaluates them.
 

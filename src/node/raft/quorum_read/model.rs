@@ -1,8 +1,8 @@
 //! A model of Raft without time, disks or messages. It tests the two proofs in [`super`] that follower reads are linearizable.
 //!
-//! Each history is a random sequence of elections, replication, commits, changes of voters and restarts. Random nodes read while
-//! the history runs, and the responses to a read arrive one by one at arbitrary moments. Every read must see everything that any
-//! node had applied when the read began.
+//! Each run (a *history*) is a random sequence of elections, replication, commits, changes of voters and restarts. Random nodes
+//! read during the run, and the voters' responses to a read arrive one by one at arbitrary moments. Every read must see
+//! everything that any node had applied when the read began.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -1,23 +1,25 @@
 //! Makes a stopped node the first and only voter of a new cluster, which starts with the node's data.
 //!
-//! This implements `dancu recover apply`. The command can be rerun if it is interrupted after any step, and starting a node on
-//! the data directory in between does no harm:
+//! This implements `dancu recover apply`. The command can be rerun if it is interrupted after any step. Starting the node after
+//! an interruption does no harm either, as the steps explain:
 //!
 //! 1. The old cluster is recorded in the `lineage` file, which lists the clusters that the data came from. A node started now
 //!    still belongs to the old cluster.
 //! 2. The new cluster id is written to the `IDENTITY` file. A node started now is rejected by the other nodes, and cannot win an
 //!    election.
 //! 3. All entries in the log are applied.
-//! 4. A vote, a membership of this node alone, and a `BeginCluster` command are written to the log. A node started now becomes
-//!    the leader of the new cluster.
+//! 4. The node's vote for itself, a membership of this node alone, and a `BeginCluster` command are written to the log. A node
+//!    started now becomes the leader of the new cluster.
 //! 5. The new entries are applied, and a snapshot is taken.
 //!
-//! A data directory that was filled from files, and never belonged to a cluster, becomes a first node in the same way. Its log
-//! starts with the entries of step 4.
+//! This file also starts a cluster from a data directory that was bulk-loaded from files and never belonged to a cluster. Such a
+//! directory has no log yet, so its log starts with the entries of step 4.
 //!
-//! The cluster id changes before the membership does. If a quorum of the old cluster comes back, it therefore never encounters a
-//! second leader with its own cluster id. The log is kept, so that slightly lagging nodes can get their missing entries from it
-//! when they join (see `joining.rs`).
+//! The cluster id changes (step 2) before the membership does (step 4). So if a quorum of the old cluster comes back, it never
+//! encounters a second leader that uses the old cluster id.
+//!
+//! A recovery keeps the old log entries, so that slightly lagging nodes can fetch the ones that they lack when they join the new
+//! cluster (see `joining.rs`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, mpsc};

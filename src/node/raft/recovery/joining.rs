@@ -1,11 +1,11 @@
-//! Lets a replica of a lost cluster join the recovered cluster while keeping its data.
+//! Lets a replica join a recovered cluster while keeping its data.
 //!
-//! The *survivor* is the node from which the new cluster was recovered, and the *fork* is the last entry that the new cluster
-//! took over from it.
+//! After the permanent loss of quorum, a *recovery* creates a new cluster from one node of the old cluster, the *survivor*. The
+//! *fork* is the last log entry that the new cluster took over from the survivor.
 //!
-//! **Which replicas may join.** Raft never commits two different entries at one index, and the terms along a log never decrease.
-//! So if a replica has a committed entry with a higher index than the fork, or from a later leader than the fork, the old cluster
-//! continued without the survivor. Such a replica is rejected. For example, if the fork is entry 100:
+//! **Which replicas may join.** A replica is rejected if it has a committed entry with a higher index than the fork, or from a
+//! later leader than the fork. Such an entry shows that the old cluster continued without the survivor, because Raft never
+//! commits two different entries at one index, and the terms along a log never decrease. For example, if the fork is entry 100:
 //!
 //! - A replica whose log ends at entry 92, and is committed up to entry 90, joins with its data.
 //! - A replica whose log is committed up to entry 102 is rejected.
@@ -15,10 +15,11 @@
 //! - Uncommitted entries at the end of its log are overwritten, as after any leader change.
 //! - If it has applied an entry that differs from the leader's entry at that index, it stops serving when it receives the
 //!   leader's entry (see `raft::history`).
-//! - If its state differs from the leader's, the comparison of state hashes reveals that before the replica serves a read.
+//! - If its database differs from the leader's, comparing their hashes reveals that before the replica serves a read.
 //!
-//! **Restriction.** A replica that has just joined still has the membership of the lost cluster, in which two such replicas could
-//! form a quorum. It therefore never stands for election until its log extends beyond the fork (`history::Parts::may_stand`).
+//! **Restriction.** A replica that has just joined still has the membership of the old cluster. In that membership, two such
+//! replicas could form a quorum and elect one of themselves. A replica therefore never stands for election until its committed
+//! log extends beyond the fork (`history::Parts::may_stand`).
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
-//! Plans a recovery: chooses which of several stopped nodes starts the new cluster (the *survivor*), and which of the others can
-//! keep their data. This file does no I/O. Its input is one report per node, which describes that node's log.
-//! `dancu recover look` produces such a report from a data directory, on this machine or on another.
+//! Plans a recovery from the permanent loss of quorum. The plan says which of several stopped nodes starts the new cluster (the
+//! *survivor*), and which of the others can keep their data. This file does no I/O. Its input is one report per node, which
+//! describes that node's log. An operator produces each report by running `dancu recover look` on the node's data directory.
 //!
 //! The survivor is chosen as in Raft's elections: it is the node with the most recent last entry. Entries are compared by term,
 //! then by the id of the leader that proposed them, then by index. The survivor's log therefore contains every entry that the

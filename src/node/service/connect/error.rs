@@ -5,7 +5,7 @@
 //!   "value": "…", "debug": {"reason": "DATE_INVALID", "domain": "dancu", "metadata": {"field": "person.birth_date"}}}]}
 //! ```
 //!
-//! `value` holds the detail encoded as protobuf, for client libraries. `debug` shows the reason in human-readable form.
+//! In each item of `details`, `value` is encoded as protobuf, for client libraries, and `debug` is the human-readable form.
 
 use std::time::Duration;
 

@@ -13,8 +13,8 @@
 //! 2. Nothing within the retention period (`keep_days`) disappears, unless the store lost it.
 //! 3. If the status reports that the archive is current up to some time, the archive has every write acknowledged by then.
 //!
-//! After weeks without faults, the status may report only two kinds of problems: old gaps in the log, and old base backups that
-//! lost files.
+//! Once no fault has been injected for several weeks, the status may report only two kinds of problems: old gaps in the log, and
+//! old base backups that lost files.
 //!
 //! The simulated nodes run the production [`Archiver`] and everything that it calls. This module checks a restore by reading the
 //! objects, without building a database. The parent module has tests that restore into a real database.

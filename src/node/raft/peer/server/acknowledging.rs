@@ -1,14 +1,14 @@
 //! Decides when this node may acknowledge a leader's entries, and when Raft may install a snapshot.
 //!
-//! An entry is acknowledged only if this node's state matches the leader's. For example, suppose that a request contains entries
-//! 41 to 44, and the hash of the leader's state after entry 40:
+//! An entry is acknowledged only if this node's state (its replicated database) matches the leader's. For example, suppose that a
+//! request contains entries 41 to 44, and the hash of the leader's state after entry 40:
 //!
 //! - If this node has the same hash after entry 40, it acknowledges entries 41 to 44 once they are on disk.
 //! - If it has a different hash, it rejects the request, and so does not count toward the quorum for entry 41.
 //!
 //! The comparison has to wait until this node has applied entry 40. That entry is already committed and is usually applied while
-//! the new entries are being written to disk, so the comparison adds no latency. A lagging node that is still receiving the
-//! entries up to 40 acknowledges those without waiting for the comparison.
+//! the new entries are being written to disk, so the comparison adds no latency. If this node is lagging and is still receiving
+//! the entries up to 40, it acknowledges those entries without waiting for the comparison.
 //!
 //! Each entry also carries checksums of the records that it overwrites. Before it acknowledges the entry, a voter checks them
 //! against its own copies of those records (see `storage::state::replaced`).

@@ -1,6 +1,6 @@
-//! Tests recovery on random histories of a small Raft cluster that loses its quorum. The recovery plan must choose the right node
-//! to start the new cluster. Another node must be able to join with its data if and only if its committed entries are a prefix of
-//! the chosen node's log.
+//! Tests recovery on random executions of a small Raft cluster that loses its quorum. The recovery plan must choose the right
+//! node to start the new cluster. Another node must be able to join with its data if and only if its committed entries are a
+//! prefix of the chosen node's log.
 
 use dancu_proto::store::LogId;
 use proptest::prelude::*;
