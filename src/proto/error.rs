@@ -1,7 +1,8 @@
-//! Constructs rejections. Also provides the names and descriptions of error reasons and of plausibility warnings ([`Doubt`]),
-//! which flag a write that looks like a mistake.
+//! Constructs rejections, and provides the names and descriptions of error reasons and plausibility warnings. A plausibility
+//! warning ([`Doubt`]) rejects a write that looks like a mistake, until the client confirms the write.
 //!
-//! A [`Rejection`] is a deterministic refusal of a request, the same on every node. A machine fault is never a rejection.
+//! A [`Rejection`] is a deterministic refusal of a request, the same on every node. A fault of one machine, such as a disk error,
+//! is never a rejection.
 //!
 //! The API sends each human-readable text in two forms: in English, and as a [`LocalizableMessage`] (a message id with
 //! arguments). [`localizable`] converts a [`Message`] to the second form, and [`received`] converts it back.

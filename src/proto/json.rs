@@ -1,9 +1,9 @@
-//! The JSON form of the public messages, the same in files, on the command line and over HTTP.
+//! The JSON form of the public API's protobuf messages. Files, the command line and the HTTP API all use this form.
 //!
-//! Fields and oneof cases have the same names as in the .proto files. Enum values are lowercase strings ("words"), a partial date
-//! is `"1990-05-17"`, `"1990-05"` or `"1990"`, and bytes are hexadecimal. Empty fields are omitted, and null is equivalent to an
-//! omitted field. An unknown field is an error, so that a misspelled one is never silently ignored. Validating the values is left
-//! to the registry.
+//! Fields and oneof cases have the same names as in the .proto files. Enum values are lowercase strings, which the code calls
+//! "words". A date may be partial: `"1990-05-17"`, `"1990-05"` or `"1990"`. Bytes are hexadecimal. Empty fields are omitted, and
+//! null is equivalent to an omitted field. An unknown field is an error, so that a misspelled one is never silently ignored.
+//! Validating the values is left to the registry.
 //!
 //! `build.rs` implements the trait [`Fields`] for all messages, and the trait [`Words`] for all enums. The handwritten parts
 //! are:

@@ -1,6 +1,6 @@
-//! Queries on a cluster's *lineage*. A recovery or a restore from backup starts a new cluster, and the lineage lists the earlier
-//! clusters that it descends from. Each [`Fork`] records where the history of one earlier cluster ended, and thus which of its
-//! revisions were lost.
+//! Queries on a cluster's *lineage*. A recovery from quorum loss, or a restore from backup, starts a new cluster. The lineage
+//! lists the earlier clusters that the new one descends from. For each earlier cluster, a [`Fork`] records the last revision that
+//! was carried over. Any later revisions of that cluster were lost.
 
 use crate::store::{Fork, Lineage, LogId};
 

@@ -1,9 +1,9 @@
 //! The deprecated methods `Lineage::read` and `Lineage::write`, which access a file that lists a cluster's predecessors. Nodes
 //! do not use them.
 //!
-//! Only this crate can define methods on `Lineage`, and it cannot depend on the storage code, so the methods duplicate storage's
-//! file format. The file has three parts: the format number 1, a big-endian CRC-32 of the other two parts, and the protobuf
-//! message.
+//! The methods duplicate the storage code's implementation of the file format. They cannot call that code, because only this
+//! crate can define methods on `Lineage`, and this crate must not depend on the storage code. The file has three parts: the
+//! format number 1, a big-endian CRC-32 of the other two parts, and the protobuf message.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};

@@ -1,4 +1,5 @@
-//! Uniform access to a command's writes and their outcomes, whether the command has a single write or a set.
+//! Accessors that return a command's writes, or their outcomes, as a slice. Callers can thus handle a single write and a set of
+//! writes with the same code.
 
 use std::slice;
 

@@ -1,7 +1,7 @@
 //! Limits the number of nested messages ("parts") in a request. An empty `Person` message takes two bytes on the wire and a
 //! kilobyte in memory, so decoding a request of a few megabytes could take gigabytes.
 //!
-//! The nested messages are therefore counted in the encoded bytes, before decoding. The protobuf descriptors tell which fields
+//! The nested messages are therefore counted in the encoded bytes, before decoding. The protobuf descriptors show which fields
 //! are lists of messages. In a JSON request, each object counts as a message.
 
 use std::collections::HashMap;

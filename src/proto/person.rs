@@ -1,4 +1,4 @@
-//! Accessors and predicates on person records that many rules share.
+//! Accessors and predicates for person records. Many of the registry's rules use them.
 
 use crate::registry::{Credential, Gender, Person, PersonName, PhysicalStatusKind, RelationKind};
 

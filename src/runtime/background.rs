@@ -1,10 +1,11 @@
-//! Runs background work, such as snapshots, backups, feeds and statistics, so that client calls always take priority.
+//! Runs background work, such as snapshots, backups, change feeds and statistics, so that client calls always take priority.
 //!
 //! - Background work runs on its own threads, at a lower priority than the threads that serve calls.
-//! - It proceeds in short steps. While calls are in flight, it pauses after each step for up to nine times the step's CPU time.
-//!   Time spent waiting for a disk or a CPU does not count. No lock may be held during a pause. See [`Pace`].
-//! - Urgent work never pauses. For example, the backup must archive new log entries by a deadline, and writes may be blocked
-//!   until a voter has received a snapshot. See [`Pace::urgent`].
+//! - It proceeds in short steps. While calls are in flight, it pauses after each step for up to nine times the CPU time that the
+//!   step used. Time that the step spent waiting for a disk or a CPU does not lengthen the pause. No lock may be held during a
+//!   pause. See [`Pace`].
+//! - Urgent work never pauses. Archiving new log entries to the backup is urgent, because it has a deadline. Sending a snapshot
+//!   to a voter can be urgent too, because writes may be blocked until the voter has received it. See [`Pace::urgent`].
 //! - Background work syncs its files after every megabyte, because an fsync on behalf of a client call has to wait for all data
 //!   that was written to the disk before it. See [`SYNC_EVERY`].
 

@@ -1,15 +1,16 @@
 //! Coalesces writes to a connection, like TCP_CORK. Responses that several tasks write at about the same time go out in
 //! one write.
 //!
-//! Each call on an HTTP/2 connection is a separate task, and so is the connection. Tokio runs the most recently woken task first,
-//! so the connection's task would run after every response and write each one separately. Each write costs a system call, a
-//! packet and a wake-up of the receiver.
+//! Each call on an HTTP/2 connection runs in its own task, and one more task writes to the connection. Every response wakes that
+//! task, and Tokio runs the most recently woken task first. Without coalescing, each response would therefore be written
+//! separately. Each write costs a system call, a packet and a wake-up of the receiver.
 //!
-//! To avoid this, writes are buffered, and the first flush yields once to the other tasks that are ready. Those tasks add their
-//! responses, and the connection then sends all of them in one write. There is no timer, so nothing is delayed when no other task
-//! is ready.
+//! To avoid this, writes are buffered, and before the connection's task flushes the buffer, it yields once to the other tasks
+//! that are ready. Those tasks add their responses, and the connection then sends all of them in one write. There is no timer, so
+//! nothing is delayed when no other task is ready.
 //!
-//! A [`Gate`] can hold buffered data back until another operation completes, such as the sync of an audit record.
+//! A [`Gate`] can hold buffered data back until another operation completes. For example, a response can wait until its audit
+//! record has been synced to disk.
 
 use std::io;
 use std::pin::Pin;

@@ -1,7 +1,7 @@
 //! What every dancu process needs from its environment: TLS, configuration, metrics, logging, clocks and background threads.
 //!
-//! This crate must not depend on the protobuf types, the registry's rules, Raft or RocksDB. The client library depends on this
-//! crate, which therefore must not install a global allocator or need a C++ compiler either.
+//! This crate must not depend on the protobuf types, the registry's rules, Raft or RocksDB. It also must not install a global
+//! allocator or need a C++ compiler, because the client library depends on it.
 
 pub mod activity;
 pub mod background;

@@ -1,7 +1,9 @@
-//! Load shedding by queuing delay. Estimates how long new work would wait, so that a queue can be bounded by time.
+//! Load shedding by queuing delay. Estimates how long new work would wait, so that a queue can be limited by its waiting time
+//! instead of its length.
 //!
-//! The estimate is the number of outstanding units of work multiplied by the recent time per unit. Measuring the delay of work as
-//! it leaves the queue would react too late: by the time that delay is long, an equally long queue has already formed.
+//! The estimate is the number of outstanding units of work multiplied by the recent time per unit. The alternative is to measure
+//! how long each unit has waited when it leaves the queue. That would react too late: by the time a long wait is measured, a long
+//! queue has already formed.
 
 use parking_lot::Mutex;
 use std::sync::Arc;

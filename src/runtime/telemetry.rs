@@ -1,10 +1,10 @@
 //! Sets up logging and the panic hook for the process.
 //!
-//! Log lines go to standard error as text or JSON, and include the fields of their spans. A client's request id therefore
-//! appears on every line about that request, on every node. ERROR means that an operator must act.
+//! Log lines go to standard error as text or JSON, and include the fields of the enclosing `tracing` spans. A client's request id
+//! therefore appears on every line about that request, on every node. The log level ERROR means that an operator must act.
 //!
-//! A dedicated thread writes the lines. If the reader of standard error stalls, up to 16,384 lines are queued, and further
-//! lines are dropped and counted, because a blocked log must not stop a node (etcd issue 22214).
+//! Blocked logging must not stop a node (etcd issue 22214), so a dedicated thread writes the lines. If the process that reads
+//! standard error stalls, up to 16,384 lines are queued. Further lines are dropped and counted.
 //!
 //! A panic aborts the process. Otherwise a panic in a request handler would reach the client as CANCELLED and leave the node
 //! partly working. The hook prints the location of a panic but not its message, which may contain personal data.

@@ -1,8 +1,8 @@
 //! SHA-256 hashing with the `ring` crate, and hexadecimal encoding.
 //!
-//! Every node hashes every written row and every recorded access, so speed matters. On CPUs without SHA-256 instructions, `ring`
-//! takes half as long as the `sha2` crate. On CPUs that have them it takes a quarter longer, which has no measurable effect on
-//! throughput.
+//! Every node hashes every database row that it writes and every access that it records in the audit trail, so speed matters. On
+//! CPUs without SHA-256 instructions, `ring` takes half as long as the `sha2` crate. On CPUs that have these instructions, `ring`
+//! takes 25% longer than `sha2`, which has no measurable effect on throughput.
 //!
 //! This crate must not depend on any other part of dancu.
 

@@ -1,7 +1,8 @@
 //! Prints the parts that many responses share:
 //!
 //! * the metadata: how fresh the data is, and which node served it;
-//! * a note if the request identified the person by a canceled number, or by a record that has been merged into another;
+//! * a note if the request identified the person by a canceled ID number, or by the identifier of a record that has been merged
+//!   into another record;
 //! * the guess budget: how many more failed verification attempts the agency may make about the person;
 //! * the result of a write.
 

@@ -1,5 +1,5 @@
-//! The options that are shared by commands that contact a cluster: how to connect, which read consistency to use, and which
-//! person the command is about. This module also converts client errors to messages and exit codes.
+//! The command-line options shared by all commands that contact a cluster: how to connect, which read consistency to use, and
+//! which person the command is about. This module also converts client errors to messages and exit codes.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;

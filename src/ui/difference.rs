@@ -1,5 +1,5 @@
-//! Describes the differences between two JSON values. Each field that differs is listed with its old and new value, as in
-//! `birth name.given: Thúy → Thùy`.
+//! Describes the differences between two JSON values. Each field that differs is listed with its old and new value. For example,
+//! `birth name.given: Thúy → Thùy` shows a change to the field `given` within the birth name.
 
 use std::collections::BTreeSet;
 

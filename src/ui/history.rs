@@ -1,6 +1,9 @@
 //! Describes the history of a record in human-readable form. Each change has a time, an author, the event that explains it, and
-//! the values that changed. These examples omit the time and the author. The first shows a move from an old address to a new one,
-//! and the document on which the change was based (`source`). The second shows a death.
+//! the values that changed.
+//!
+//! The two examples below omit the time and the author. The first shows a move from an old address to a new one. "As before July
+//! 2025" marks an address that uses the administrative units from before that month's reform, and `source` is the document on
+//! which the change was based. The second example shows a death.
 //!
 //! ```text
 //! move: permanent residence: Số 1, Bắc Giang (as before July 2025) → Số 12, Phường Hoàn Kiếm, Hà Nội. source: CT08 12/2026

@@ -1,5 +1,5 @@
-//! Presentation code that the command line and the console share: message catalogs, terminal output, exit codes, connection
-//! options, and human-readable descriptions of records, policies, accesses and cluster status.
+//! Presentation code that the command line and the web console share: message catalogs, terminal output, exit codes, connection
+//! options, and human-readable descriptions of records, policies, audit records and cluster status.
 //!
 //! This crate reaches a cluster only through the client library. It must not depend on a node's internals, on the code that
 //! imports files, or on any subcommand.

@@ -1,6 +1,6 @@
 //! Checks liveness during a gray failure, in which a node keeps running but has a slow or hung disk, or cannot be reached by its
-//! peers. No other fault is active during the check. Writes must resume at all other nodes, and the cluster status at those nodes
-//! must report the failure (except for a disk that is merely slow).
+//! peers. No other fault is active during the check. Writes must resume at all other nodes. The cluster status at those nodes
+//! must also report the failure, unless the failure is only a slow disk.
 
 use std::time::Duration;
 

@@ -10,15 +10,15 @@
 //! | `disks` | Gives each node a disk that can lose power. |
 //! | `strace` | Injects fsync failures and delays. |
 //! | `install` | Kills a node while it installs a snapshot. |
-//! | `liveness` | Checks that writes resume while one node is running but impaired, and that the status reports it. |
-//! | `verdict` | Runs the linearizability checkers, and determines whether the run is conclusive. |
-//! | `report` | Writes report.md, summary.json and the histories that failed the check. |
+//! | `liveness` | Checks that writes resume while one node is running but impaired, and that cluster status shows the fault. |
+//! | `verdict` | Runs the linearizability checkers, and determines whether the run did enough work to be conclusive. |
+//! | `report` | Writes report.md, summary.json and any call histories that failed the linearizability check. |
 //! | `timeline` | Draws the run as an SVG chart. |
 //! | `picture` | Shows the live view on the terminal. |
 //! | `watch` | Tracks the leader and each node's progress. |
 //! | `resources` | Tracks resource usage and detects leaks. |
-//! | `power_log` | Tests power cuts against a Raft log without a node. |
-//! | `read_rounds` | Counts how linearizable reads were confirmed. |
+//! | `power_log` | Tests that a standalone Raft log survives power cuts. |
+//! | `read_rounds` | Counts the ReadIndex rounds of linearizable reads, by how each round was confirmed. |
 //!
 //! The clients and the checkers are shared with the integration tests: `tests/testkit/workload` and `tests/testkit/check`.
 //!

@@ -1,13 +1,14 @@
-//! Power cut tests against a standalone Raft log, without a node. Power is cut right after the log acknowledges a vote, and while
-//! it appends large entries.
+//! Power cut tests against a standalone Raft log, without a node. There are two cases. In the first, power is cut right after the
+//! log reports that it has saved a vote (the term and the candidate that a node voted for). In the second, power is cut while the
+//! log appends large entries.
 //!
 //! A test with a whole cluster rarely reaches either case:
 //!
 //! - In a cluster, the new leader's first entry arrives within a millisecond of a vote, and the fsync for that entry also makes
 //!   the vote durable. A missing fsync of the vote would show only if power failed within that millisecond. In these tests,
 //!   nothing is written after the vote.
-//! - A node rarely writes a batch so large that it reaches the disk in several parts, any of which a power cut may lose. In these
-//!   tests, every batch is that large.
+//! - A very large batch of entries reaches the disk in several parts, and a power cut may lose any of those parts. A node rarely
+//!   writes such a batch. In these tests, every batch is that large.
 
 use std::sync::{Arc, mpsc};
 use std::time::Duration;

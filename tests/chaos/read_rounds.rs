@@ -1,7 +1,9 @@
-//! Counts how the ReadIndex rounds of followers and learners were confirmed, using the nodes' metrics.
+//! Counts the ReadIndex rounds of followers and learners, using the nodes' metrics. In such a round, a node queries the voters to
+//! confirm that it can serve a linearizable read.
 //!
-//! A round is confirmed *by votes* if a quorum still supports the leader. It is confirmed *by logs* if a quorum has no log entry
-//! beyond those that the reading node has applied. See `src/node/raft/quorum_read.rs`.
+//! The two kinds of confirmation are counted separately. A round is confirmed *by votes* if a quorum still supports the leader.
+//! It is confirmed *by logs* if a quorum has no log entry beyond those that the reading node has applied. See
+//! `src/node/raft/quorum_read.rs`.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};

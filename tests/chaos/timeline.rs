@@ -1,5 +1,5 @@
-//! Draws the timeline of a run as SVG. The top shows completed calls over time; below it, one row per node shows the node's
-//! leadership and faults.
+//! Draws the timeline of a run as SVG. The top shows completed calls over time; below it, one row per node shows when that node
+//! was the leader and which faults affected it.
 
 use std::fmt::Write as _;
 

@@ -1,5 +1,5 @@
-//! Determines the verdict of a run from three inputs: whether both linearizability checkers accept all histories, whether the
-//! nodes have identical data, and whether the run did enough work to be conclusive.
+//! Determines the verdict of a run from three inputs: whether both linearizability checkers accept the recorded client calls,
+//! whether the nodes have identical data, and whether the run did enough work to be conclusive.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};

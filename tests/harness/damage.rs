@@ -1,4 +1,4 @@
-//! Corrupts the Raft log or the table files in the data directory of a stopped node.
+//! Corrupts the Raft log or the RocksDB table files in the data directory of a stopped node.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;

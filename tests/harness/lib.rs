@@ -13,7 +13,7 @@
 //! | `distance` | Simulates network latency between nodes on one machine. |
 //!
 //! Tests never sleep for a fixed time; [`eventually`] waits for a condition, with a deadline. A failing test prints the tail of
-//! every node's log. Processes are killed when their cluster is dropped.
+//! every node's log. Dropping a `Cluster` kills its processes.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,5 +1,5 @@
-//! Tests `dancu bench` against a real cluster. The command must count and time every operation, report the nodes' cost per
-//! operation, and report errors. Speed is not checked, because other tests may run at the same time.
+//! Tests `dancu bench` against a real cluster. The command must count and time every operation, report the nodes' CPU time and
+//! disk writes per operation, and report errors. Speed is not checked, because other tests may run at the same time.
 
 use dancu_harness::Cluster;
 use dancu_harness::command::{dancu, ended};

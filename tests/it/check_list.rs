@@ -1,5 +1,5 @@
-//! Tests `dancu check`, which compares a list of people with the registry. Every planted error must be found, with no false
-//! positives.
+//! Tests `dancu check`, which compares a list of people with the registry. The test puts errors into the list, and the command
+//! must find all of them, with no false positives.
 
 use std::path::Path;
 

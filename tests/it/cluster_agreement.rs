@@ -1,6 +1,6 @@
 //! Tests that a cluster detects a voter whose data has diverged. The test tampers with one voter's data while all three voters
 //! are stopped, and then starts that voter and one other. Whichever of the two leads, they must acknowledge no write, and must
-//! report why. When the third voter starts, it breaks the tie, and the diverged voter must exit.
+//! report that their data differs. When the third voter starts, it breaks the tie, and the diverged voter must exit.
 
 use std::time::Duration;
 

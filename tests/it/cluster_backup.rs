@@ -1,5 +1,5 @@
-//! Tests backup and restore. After a cluster has lost all its disks, the backup and its private key must be enough to restore it.
-//! A node that cannot write its backup must report the problem.
+//! Tests backup and restore. After a cluster has lost all its disks, the backup and the private key that decrypts the backup must
+//! be enough to restore the cluster. A node that cannot write its backup must report the problem.
 
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,6 +1,6 @@
 //! Tests the detection of an outdated copy of a node. There are two scenarios: a node's machine is rolled back to a disk image,
 //! or a node's data directory is copied and both the original and the copy run. The cluster must detect and exclude the outdated
-//! copy on first contact, and must lose no acknowledged write.
+//! copy as soon as that copy contacts another node, and must lose no acknowledged write.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Tests that people can learn which agencies have accessed their data, unless an agency's policy keeps its accesses secret for a
-//! time.
+//! Tests that people can learn which agencies have accessed their data. The exception is an agency whose policy keeps its
+//! accesses secret for a set period.
 
 use dancu::cli::lab::bootstrap;
 use dancu::client::Client;

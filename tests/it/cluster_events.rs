@@ -1,6 +1,6 @@
 //! Applies random life events, such as births and marriages, to a cluster and kills the leader along the way. Each event must
-//! have the outcome that the reference model in `tests/testkit/events` predicts. At the end, the people at every node must match
-//! those in the model, and all nodes must have identical data.
+//! have the outcome that the reference model in `tests/testkit/events` predicts. At the end, the person records on every node
+//! must match those in the model, and all nodes must have identical data.
 
 use dancu::client::Client;
 use dancu::proto::registry::person_key::Key;

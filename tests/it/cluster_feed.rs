@@ -1,36 +1,38 @@
 //! Tests change feeds on a cluster. An agency consumes a feed to maintain its own copy of the records that it may read. The copy
-//! must match those records, no matter what fails on the nodes or in the consumer.
+//! must match the registry, no matter what fails on the nodes or in the consumer.
 //!
 //! A feed sends a snapshot and then the changes. The consumer's position is its *cursor*. A *receiver* is an agency's HTTP
 //! endpoint to which the `dancu feed` command forwards the messages.
 //!
-//! These are the ways in which users of other systems lose changes, with the tests that rule each one out for dancu. Tests
-//! without a path are in this file or in `src/node/service/tests/live/feed.rs`.
+//! The list below describes how the change feeds of other systems are known to fail. Each item names the tests that rule out that
+//! failure in dancu. Tests without a path are in this file or in `src/node/service/tests/live/feed.rs`.
 //!
 //! - A consumer that gets no changes for a while loses its position. See
 //!   `feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor`.
-//! - Two consumers use the same name. See the test of the previous item.
+//! - Two consumers read the same feed, and each misses some of its changes. See the test of the previous item.
 //! - The oldest retained changes are skipped. See `scan_starts_no_earlier_than_the_history`
 //!   (`src/node/storage/state/tests/feed.rs`).
 //! - A consumer whose cursor is too old can never resume. See
 //!   `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor`.
-//! - A cursor from before a recovery from quorum loss skips changes. See `cluster_lineage_after_a_lost_majority`
-//!   (`tests/it/cluster_lineage.rs`).
+//! - The cluster is recovered after quorum loss, and a consumer that resumes from its old cursor misses changes. See
+//!   `cluster_lineage_after_a_lost_majority` (`tests/it/cluster_lineage.rs`).
 //! - One event causes several changes with the same position, and some are skipped. See `scans_return_every_change_once_in_order`
 //!   (`src/node/storage/state/tests/feed.rs`).
 //! - An interrupted snapshot starts again from the beginning. See `interrupted_snapshot_continues_unless_the_feed_was_narrowed`.
-//! - The leader or the consumer is killed in the middle of a message. See `cluster_feed_copy_stays_correct_whatever_is_killed`.
-//! - A person moves out of the feed's area and back, or two records are merged. See the test of the previous item, and
-//!   `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`).
+//! - Changes are lost when the leader or the consumer is killed in the middle of a message. See
+//!   `cluster_feed_copy_stays_correct_whatever_is_killed`.
+//! - The copy becomes wrong when a person moves out of the area that the feed covers and then back, or when two records are
+//!   merged. See the test of the previous item, and `each_change_is_sent_as_the_table_says` (`src/domain/feed/tests.rs`).
 //! - People whom the feed no longer covers stay in the copy. See the tests of the previous item.
-//! - A person's consent expires while there are no writes. See `feed_by_consent_drops_people_after_their_consents_end`.
-//! - The agency loses permissions during the snapshot. See `cluster_feed_obeys_current_permissions`.
-//! - A receiver rejects a message, hangs, or responds too late. See `messages_are_taken_in_order_however_often_they_are_refused`
-//!   (`src/cli/feed/tests/answers.rs`).
+//! - A person stays in the copy after their consent has expired, because no write marks the expiry. See
+//!   `feed_by_consent_drops_people_after_their_consents_end`.
+//! - An agency loses permissions during the snapshot, but still receives the data. See `cluster_feed_obeys_current_permissions`.
+//! - A message is lost because the receiver rejects it, hangs, or responds too late. See
+//!   `messages_are_taken_in_order_however_often_they_are_refused` (`src/cli/feed/tests/answers.rs`).
 //! - A receiver skips new data because it has seen the message ID before. See
 //!   `receiver_that_skips_known_ids_has_the_truth_in_the_end` (`src/cli/feed/tests/truth.rs`).
-//! - A message exceeds the receiver's size limit, or takes it too long to process. See the test of the previous item, and
-//!   `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`).
+//! - A message exceeds the receiver's size limit, or the receiver takes too long to process it. See the test of the previous
+//!   item, and `message_is_halved_until_the_receiver_takes_it` (`src/cli/feed/tests/answers.rs`).
 //! - A receiver accepts a message and then loses it. See the tests of the previous item. A new snapshot repairs the copy.
 //! - One person's change cannot be delivered, and blocks the whole feed. See
 //!   `changes_of_a_parked_person_wait_and_the_last_one_is_sent_on_release` (`src/cli/feed/parked.rs`).

@@ -1,5 +1,6 @@
-//! Tests recovery from quorum loss. The commands that `dancu recover plan` prints must work, surviving nodes must be able to join
-//! the new cluster with their existing data, and a client that refers to a write lost in the recovery must get an error.
+//! Tests recovery from quorum loss. The commands that `dancu recover plan` prints must work. They start a new cluster, which the
+//! surviving nodes must be able to join with their existing data. If a client refers to a write that was lost in the recovery, it
+//! must get an error.
 
 use dancu::client::{Client, ClientError};
 use dancu::proto::cluster::NodeState;

@@ -1,5 +1,6 @@
-//! Tests the four read modes (linearizable, bounded staleness, at least a given revision, and as of a past point) at a leader, a
-//! follower and a provincial node (a learner). It also tests them while the provincial node is cut off from the voters.
+//! Tests the four read modes: linearizable reads, reads with bounded staleness, reads that require a minimum revision, and reads
+//! of past data. Each mode is tested at a leader, a follower and a provincial node (a learner), and again while the provincial
+//! node is cut off from the voters.
 
 use std::time::{Duration, Instant};
 

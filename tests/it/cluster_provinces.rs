@@ -1,5 +1,5 @@
-//! Tests that an agency restricted to some provinces learns nothing about people elsewhere, and that an agency with access to one
-//! person learns nothing about others.
+//! Tests that an agency restricted to some provinces learns nothing about people who live elsewhere. Also tests that an agency
+//! with access to one member of a household learns nothing about the other members.
 
 use dancu::client::Client;
 use dancu::proto::registry::{

@@ -1,6 +1,6 @@
 //! Triggers every `ErrorReason` in the API with a real call, and checks the error's gRPC status code and the request field that
-//! it blames. Reasons that need a broken disk, a lost quorum or a long wait are covered by other tests, which [`ELSEWHERE`]
-//! lists. Adding a reason without a test makes this test fail.
+//! the error names. Reasons that need a broken disk, a lost quorum or a long wait are covered by other tests, which [`ELSEWHERE`]
+//! lists. This test fails if a reason is neither triggered here nor listed there.
 
 use std::collections::BTreeSet;
 use std::path::Path;

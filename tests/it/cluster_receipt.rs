@@ -1,5 +1,5 @@
 //! Tests receipts, the signed records of a verification's result, on a cluster of real nodes. A receipt that one node signed must
-//! be valid under the keys that another node publishes, and must remain valid after key rotation.
+//! be verifiable with the public keys that another node publishes, and must remain valid after key rotation.
 
 use std::path::{Path, PathBuf};
 

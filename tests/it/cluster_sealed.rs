@@ -1,5 +1,6 @@
 //! Tests encryption at rest with real nodes. No stored value may contain personal data in plaintext. One cluster can mix nodes
-//! that have different master keys and nodes that do not encrypt. A node must report a missing key, and a key can be rotated.
+//! that have different master keys and nodes that do not encrypt. A node must report a missing master key, and rotating a master
+//! key must work.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
-//! Tests upgrading a cluster from the first release (0f033e9) to this build. It follows the procedure in that release's README:
-//! stop all nodes with SIGTERM, then start them all.
+//! Tests upgrading a cluster from the first release (commit 0f033e9) to this build. It follows the procedure in that release's
+//! README: stop all nodes with SIGTERM, then start them all.
 //!
 //! `fixtures/cluster_of_first_release.tar.gz` contains the data directories of three central nodes, without RocksDB's LOG files.
 //! It was created with the first release, in these steps:
@@ -8,7 +8,8 @@
 //!    BANK01.
 //! 2. Run `dancu generate --seed 7 --count 30` and `dancu import`, and then `dancu cluster snapshot` at each node.
 //! 3. For a 31st person, run `dancu person create` and `dancu consent grant`, and record a death with `dancu event`.
-//! 4. Run `dancu verify` at nodes 1 and 2, and `dancu person get` at node 3. As BANK01, verify a wrong name at node 3.
+//! 4. Run `dancu verify` at nodes 1 and 2, and `dancu person get` at node 3. As BANK01, run a verification with an incorrect name
+//!    at node 3.
 //! 5. Run `dancu policy suspend BANK01` and `dancu cluster digest`, and stop all nodes with SIGTERM.
 
 use dancu::cli::lab::bootstrap;

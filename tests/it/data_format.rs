@@ -1,22 +1,23 @@
 //! Tests compatibility with the data directories of other builds. This build must read all data that earlier builds wrote, and
-//! must reject a later build's data directory with an explanation.
+//! must refuse to open a later build's data directory, with an error that explains why.
 //!
-//! Each fixture is the data directory of a single node that was killed. It contains a snapshot of 30 people, and further writes
-//! that are only in the Raft log. If a build cannot open a fixture, or reads different data from it, the build has changed a
-//! format. In that case, increment the format number and add a fixture from the new build here.
+//! Each fixture is the data directory of a single node that was killed. The directory contains a snapshot of 30 people, and later
+//! writes that are only in the Raft log. If a build cannot open a fixture, or reads different data from it, the build has changed
+//! a format. In that case, increment the format number and add a fixture from the new build here.
 //!
 //! | Fixture | Cluster version | Data directory format | Writes after the snapshot |
 //! |---|---|---|---|
 //! | `data_folder` | 0 | 2 | A second import, of 10 people |
 //! | `data_folder_second_release` | 2 (commit 3ceb2a4) | 3 | A couple in a household, their child, policies and a change feed |
-//! | `data_folder_level_3` | 3 | 3 | The same family, with the date of the marriage, which this cluster version records |
+//! | `data_folder_level_3` | 3 | 3 | The same family, plus the date of the marriage (recorded since cluster version 3) |
 //!
 //! The fixtures were created in these steps:
 //!
 //! 1. Start a central node with `dancu node --config node.toml`, with `raise_level_after_ms = 0` and the audit log disabled.
 //! 2. Run `dancu cluster init`, `dancu generate --seed 7 --count 30`, `dancu import` and `dancu cluster snapshot`.
-//! 3. Make the writes in the table. To create the family, add persons 31 and 32 with `dancu person create`, and record their
-//!    marriage, a move and a birth. The policies and the feed are `cluster/policy.toml` and `cluster/feed.toml` of 3ceb2a4.
+//! 3. Make the writes that the last column of the table lists. To create the family, add persons 31 and 32 with
+//!    `dancu person create`, and record their marriage, a move and a birth. The policies and the feed are `cluster/policy.toml`
+//!    and `cluster/feed.toml` from commit 3ceb2a4.
 //! 4. Run `dancu cluster digest`, kill the node with SIGKILL, and archive the data directory without RocksDB's LOG files.
 
 use std::path::{Path, PathBuf};

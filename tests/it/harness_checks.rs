@@ -1,4 +1,4 @@
-//! Tests that the harness detects the errors that it checks for.
+//! Tests the test harness itself: its checks must fail when the error that they look for is present.
 
 use dancu::cli::lab::fleet::load::read_back;
 use dancu_harness::{Cluster, api};

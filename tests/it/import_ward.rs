@@ -1,6 +1,6 @@
-//! Tests importing the residents of a ward (an urban commune), from a list as the national system exports it. The user reviews
-//! the mapping file, which assigns a record field to each column, only once. After that, a single command must import the whole
-//! list without duplicates, even if the import is rerun or interrupted.
+//! Tests importing the residents of a ward (an urban commune), from a list in the export format of the national population
+//! system. A mapping file assigns each column of the list to a field of the record. The user has to review that file only once.
+//! After that, a single command must import the whole list without duplicates, even if the import is rerun or interrupted.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write};

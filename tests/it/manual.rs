@@ -4,8 +4,8 @@
 //! reader had already done the setup in `docs/getting-started.md`. Every command must exit with 0, unless its comment says
 //! `exit code N`.
 //!
-//! A block that cannot run here needs the line `<!-- not run: REASON -->` directly above it. The test changes nothing in a command
-//! except the port numbers of `dancu dev`. It checks exit codes only; other tests check what the commands print.
+//! A block that cannot run here needs the line `<!-- not run: REASON -->` directly above it. The test changes nothing in a
+//! command except the port numbers of `dancu dev`. It checks exit codes only; other tests check what the commands print.
 
 use std::fmt::Write as _;
 use std::path::Path;

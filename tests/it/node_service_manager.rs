@@ -1,4 +1,4 @@
-//! Tests a node under a service manager, started the way systemd starts it.
+//! Tests a node that is started the way a service manager such as systemd starts it.
 
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;

@@ -1,8 +1,8 @@
 //! Tests a rolling upgrade under load. By default, there is only one build, and the test restarts the nodes one at a time.
 //!
-//! `scripts/upgrade` supplies an old and a new build. The test then upgrades each node in turn, makes it the leader if it is a
-//! voter, downgrades it, and upgrades it again. Finally the cluster version increases, after which the old build must refuse to
-//! start.
+//! When `scripts/upgrade` runs the test, it supplies an old and a new build. The test then upgrades each node in turn, makes it
+//! the leader if it is a voter, downgrades it, and upgrades it again. Finally, the cluster raises its cluster version, which
+//! determines the kinds of entries that the Raft log may contain. From then on, the old build must refuse to start.
 //!
 //! Three kinds of client run throughout:
 //!

@@ -1,4 +1,4 @@
-//! Generates people for tests from numbers. Each number yields a different, valid person.
+//! Generates a test person from an integer. Each integer yields a different, valid person.
 
 use dancu_proto::registry::{Address, Gender, PartialDate, Person, PersonName, UnitEdition};
 

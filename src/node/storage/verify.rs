@@ -1,4 +1,4 @@
-//! Verifies every block of a RocksDB table file against the checksum that was computed when it was written.
+//! Verifies every block of a RocksDB table file against the checksum that was computed when the block was written.
 //!
 //! RocksDB verifies a block only when it reads it, and a checkpoint links files without reading them. RocksDB's C API can verify
 //! only a whole database at once, which is far too much work for each snapshot. So this module parses the files itself. It
@@ -10,8 +10,8 @@
 //! block   [content][compression type, 1 byte][checksum, 4 bytes]
 //! ```
 //!
-//! Verification starts at the footer, which points to the metaindex. The metaindex points to the top-level indexes, these point
-//! to the partitions, and the index partitions point to the data blocks.
+//! Verification starts at the footer, which points to the metaindex. The metaindex points to the top-level indexes, which point
+//! to the filter and index partitions. The index partitions point to the data blocks.
 //!
 //! The blocks must cover the file without a gap, so no byte goes unchecked. Data blocks are not decompressed.
 

@@ -1,7 +1,7 @@
-//! Failpoints: named points between two writes at which a test can kill the process as `kill -9` would, without destructors or
-//! further writes. They are active only in unit tests and with the feature `test-util`, never in a production node.
-//! `DANCU_FAILPOINT=NAME:N` kills the process the N-th time that it reaches the point. `storage::tests` kills a process at each
-//! point and checks its files.
+//! Failpoints: named points between two disk writes, at which a test can kill the process. As with `kill -9`, no destructors run
+//! and nothing more is written. Failpoints are active only in unit tests and with the feature `test-util`, never in a production
+//! node. `DANCU_FAILPOINT=NAME:N` kills the process the N-th time that it reaches the point NAME. `storage::tests` kills a
+//! process at each point and checks the files that the process leaves behind.
 
 /// Declares the failpoints in one list, so that the tests visit all of them.
 macro_rules! failpoints {

@@ -1,26 +1,28 @@
 //! Fuzz targets for the decoders of every format that comes from a disk, a peer or a client. They are compiled only into the
 //! library's own tests and into builds with the feature `fuzzing` (see `tests/fuzz`), never into a production node.
 //!
-//! The first byte of an input selects which of a target's formats it is decoded as. A *round trip* check means that encoding a
-//! decoded value and decoding it again gives the same value. The targets are:
+//! A target covers several formats, and the first byte of an input selects one of them. A *round trip* check means that encoding
+//! a decoded value and decoding it again gives the same value. The targets are:
 //!
 //! - `log` decodes the rows of the Raft log, and the stored marker of how much of the log is durable. It checks round trips, and
 //!   that an entry is valid only at its own index.
-//! - `state` decodes the state's rows and keys, snapshot manifests, and the files `CURRENT` and `IDENTITY`. It checks round
-//!   trips, that decoding only some fields of a row agrees with decoding the whole row, and that no file path escapes its
-//!   directory.
-//! - `peer` decodes messages between nodes, commands and entries. It checks round trips, including through openraft's types.
+//! - `state` decodes the rows and keys of the state machine's database, snapshot manifests, and the data directory's files
+//!   `CURRENT` and `IDENTITY`. It checks round trips, that decoding only some fields of a row agrees with decoding the whole row,
+//!   and that no file path escapes its directory.
+//! - `peer` decodes commands, log entries, and the messages that nodes exchange. It checks round trips, including conversion to
+//!   openraft's types and back.
 //! - `request` decodes messages from clients, and page tokens. It checks that re-encoding a message does not change whether it is
-//!   valid, and that only page tokens that the server would issue are accepted.
-//! - `text` parses names, dates, numbers and the configuration. It checks that normalization is idempotent, and the round trip of
-//!   the configuration.
+//!   valid, and that a page token is accepted only if the server could have issued it.
+//! - `text` parses names, dates, numbers and the configuration. It checks that normalization is idempotent, and that the
+//!   configuration survives a round trip.
 //! - `import` parses CSV, NDJSON, and the files that map columns to fields. It checks that every row yields a person or an error,
-//!   and the round trip through JSON.
-//! - `receipt` decodes signed receipts and sets of public keys. It checks that no forged signature is accepted, and the round
-//!   trip of the keys.
+//!   and that each person survives a round trip through JSON.
+//! - `receipt` decodes signed receipts and sets of public keys. It checks that no forged signature is accepted, and that the keys
+//!   survive a round trip.
 //!
-//! A target panics if a check fails. A decoding error is a valid result. The tests in `fuzz/tests.rs` run the corpora in
-//! `tests/fuzz/corpus`, and mutations of them, without a fuzzer. `scripts/fuzz` runs the fuzzer.
+//! A target panics if a check fails. An input that cannot be decoded is not a failure. The tests in `fuzz/tests.rs` need no
+//! fuzzer: they pass the inputs in `tests/fuzz/corpus`, and mutations of those inputs, to the targets. `scripts/fuzz` runs the
+//! fuzzer.
 
 use std::path::Path;
 

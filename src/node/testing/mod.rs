@@ -1,6 +1,6 @@
 //! Test hooks inside the product: failpoints, injected bugs, a simulated network and disk, deliberate corruption of a node's
-//! state, and fuzz targets for the decoders. A production node calls only the hooks for failpoints and injected bugs, and in a
-//! production build these do nothing.
+//! database, and fuzz targets for the decoders. Production code calls only the hooks for failpoints and injected bugs. In a
+//! production build, those hooks do nothing.
 
 pub(crate) mod defect;
 #[doc(hidden)]

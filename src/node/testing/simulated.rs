@@ -1,5 +1,5 @@
-//! The parts of the machine that a simulation (`src/node/simulation`) replaces, in unit tests only: the network, the
-//! duration of the log's disk syncs, and openraft's random numbers. Everything else is the code of a real node.
+//! Simulated replacements for the network, for the duration of the Raft log's disk syncs, and for openraft's random numbers. The
+//! simulation tests in `src/node/simulation` use them, and otherwise run the code of a real node. They exist only in unit tests.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;

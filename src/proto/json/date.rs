@@ -1,4 +1,4 @@
-//! Formats and parses partial dates: `1990-05-17`, `1990-05` or `1990`.
+//! Formats and parses dates whose day or month may be unknown: `1990-05-17`, `1990-05` or `1990`.
 
 use std::fmt;
 use std::str::FromStr;

@@ -2,13 +2,13 @@
 //!
 //! `NodeConfig::load` reads and validates the file.
 //!
-//! Each setting is described only in the doc comment of its field. The [`sample`] module renders these comments into the sample
-//! files `cluster/*.toml`, and a test checks that those files are up to date. The names of settings end with their unit (`_ms`,
-//! `_bytes`, or `_mb` for MiB). An unknown key is an error, because a misspelled timeout would otherwise silently keep its
-//! default and be noticed only during an incident.
+//! The doc comment of each field is the single source for the description of that setting. The [`sample`] module renders these
+//! comments into the sample files `cluster/*.toml`, and a test checks that those files are up to date. The names of settings end
+//! with their unit (`_ms`, `_bytes`, or `_mb` for MiB). An unknown key is an error, because a misspelled timeout would otherwise
+//! silently keep its default and be noticed only during an incident.
 //!
-//! Deliberately absent: the cluster's membership and the node's id. These are replicated state, which a node receives
-//! through `dancu cluster init` or `dancu cluster add`, so no file can contradict the cluster.
+//! Deliberately absent: the cluster's membership and the node's id. The cluster stores and replicates both, and a node receives
+//! them through `dancu cluster init` or `dancu cluster add`. A configuration file therefore cannot contradict the cluster.
 
 mod error;
 pub mod sample;

@@ -5,16 +5,17 @@
 //! | /metrics | all metrics, in the OpenMetrics text format |
 //! | /healthz | the liveness probe: 200, or 503 with the reason if the node needs a restart |
 //! | /readyz | 200 if the node can serve linearizable reads, or 503 with the reason |
-//! | /readyz/stale | the same check for bounded-staleness reads (`BOUNDED_STALE`), which a partitioned node still serves |
-//! | /readyz/writes | the same check for writes |
+//! | /readyz/stale | like /readyz, but for bounded-staleness reads (`BOUNDED_STALE`), which a partitioned node still serves |
+//! | /readyz/writes | like /readyz, but for writes |
 //! | /status | the node's status, as JSON |
 //! | /.well-known/jwks.json | the public keys that verify the cluster's signed receipts, as a JSON Web Key Set |
 //! | / | a list of these paths |
 //!
 //! A brief leader election does not make a node unready (see `raft::readiness`).
 //!
-//! Handlers do not log. If the log output is blocked, a health check must not hang on it, and must not conceal the problem either
-//! (etcd issue 22214 had both faults). Handlers take no lock that client requests use, and no response contains personal data.
+//! Handlers write no log messages, so a health check cannot hang when the logging output is blocked. A health check must not
+//! conceal blocked logging either. (etcd issue 22214 describes both mistakes.) Handlers take no lock that client requests use,
+//! and no response contains personal data.
 //!
 //! Deliberately absent: TLS, and operations that change the node.
 

@@ -5,8 +5,8 @@
 //!
 //! A field's doc comment is also its HELP text, so each metric is described only once. Names get the prefix `dancu_`, and
 //! counters end in `_total` as the exposition format requires. Labels have low cardinality (read modes, method names, status
-//! codes, node ids and feed names) and never contain personal data. The fields are atomic counters, gauges and histograms,
-//! which are cheap to clone and take no locks on hot paths.
+//! codes, node ids and feed names) and never contain personal data. The fields are atomic counters, gauges and histograms, which
+//! are cheap to clone and take no locks on hot paths.
 
 mod calls;
 mod process;

@@ -10,17 +10,17 @@
 //! ```
 //!
 //! There are two trust domains, each with its own CA and listener. [`TrustDomain::Peers`] covers connections between nodes, and
-//! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. As in the file names, Rust identifiers use
-//! the word `authority` for a CA, and `holder` for the subject of a certificate. A variable called `circle` is a trust domain.
+//! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. File names and Rust identifiers use the word
+//! `authority` for a CA, and `holder` for the subject of a certificate. A variable called `circle` is a trust domain.
 //!
-//! A certificate contains a URN that identifies its [`Principal`]: a node, an agency or an operator, for example. The accepting
-//! node compares the principal with the identity claimed in each call. When a node connects to another node, it checks that the
-//! certificate identifies that node, and ignores the address. A client checks that the certificate matches the host name that it
-//! connects to.
+//! A certificate contains a URN that identifies its [`Principal`]: a node, an agency or an operator, for example. A node that
+//! accepts a connection compares the caller's principal with the identity that each call claims. A node that connects to a peer
+//! checks that the peer's certificate identifies the intended node, and does not compare the certificate with the peer's address.
+//! A client checks that the server's certificate matches the host name that it connects to.
 //!
 //! A listener reloads the files every few seconds, and a client reloads them before each new connection. If the new files are
-//! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when its certificate is
-//! revoked or expires, or when the CA that signed it is no longer trusted.
+//! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when the other end's
+//! certificate is revoked or expires, or when the CA that signed that certificate is no longer trusted.
 
 pub mod authority;
 mod connect;

@@ -1,5 +1,5 @@
-//! Rate-limits the logging of rejected connections to once a minute per reason, because a node with an expired certificate
-//! retries ten times a second.
+//! Rate-limits the log messages about rejected connections: each reason for rejection is logged at most once a minute. Without
+//! this limit, a node with an expired certificate would flood the log, because it retries ten times a second.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
-//! Connection failures that a retry cannot fix. Each error message gives the cause and the remedy, and refers to the server being
-//! connected to as "it".
+//! Connection failures that a retry cannot fix. Each error message gives the cause and the remedy. In these messages, "it" means
+//! the server.
 
 use std::io;
 

@@ -1,8 +1,8 @@
-//! Verifies client and server certificates, and records which certificate a handshake rejected so that errors can identify it.
+//! Verifies client and server certificates. A rejected certificate is recorded, so that the error message can identify it.
 //!
-//! Each CA gets its own verifier with its own revocation lists. rustls finds the list for a certificate by the issuer's name,
-//! and all CAs created by older releases have the same name. With a single verifier for two such CAs, one CA's list would be
-//! applied to the other's certificates and reject them all.
+//! Each CA gets its own verifier with its own revocation lists. The reason is that rustls selects the revocation list for a
+//! certificate by the issuer's name, and older dancu releases gave all CAs the same name. If two such CAs shared a verifier,
+//! rustls would check one CA's certificates against the other CA's list, and would reject them all.
 
 use std::cell::RefCell;
 use std::io;

@@ -1,5 +1,5 @@
-//! Counts the accesses in the audit trail by caller, by API method, by day, and by the administrative procedure for which they
-//! were made.
+//! Counts the accesses in the audit trail by caller, by API method, by day, and by the administrative procedure (such as opening
+//! a bank account) for which the data was accessed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

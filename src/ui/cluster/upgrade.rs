@@ -1,5 +1,5 @@
 //! Reports the progress of an upgrade: the current and the next cluster version, and the nodes that block the upgrade. The
-//! cluster version (`level` in the code) determines what the Raft log may contain.
+//! cluster version (`level` in the code) determines which kinds of entries the Raft log may contain.
 
 use std::fmt::Write as _;
 

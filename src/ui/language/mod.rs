@@ -1,8 +1,8 @@
 //! Localization of user-facing messages. The language is English or Vietnamese, as selected by `--lang` or the locale.
 //!
 //! Each crate keeps its messages in a catalog of Fluent translation files. A separate catalog has the display names of the API's
-//! fields and values. This module renders both in the reader's language. JSON, CSV, exit codes and option values are the same in
-//! both languages.
+//! fields and values. This module renders the messages and the display names in the user's language. JSON, CSV, exit codes and
+//! option values are not translated.
 
 #[cfg(any(test, feature = "test-util"))]
 pub mod spelling;

@@ -1,8 +1,9 @@
 //! Checks whether a word is a valid Vietnamese syllable. The check is used to detect legacy text encodings.
 //!
-//! A syllable consists of an onset (the initial consonant), a rhyme (the vowels and any final consonant) and a tone. There are
-//! few onsets and rhymes, and a rhyme that ends in c, ch, p or t can have only two of the six tones. Text that was decoded with
-//! the wrong encoding therefore rarely consists of valid syllables: "Nguyễn" is valid, but its misdecoded form "Nguyeãn" is not.
+//! A syllable consists of an onset (the initial consonant), a rhyme (the vowels and any final consonant) and a tone. Vietnamese
+//! allows only a small set of onsets and rhymes, and a rhyme that ends in c, ch, p or t can have only two of the six tones. Text
+//! that was decoded with the wrong encoding therefore rarely consists of valid syllables: "Nguyễn" is valid, but its misdecoded
+//! form "Nguyeãn" is not.
 
 use unicode_normalization::UnicodeNormalization;
 

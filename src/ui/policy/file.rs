@@ -1,5 +1,6 @@
-//! The TOML format of access control files, which define policies, agencies and administrative procedures. An enum value is
-//! written as its protobuf name in lower case, without the prefix that names the enum.
+//! The TOML format of access control files, which define policies, agencies and the administrative procedures (such as opening a
+//! bank account) for which agencies access data. An enum value is written as its protobuf name in lower case, without the prefix
+//! that names the enum.
 
 use dancu_domain::policy::{is_sensitive, is_sensitive_attribute};
 use dancu_proto::registry::{

@@ -1,5 +1,5 @@
-//! Formats the output of `dancu policy show`. It either lists agencies, policies and administrative procedures, as JSON or as
-//! tables, or describes a single agency.
+//! Formats the output of `dancu policy show`. The command can list the agencies, policies and administrative procedures, as JSON
+//! or as tables. It can also describe a single agency.
 
 use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
 use serde_json::{Value, json};

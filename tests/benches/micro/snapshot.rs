@@ -1,5 +1,5 @@
-//! Benchmarks for building a Raft snapshot. They time the whole operation, and separately the RocksDB checkpoint, during which
-//! no log entries can be applied.
+//! Benchmarks for building a Raft snapshot. They time the whole operation. They also time the RocksDB checkpoint alone, because
+//! no log entries can be applied during that step.
 
 use criterion::{BatchSize, Criterion};
 

@@ -3,14 +3,14 @@
 //! | Step | Work | What is measured |
 //! |---|---|---|
 //! | `load` | Bulk loading a file of people | People per second, and memory usage |
-//! | `statistics` | Counting the people | The duration of the first count and of a later one; concurrent verifications |
-//! | `joining` | Sending a snapshot to a new node | Concurrent writes and verifications |
-//! | `backup` | Writing a base backup | Concurrent writes and verifications |
-//! | `week` | Restoring a week of log from a slow object store | The duration of `dancu restore` |
+//! | `statistics` | Counting the people | The duration of the first and of a later count, and the effect on verifications |
+//! | `joining` | Sending a snapshot to a new node | The effect on concurrent writes and verifications |
+//! | `backup` | Writing a base backup | The effect on concurrent writes and verifications |
+//! | `week` | Restoring a week of archived Raft log from a slow object store | The duration of `dancu restore` |
 //!
-//! Timed runs, called *turns*, alternate between having the background work and not having it. Each turn with a backup starts
-//! with an empty backup location, so the node writes a base backup immediately. The node also archives its log every second,
-//! instead of every ten seconds as by default.
+//! The benchmark alternates between timed runs (*turns*) with the background work and without it. Each turn with a backup starts
+//! with an empty backup location, so the node immediately writes a base backup (a full copy of its database). In these turns, the
+//! node also archives its Raft log every second. The default is every ten seconds.
 
 use std::path::Path;
 use std::pin::pin;

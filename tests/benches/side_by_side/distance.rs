@@ -1,5 +1,5 @@
 //! Benchmarks a cluster with network latency between its nodes. It measures how long the cluster is without a leader after a
-//! failure, and how much longer calls take than the network round trips that they cannot avoid.
+//! failure, and how much time a call takes in addition to its unavoidable network round trips.
 //!
 //! All nodes are processes on this machine, behind proxies that add the latency (`tests/harness/distance.rs`). There is no added
 //! latency between a client and its node. The output is a Markdown table for docs/benchmarks.md.

@@ -1,8 +1,9 @@
-//! Kills the leader, and measures the longest resulting gap in the verifications that a provincial node (a learner) serves.
+//! Kills the leader, and measures the resulting gap: the longest time for which a provincial node (a learner) serves no
+//! verification.
 //!
-//! A provincial node can serve linearizable reads without a leader, by asking the voters whether its state is current. This does
-//! not work if a write was in flight when the leader died (see `src/node/raft/quorum_read.rs`). The gap is therefore measured
-//! both without writes and with continuous writes.
+//! A provincial node can serve linearizable reads without a leader, by asking the voters whether it has applied every entry in
+//! their logs. This does not work if a write was in flight when the leader died (see `src/node/raft/quorum_read.rs`). The gap is
+//! therefore measured both without writes and with continuous writes.
 
 use parking_lot::Mutex;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! A closed-loop gRPC load generator that needs no generated code: a call is just a path, a request and a response.
+//! A closed-loop gRPC load generator that needs no generated code: a call is defined by the method's path and its request and
+//! response messages.
 
 use std::future::Future;
 use std::sync::Arc;

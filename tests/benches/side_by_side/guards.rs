@@ -2,8 +2,8 @@
 //! trail and encryption at rest with a cluster that uses none of them.
 //!
 //! Within a single minute, a machine's speed can vary by more than the cost being measured. The benchmark therefore makes many
-//! pairs of short runs, one on each cluster, and alternates which cluster goes first. It computes the ratio within each pair, and
-//! reports the overall ratio with its standard error.
+//! pairs of short runs, one on each cluster, and alternates which cluster goes first. It computes the ratio of the two results in
+//! each pair, and reports the overall ratio with its standard error.
 
 use std::path::Path;
 

@@ -4,9 +4,9 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | `comparison` | Starts all systems and measures one after another, in repeated rounds. |
-//! | `dancu`, `etcd`, `postgres` | Run one system with three replicas, and generate its load. |
-//! | `baseline` | Runs a minimal tonic service over one RocksDB, as an upper bound for reads. |
+//! | `comparison` | Starts all systems and measures them one after another, in repeated rounds. |
+//! | `dancu`, `etcd`, `postgres` | Each runs the named system with three replicas, and generates its load. |
+//! | `baseline` | Runs a minimal tonic service over one RocksDB database, as an upper bound for the speed of reads. |
 //! | `guards` | Compares a cluster that has all security features with one that has none. |
 //! | `distance` | Measures failover time and request latency with simulated network latency. |
 //! | `gaps` | Measures how long verifications pause during a failover. |
@@ -14,7 +14,7 @@
 //! | `register` | Populates one node with many people, using `dancu load`. |
 //! | `scaling` | Measures the costs that grow with the number of people. |
 //! | `background`, `statistics` | Measure how a backup, a joining node or a statistics scan affects clients. |
-//! | `restore` | Restores a week of log from a slow object store. |
+//! | `restore` | Restores a week of archived Raft log from a slow object store. |
 //! | `grpc` | Generates closed-loop load with raw gRPC requests. |
 //! | `machine` | Starts processes and measures their resource usage. |
 //! | `sample`, `goals`, `plot` | Summarize the results, compare them with the goals, and plot them. |

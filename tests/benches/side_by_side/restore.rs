@@ -1,8 +1,9 @@
-//! Measures restoring a week of log from an object store with a latency of 20 ms per request.
+//! Measures how long it takes to restore a backup that contains a week of archived Raft log. The backup is in an object store
+//! with a latency of 20 ms per request.
 //!
 //! To create the backup, the benchmark calls the node's own archiving code once for each archiving interval in a week, without
-//! waiting in between. That code merges log segments when there are enough of them, regardless of their age, so the backup ends
-//! up with as many segments as it would after a real week.
+//! waiting in between. That code writes the log as files called segments, and merges segments based on their number, not their
+//! age. The backup therefore ends up with as many segments as it would after a real week.
 
 use std::error::Error;
 use std::path::Path;

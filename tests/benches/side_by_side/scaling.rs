@@ -1,11 +1,11 @@
 //! Measures the costs that grow with the number of people, on a single, otherwise idle node.
 //!
-//! The benchmark measures, in this order: a bulk load, a restart, lookups, history reads, statistics, memory usage, adding a
-//! node, a backup and a restore. Lookups and history reads alternate between this node and a node with a small registry, for
-//! comparison.
+//! The benchmark measures, in this order: a bulk load, a restart, lookups, reads of a record's history, statistics, memory usage,
+//! adding a node, a backup and a restore. Lookups and history reads alternate between this node and a node with a small registry,
+//! for comparison.
 //!
-//! The disk holds at most two copies of the registry at a time. The generated people are loaded without an intermediate file,
-//! and each extra copy (such as the added node's) is deleted before the next one is made.
+//! The benchmark needs disk space for only two copies of the registry. To achieve this, the generated people are loaded without
+//! an intermediate file, and each extra copy (such as the added node's) is deleted before the next one is made.
 
 use std::path::Path;
 use std::time::Instant;

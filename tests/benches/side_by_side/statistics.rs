@@ -1,5 +1,5 @@
-//! Benchmarks statistics on a large registry: the first count, a count at a later revision, and the impact of a count on
-//! verifications.
+//! Benchmarks population statistics on a large registry. It times the first count of the people after the node starts, and a
+//! second count at a later revision. It also measures how a running count affects concurrent verifications.
 
 use std::pin::pin;
 use std::time::Instant;

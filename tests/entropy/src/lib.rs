@@ -1,7 +1,7 @@
 //! Replaces the system's random number source with a seeded generator in threads that run a simulation.
 //!
 //! The standard library seeds its hash maps from `getrandom`, and tokio uses the same source of randomness to choose the order in
-//! which it wakes waiting tasks. A simulation is reproducible only if it controls both. This is a separate crate because
+//! which it wakes waiting tasks. A simulation is reproducible only if it controls this source. This is a separate crate because
 //! overriding a C library symbol requires unsafe code, and dancu's own crates contain none.
 
 use std::cell::Cell;

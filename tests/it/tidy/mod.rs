@@ -9,7 +9,7 @@
 //! | samples.rs | The sample configurations in cluster/ match those that the code generates. |
 //! | monitoring.rs | The alerting rules and the dashboard use only metrics that exist. |
 //! | pages.rs | The manual's links and commands are valid, in the source tree and in the Debian package. README.md is short. |
-//! | source.rs | Nothing. It reads the source tree for the rules, and blanks out comments and string literals. |
+//! | source.rs | Nothing. This helper reads the source tree for the other files, and blanks out comments and string literals. |
 //!
 //! Each rule is a function that returns a list of violations. Each rule also has a test with a bad example, which proves that the
 //! rule can fail. The environment variable `CARGO_MANIFEST_DIR` selects the source tree to check.

@@ -16,8 +16,9 @@
 //! The five calls in this example are:
 //!
 //! 1. A write of the value 502, which gives the record revision 41.
-//! 2. A linearizable read. It sees revision 40 of the record, whose value is 501. `at 40` is the revision of the whole registry.
-//! 3. A read that accepts data up to 500 ms old. The node reports that its data is at most 20 ms old.
+//! 2. A linearizable read. It sees revision 40 of the record, whose value is 501. `at 40` means that the registry as a whole was
+//!    at revision 40.
+//! 3. A read that accepts data up to 500 ms old (`stale 500`). The node reports that its data is at most 20 ms old (`within 20`).
 //! 4. A read as of a past point in time, given in milliseconds since 1970.
 //! 5. A write of 503 on the condition that the record is still at revision 41, whose value was 502. Its outcome is unknown.
 

@@ -1,5 +1,6 @@
 //! Linearizability checkers. They determine whether a single read/write register could have produced the responses that clients
-//! got for a record. There are two checkers, `versions` and `search`.
+//! got for a record. A *history* is the list of all calls on one record, with their responses. There are two checkers, `versions`
+//! and `search`.
 //!
 //! | Module | Purpose |
 //! |---|---|
@@ -11,9 +12,10 @@
 //! | `growth` | Detects resource leaks. |
 //! | `tests` | Runs both checkers on the good and bad histories in fixtures/. |
 //!
-//! Each record is checked separately, because a history is linearizable if the history of each object is (Herlihy and Wing 1990,
-//! theorem 1). The two checkers have nothing in common except their input. `versions` uses both the values and the revisions in
-//! the responses, and covers every kind of call. `search` uses only the values, so incorrect revisions cannot mislead it.
+//! Each record is checked separately, because a system is linearizable if each of its objects is linearizable (Herlihy and Wing
+//! 1990, theorem 1). The two checkers have nothing in common except their input. `versions` uses both the values and the
+//! revisions in the responses, and covers every kind of call. `search` uses only the values, so incorrect revisions cannot
+//! mislead it.
 //!
 //! Deliberately absent: events that concern several people. Each history is about one record.
 

@@ -4,11 +4,13 @@
 //! are adjusted as follows:
 //!
 //! - A call that returned a lost revision is removed from the history. If the call was a write, it counts as a lost write.
-//! - A retry of a lost write counts as a new write. If that write was conditional and got a conflict, it is removed.
-//! - A write that is conditional on a lost revision must be rejected, even if that revision's value has been written again.
+//! - A retry of a lost write counts as a new write. If the retry got a conflict, it is removed instead.
+//! - A write that is conditional on a lost revision must be rejected. This holds even if a client has since written the same
+//!   value that the record had at the lost revision.
 //! - All other calls are unchanged.
 //!
-//! The remaining history must be linearizable: every other acknowledged write is present, and no lost write reappears.
+//! The remaining history must be linearizable: every acknowledged write that was not lost is present, and no lost write
+//! reappears.
 
 use std::ops::Range;
 

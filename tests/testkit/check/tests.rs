@@ -1,7 +1,7 @@
-//! Runs both linearizability checkers on the histories in `fixtures/`. Each file's header describes the history, and has one line
-//! with the expected result of each checker:
+//! Runs both linearizability checkers on the sample histories (lists of calls and responses) in `fixtures/`. Each file's header
+//! describes the history, and has one line with the expected result of each checker:
 //!
-//! - `# versions:` is followed by the names of the rules that the history violates, if any.
+//! - `# versions:` is followed by the names of that checker's rules that the history violates, if any.
 //! - `# search:` is followed by `linearizable`, or by `stuck at` and the call that the search cannot linearize.
 
 use std::collections::BTreeSet;

@@ -3,25 +3,25 @@
 //!
 //! Each rule detects one class of anomaly:
 //!
-//! - `stale`: A call never returns an older revision than a call that ended before it started. A read at a deposed leader would
+//! - `stale`: If call A ended before call B started, B never returns an older revision than A. A read at a deposed leader would
 //!   violate this.
-//! - `not-newer`: A write creates a newer revision than that of any call that ended before it started. Losing an acknowledged
-//!   write would violate this.
+//! - `not-newer`: If call A ended before write B started, B creates a newer revision than the one that A returned. Losing an
+//!   acknowledged write would violate this.
 //! - `two-values`: Each revision has only one value. Two simultaneous leaders would violate this.
-//! - `two-revisions`: Each value has only one revision, because clients write it only once. Applying a retried write twice would
-//!   violate this.
+//! - `two-revisions`: Each value has only one revision, because clients never write the same value twice. Applying a retried
+//!   write twice would violate this.
 //! - `never-written`: A returned value comes from a write that had already started and was not rejected. A dirty read would
 //!   violate this.
-//! - `condition`: A successful conditional write directly follows the revision that it expected, and a conflict reports a
-//!   revision other than the expected one. A lost update would violate this.
-//! - `verdict`: A verification reports a match exactly if the revision that it returns has the claimed value. A torn read would
-//!   violate this.
+//! - `condition`: If a conditional write succeeds, the record had no other revision between the expected one and the new one. If
+//!   the write gets a conflict, the reported revision differs from the expected one. A lost update would violate this.
+//! - `verdict`: A verification compares a claimed value with the record. It reports a match if and only if the record had that
+//!   value at the returned revision. A torn read would violate this.
 //! - `gap`: A read at a given registry revision reflects every write to the record up to that registry revision. An incomplete
 //!   snapshot would violate this.
 //! - `bound`: The data in a stale read is no older than the response says, and that age is within the limit in the request.
 //!   Mixing up clocks would violate this.
-//! - `at-least`: If a read asks for a minimum registry revision, the response has at least that one. A follower that does not
-//!   wait to catch up would violate this.
+//! - `at-least`: If a read asks for a minimum registry revision, the registry revision in the response is at least that high. A
+//!   follower that does not wait to catch up would violate this.
 //! - `as-of`: Reads as of the same point in time agree, and a read as of a later time never returns an older revision. A
 //!   backdated write would violate this.
 //! - `once`: A retried write returns its original response, and a record is created only once. Losing the stored responses to

@@ -1,23 +1,24 @@
-//! Truncates a history that has passed the linearizability check, so that a run of several hours needs no more memory than a run
-//! of minutes. Only the few calls that a later response could contradict are kept.
+//! Truncates a record's history of calls once it has passed the linearizability check, so that a run of several hours needs no
+//! more memory than a run of minutes. Only the few calls that a later response could contradict are kept.
 //!
-//! A record's history is cut at a quiescent point, which must meet two conditions. All calls on the record have ended, except for
-//! writes with an unknown outcome. And the last response contained both the newest revision and its value.
+//! A record's history is cut at a quiescent point, which must meet two conditions. First, all calls on the record have ended,
+//! except for writes with an unknown outcome. Second, the last response contained both the record's newest revision and the value
+//! at that revision.
 //!
 //! After the cut, clients only make linearizable reads of the record and retry acknowledged writes. A retry needs no history,
-//! because it is checked only against the revision that the original write returned. For checking the reads, these are kept:
+//! because it is checked only against the revision that the original write returned. To check the reads, the following are kept:
 //!
 //! * The newest revision and its value, represented as a write that ends at the cut.
-//! * Each write with an unknown outcome that can still take effect. That is the case if no client has seen its value and, for a
-//!   conditional write, if it expects the newest revision.
+//! * Each write with an unknown outcome that can still take effect. Such a write can take effect only if no client has seen its
+//!   value yet. A conditional write must also expect the newest revision.
 //!
-//! There is one exception. A conflict or a failed verification returns a revision without its value. If a write with an unknown
-//! outcome may have created that revision, the history is not cut. The `search` checker could infer from the whole history that
-//! the write took effect, but it could not infer that from the kept calls.
+//! In one case, a history is not cut even at a quiescent point. A conflict or a failed verification returns a revision without
+//! its value, and a write with an unknown outcome may have created that revision. The `search` checker, which looks for a valid
+//! order of the calls, then needs the whole history to infer that the write took effect.
 //!
-//! No violation is missed: a later read that contradicts the whole history also contradicts the kept calls. The table shows what
-//! the checkers report in each case. "Stuck" means that `search` finds no linearization, and the names in backticks are rules of
-//! the `versions` checker.
+//! Truncation hides no violation: a later read that contradicts the whole history also contradicts the kept calls. For each
+//! possible result of such a read, the table shows what the checkers report with and without truncation. "Stuck" means that
+//! `search` finds no linearization, and the names in backticks are rules of the `versions` checker.
 //!
 //! | A later read returns | With the whole history | With the kept calls |
 //! |---|---|---|

@@ -1,5 +1,5 @@
-//! Working copies of the records that a write changes in the reference model of the registry, and the invariants that must hold
-//! after every write.
+//! Part of the reference model of the registry. It holds working copies of the records that a write changes, and checks the
+//! invariants that must hold after every write.
 
 use std::collections::BTreeMap;
 

@@ -4,12 +4,12 @@
 //! - `World` (world.rs, rules.rs, drafts.rs) is the model, which predicts each outcome. It consists of a map of people and a
 //!   short, independent implementation of every rule, which shares no code with `domain::command`.
 //!
-//! The model sees only these events. A registry that starts empty and applies them in order must therefore return the predicted
-//! outcomes, and must end up with the same people ([`World::compare`]).
+//! The model starts empty and sees only the generated events. A registry that also starts empty and applies the same events in
+//! order must return the predicted outcomes, and must end up with the same people ([`World::compare`]).
 //!
 //! Events identify people by uid, the registry's internal record ID. The generator usually picks people who are eligible for the
 //! event, but sometimes picks at random so that rejections are covered too. Dates are between 1930 and 2025, except for a few
-//! that are deliberately so far ahead that every leader sees them as future dates.
+//! that are deliberately in the distant future, so that they are future dates whenever the test runs.
 
 mod choose;
 mod drafts;

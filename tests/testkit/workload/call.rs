@@ -1,4 +1,5 @@
-//! The calls that a workload client makes. Each call goes to one node, and its result is recorded in the history.
+//! The calls that a workload client makes. Each call goes to one node, and its result is recorded for the linearizability
+//! checkers.
 
 use std::sync::atomic::Ordering;
 

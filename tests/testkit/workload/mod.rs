@@ -1,16 +1,17 @@
 //! A workload for the linearizability checkers in `tests/testkit/check`. Clients write, read and verify a few records through all
 //! nodes, and keep a history of their calls.
 //!
-//! * Clients run in groups of 8, and each group shares 8 records. After 450 calls on a record, the group switches to a new one,
-//!   because the `search` checker cannot handle a longer history.
-//! * The old record's history is checked immediately, and then truncated to the calls that a later response could contradict.
+//! * Clients run in groups of 8, and each group shares 8 records. After 450 calls on a record, the group replaces that record
+//!   with a new one, because the checker that searches for a linearization (`search`) cannot handle a longer history.
+//! * The replaced record's history is checked immediately, and then truncated to the calls that a later response could
+//!   contradict.
 //! * Each client makes one call at a time, to a random node. The client library gets only that node's address, so it cannot fail
 //!   over.
-//! * A write that gets no response may still take effect later, so it stays open in the history. As in Jepsen, its client then
-//!   continues under a new process number.
+//! * A write that gets no response may still take effect later, so the history records no end time for it. As in Jepsen, the
+//!   client then continues under a new process number, so that the checkers see it as a new client.
 //!
-//! The checkers treat each record as a register that holds a number. The number is encoded as a name, and is stored among the
-//! person's other names (aliases), because clients can write, read and verify that field.
+//! The checkers treat each record as a register that holds a number. The number is encoded as a personal name, and is stored in
+//! the record's field for other names (aliases), because clients can write, read and verify that field.
 
 mod call;
 mod name;

@@ -1,6 +1,6 @@
-//! The workload's records, each with the history of the calls on it. When a record reaches the maximum number of calls, it is
-//! closed to new ones. Once its remaining calls have ended, its history is checked for linearizability, and then truncated to the
-//! calls that a later response could contradict (see `check::window`).
+//! The workload's records, each with the history of the calls on it. When a record reaches the maximum number of calls, clients
+//! start no new calls on it. Once the calls in flight have ended, its history is checked for linearizability, and then truncated
+//! to the calls that a later response could contradict (see `check::window`).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

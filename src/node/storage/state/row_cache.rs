@@ -1,10 +1,12 @@
 //! A cache of recently read rows: person records, and the index rows that map personal ids to them. The same people are often
 //! read several times in quick succession, and a read from RocksDB takes many times as long as a read from this cache.
 //!
-//! - On a cache miss, a reader reserves a slot and reads the row from RocksDB. It caches the row only if the slot is still
-//!   reserved.
-//! - The writer first writes to RocksDB. It then replaces the cached row, or cancels the reservation. Only then does it publish
-//!   the new applied position to readers.
+//! The cache must stay consistent with concurrent writes, so readers and the writer follow this protocol:
+//!
+//! - On a cache miss, a reader reserves a cache slot for the row and reads the row from RocksDB. It caches the row only if the
+//!   slot is still reserved.
+//! - The writer first writes to RocksDB. It then replaces the cached row, or cancels any reader's reservation for that row. Only
+//!   then does it publish the new applied position (the last log entry that it has applied) to readers.
 //!
 //! This protocol ensures that a row read from RocksDB before a write is never cached after that write. A reader that sees an
 //! applied position therefore never gets a row older than that position. Like a row in RocksDB, a cached row may be newer than

@@ -1,17 +1,18 @@
-//! The rows written by one call of `apply`, and the *chain hash*: a running hash over every applied entry and the rows that it
-//! wrote, by which nodes compare their states. Below, `|` means concatenation.
+//! Collects the database rows that are written when a batch of log entries is applied (one call of `apply`). Also computes the
+//! *chain hash*, a running hash over every applied entry and the rows that it wrote. Nodes compare their chain hashes to check
+//! that they have the same data. Below, `|` means concatenation.
 //!
 //! ```text
 //! hash after an entry = SHA-256( previous hash | term | leader id | index | row | row | .. )
 //! row                 = table u8 | operation (1 = put, 0 = delete) | key length u32 | key | value length u32 | value
 //! ```
 //!
-//! Rows are hashed in the order in which the entry writes them, and numbers are big-endian. The hash covers plaintext values,
-//! which are encrypted for the disk only afterwards, so nodes with different keys compute the same hash. The rows that store the
-//! applied position are left out, because one of them contains the hash itself.
+//! Rows are hashed in the order in which the entry writes them, and numbers are big-endian. Values are hashed before they are
+//! encrypted, so nodes with different encryption keys compute the same hash. The rows that record the last applied entry are not
+//! hashed, because one of them contains the hash itself.
 //!
-//! RocksDB receives the rows of a call sorted by key, and only the last of several rows with the same key. The resulting tables
-//! are the same, but inserting into the memtable is faster.
+//! Before the rows of a batch are passed to RocksDB, they are sorted by key. If several rows have the same key, only the last one
+//! is kept. This does not change the resulting tables, but it makes inserting into the memtable faster.
 
 use bytes::Bytes;
 use dancu_proto::store::row_change::Change;

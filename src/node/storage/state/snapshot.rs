@@ -1,16 +1,17 @@
-//! Creates snapshots of this node's state. A snapshot is a durable RocksDB checkpoint with a manifest of its files.
+//! Creates snapshots of the state machine's database. A snapshot is a durable RocksDB checkpoint with a manifest of its files.
 //!
 //! A snapshot is created in two steps:
 //!
-//! 1. The *freeze* step hard-links the database's files into `snapshots/.tmp-<id>/`. No entries are applied during this step.
-//! 2. The *finish* step runs while entries are being applied again. It computes the checksums, writes the manifest
-//!    (`MANIFEST.dancu`), syncs the directory, and renames it to `snapshots/<id>/`.
+//! 1. The *freeze* step hard-links the database's files into `snapshots/.tmp-<id>/`. No log entries are applied during this step.
+//! 2. The *finish* step runs in parallel with the application of new entries. It computes the files' checksums, writes the
+//!    manifest (`MANIFEST.dancu`), syncs the directory, and renames it to `snapshots/<id>/`.
 //!
-//! A table file is verified block by block when it first enters a snapshot (see `storage::verify`). The same pass computes its
-//! CRC-32, which protects the file from then on in later snapshots, in transfers and in backups.
+//! A RocksDB table file is verified block by block the first time that a snapshot includes it (see `storage::verify`). The same
+//! pass computes the file's CRC-32, which is used to detect corruption in later snapshots, in transfers and in backups.
 //!
-//! A directory that has its final name is complete. A snapshot's files are kept as long as a clone of its [`Snapshot`] exists. So
-//! if a newer snapshot replaces one that another node is copying, the old files are deleted only after the copy.
+//! Because the rename comes last, a directory named `snapshots/<id>/` is always complete. A snapshot's files are kept as long as
+//! a clone of its [`Snapshot`] exists. Another node can therefore finish copying a snapshot even if a newer snapshot has replaced
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;

@@ -1,8 +1,8 @@
 //! The tables of the state machine: their names, keys and values.
 //!
-//! A value is a format byte and protobuf (`storage::codec`); the values of some tables are encrypted on disk
-//! (`storage::sealing`). Some tables have empty values and only use the keys. Numbers in keys are big-endian, so that RocksDB
-//! orders them correctly.
+//! A value consists of a byte that identifies its format, followed by a protobuf message (`storage::codec`). The values of some
+//! tables are encrypted on disk (`storage::sealing`). Some tables have empty values and only use the keys. Numbers in keys are
+//! big-endian, so that RocksDB orders them correctly.
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::PolicyKey;

@@ -1,17 +1,20 @@
-//! Reads the state through a *view*, which is the state as of one revision.
+//! Reads the state machine's database through a *view*, which shows the data as of one revision.
 //!
 //! The tables keep every version of a record, so a consistent view needs no RocksDB snapshot. A view is just a revision number,
-//! and a read through it returns the newest version up to that revision. Later writes are invisible to it. A read of the past
-//! works in the same way with a smaller number, and a point in time is first converted to a revision (see the `instant` module).
+//! and a read through it returns the newest version up to that revision. Later writes are invisible to it. A read of past data
+//! simply uses a view at an earlier revision. If a read specifies a point in time, that time is first converted to a revision
+//! (see the `instant` module).
 //!
-//! For example, a record was written at revisions 4, 9 and 12. A view at revision 12 reads the current version from the `person`
-//! table. A view at revision 10 reads the version of revision 9 from the `history` table. A view at revision 3 finds no record.
+//! For example, suppose that a record was written at revisions 4, 9 and 12. A view at revision 12 reads the current version from
+//! the `person` table. A view at revision 10 reads the version of revision 9 from the `history` table. A view at revision 3 finds
+//! no record.
 //!
-//! The rows of the `alias` table, which maps numbers and names to records, are not versioned. They list everyone who ever had a
-//! number, and the person's version at the view's revision shows whether that person had the number then.
+//! The `alias` table is an index from identifiers, such as document numbers and names, to records. It is not versioned: it lists
+//! everyone who ever had an identifier. A lookup therefore reads each listed person's record as of the view's revision, and
+//! checks whether the person had the identifier at that revision.
 //!
-//! History compaction may delete versions that an existing view needs. Every read therefore ends by checking that the view's
-//! revision has not been compacted (`StateView::unless_compacted`). If it has, the read fails.
+//! History compaction deletes old versions, including any that an existing view still needs. Every read therefore ends by
+//! checking that the view's revision has not been compacted (`StateView::unless_compacted`). If it has, the read fails.
 
 use std::cell::RefCell;
 use std::fmt;

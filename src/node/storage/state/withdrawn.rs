@@ -1,6 +1,7 @@
-//! Finds consents that were withdrawn, and documents (credentials) that were suspended or revoked. Restoring an earlier state
-//! would make them valid again, so a point-in-time recovery uses these queries to withdraw the consents again and to report the
-//! documents.
+//! Finds consents that were withdrawn, and documents (credentials) that were suspended or revoked.
+//!
+//! A point-in-time recovery to an earlier time would make these consents and documents valid again. The recovery therefore uses
+//! these queries to find them. It repeats the withdrawal of each consent, and reports the documents.
 
 use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus};
 use dancu_proto::store::PolicyRow;

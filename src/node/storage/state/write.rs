@@ -1,4 +1,5 @@
-//! The store's write path. Calls that apply entries run one at a time, and each entry is written atomically.
+//! Applies log entries to the state machine's database. Only one batch of entries is applied at a time, and the changes of each
+//! entry are written atomically.
 
 use std::time::Instant;
 

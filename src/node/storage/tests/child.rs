@@ -1,4 +1,5 @@
-//! The child process of the crash tests. It runs a script on real stores and records its progress until it is killed.
+//! The child process of the crash tests. It performs a scripted sequence of actions on a real Raft log and state machine
+//! database, and records its progress until it is killed.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;

@@ -1,20 +1,25 @@
-//! Crash tests: a process with a node's log and state is killed at every [`Failpoint`], and the stores are then reopened and
-//! compared with a model.
+//! Crash tests for a node's two stores: the Raft log and the state machine's database. A process that uses the stores is killed
+//! at each [`Failpoint`] in turn. The stores are then reopened and compared with their expected contents.
 //!
-//! 1. From a seed, the parent process derives a history of log entries, a script of actions, another node's snapshots, and the
-//!    expected state after each entry.
-//! 2. A child process runs the script on real stores. It records which actions it began, which the log acknowledged, and which it
-//!    completed. It dies by SIGKILL when it reaches the failpoint for the N-th time.
-//! 3. The parent reopens the directory, once as it is and once after a simulated power failure, and checks three things:
+//! 1. From a seed, the parent process generates a sequence of committed log entries, and a script of actions such as appending
+//!    entries, applying them, or installing a snapshot. It also creates the snapshots to be installed, and computes the expected
+//!    contents of the database after each entry.
+//! 2. A child process runs the script on real stores. It records which actions it began, which ones the log acknowledged as
+//!    durable, and which ones it completed. It dies by SIGKILL once it has reached the failpoint a given number of times.
+//! 3. The parent reopens the stores, once as the child left them and once after a simulated power failure, and checks three
+//!    things:
 //!    - The log equals the expected log after some action between the last one acknowledged and the last one begun.
-//!    - The state equals the expected state after some entry, and is neither ahead of the log nor behind the purge position.
-//!    - The snapshot is the newest one that was created or installed.
-//! 4. The parent applies the rest of the history, and checks once more after a restart.
+//!    - The database has the expected contents after some entry. That entry is no older than the last purged entry, and no newer
+//!      than the end of the log or the installed snapshot.
+//!    - The current snapshot is the newest one that was created or installed.
+//! 4. The parent applies the remaining entries, reopens the stores, and checks them once more.
 //!
-//! A kill leaves the page cache intact. The simulated power failure drops some of it: any part of the write-ahead log written
-//! since the last sync, and any part of files being received. It does not undo renames whose directory was not synced. Nor does
-//! it undo unsynced writes to `raft.mark`, the file that records what the node has acknowledged, which has its own unit tests in
-//! `log::mark`. The chaos tests cover both cases on disks that lose power.
+//! A kill leaves the page cache intact. The simulated power failure discards some unsynced data: any part of the write-ahead log
+//! that was written since the last sync, and any part of the snapshot files that were being received.
+//!
+//! Two effects of a real power failure are not simulated. The first is the loss of a rename whose directory was not synced. The
+//! second is the loss of unsynced writes to `raft.mark`, the file that records what the node has acknowledged. That file has its
+//! own unit tests in `log::mark`. The chaos tests cover both effects, on disks that lose power.
 
 mod child;
 mod recovery;

@@ -1,4 +1,5 @@
-//! Checks the stores after a crash against the model, and then continues the history from there.
+//! Checks that the Raft log and the state machine's database have the expected contents after a crash. It then applies the test's
+//! remaining log entries, and checks the result.
 
 use std::fs;
 use std::path::Path;

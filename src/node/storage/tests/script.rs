@@ -1,4 +1,5 @@
-//! The script of a crash test: a seeded random sequence of actions that a node performs on a history of log entries.
+//! Generates the script of a crash test from a seed. A script has two parts: the log entries that the cluster commits
+//! (`history`), and a random sequence of actions by one node, such as appending those entries, applying them, or restarting.
 
 use bytes::Bytes;
 use dancu_proto::store::entry::Payload;

@@ -1,4 +1,4 @@
-//! Runs the stored corpora and random mutations of them through every target, without a fuzzer.
+//! Runs the stored corpora and random mutations of them through every fuzz target, without a fuzzer.
 
 use std::fs;
 use std::path::PathBuf;

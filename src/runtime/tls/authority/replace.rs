@@ -5,12 +5,14 @@
 //!
 //! 1. `announce` adds the new CA to `authority.pem`, the file of trusted CAs. The old CA still signs. Each subject needs the new
 //!    `authority.pem`.
-//! 2. `switch` makes the new CA the signer and reissues the certificates. Both CAs remain trusted. Each subject needs its whole
-//!    directory, which has its new certificate.
-//! 3. `finish` removes the old CA from `authority.pem`. Each subject needs that file and the revocation lists in `revoked.pem`.
+//! 2. `switch` makes the new CA the signer and reissues the certificates. Both CAs remain trusted. Each subject needs all the
+//!    files in its certificate directory, including its new certificate.
+//! 3. `finish` removes the old CA from `authority.pem`. Each subject needs the updated `authority.pem`, and the revocation lists
+//!    in `revoked.pem`.
 //!
-//! A certificate may be used only once every node trusts its CA, and a CA may be removed only once none of its certificates is in
-//! use. Each step must therefore wait until all subjects have the files from the previous step. An interrupted step can be rerun.
+//! A certificate may be used only once every node trusts its CA, and a CA may be removed only once none of the certificates that
+//! it issued is in use. Each step must therefore wait until all subjects have the files from the previous step. An interrupted
+//! step can be rerun.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Signs certificates with a CA's key, and defines their contents.
+//! Defines the contents of certificates, and signs them with a CA's key.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

@@ -1,4 +1,5 @@
-//! Reads and writes a CA's files. Writes are atomic, and the error for a missing file states the command that creates it.
+//! Reads and writes a CA's files. Writes are atomic. If a file is missing, the error message names the command that creates the
+//! file.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write as _};

@@ -1,4 +1,5 @@
-//! Tests the names, expiry and rotation of CAs, and certificate signing requests from subjects that keep their own private keys.
+//! Tests the names, expiry and rotation of CAs. Also tests certificate signing requests, which let a node or client get a
+//! certificate without sharing its private key.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 

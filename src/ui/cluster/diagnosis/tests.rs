@@ -1,4 +1,4 @@
-//! Tests the one-line summary of a cluster's health (the diagnosis), for clusters in every state, in English and Vietnamese.
+//! Tests the one-line summary of a cluster's health (the diagnosis), for healthy and faulty clusters, in English and Vietnamese.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Tests of applying entries: determinism, crashes, and invalid entries.
+//! Tests of applying log entries to the state machine: determinism, crashes, and invalid entries.
 
 use dancu_domain::command::Alias;
 use dancu_domain::text::folded;

@@ -1,4 +1,5 @@
-//! Tests of history compaction: which versions it deletes, and that it does not change reads of the remaining revisions.
+//! Tests of history compaction, which deletes old versions of records. They check which versions are deleted, and that reads as
+//! of the remaining revisions return the same results as before.
 
 use std::collections::{BTreeMap, BTreeSet};
 

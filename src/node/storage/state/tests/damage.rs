@@ -1,5 +1,5 @@
-//! Tests with corrupt table files. Verification must cover every byte, and no corrupt file may enter a snapshot or reach another
-//! node.
+//! Tests with corrupt RocksDB table files. Checksum verification must cover every byte, and no corrupt file may enter a snapshot
+//! or reach another node.
 
 use std::os::unix::fs::FileExt as _;
 

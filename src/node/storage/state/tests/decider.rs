@@ -1,5 +1,6 @@
-//! Tests the leader's pipelined evaluation of commands. Computing an entry's rows while earlier entries are not yet applied must
-//! give the same result as evaluating the same commands in order on every node.
+//! Tests the leader's pipelined evaluation of commands. The leader evaluates each command and replicates the resulting row
+//! changes as a log entry, without waiting for earlier entries to be applied. The result must be the same as if every node had
+//! evaluated and applied the commands one at a time.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};

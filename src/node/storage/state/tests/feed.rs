@@ -1,4 +1,5 @@
-//! Tests that the changes scanned for change feeds agree with ordinary reads as of each revision.
+//! Tests the scan that finds the changes to send in a change feed. The changes that it returns for a revision must agree with
+//! ordinary reads as of that revision.
 
 use dancu_domain::feed::PersonChange;
 use dancu_domain::fields::Fields;

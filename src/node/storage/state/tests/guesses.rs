@@ -1,5 +1,5 @@
-//! Tests the filter that tracks which agencies have made too many failed verification attempts about which people. It must be
-//! correct immediately after a write, and after a restart.
+//! Tests the Bloom filter that tracks which agencies have made too many failed verification attempts about which people. The
+//! filter must be correct immediately after a write, and after a restart.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! Tests reads of the present, as of a revision and as of a point in time, and the listing of a record's versions.
+//! Tests three kinds of read: of current data, as of a past revision, and as of a past point in time. Also tests the listing of a
+//! record's versions.
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::store::PersonRow;

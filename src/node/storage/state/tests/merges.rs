@@ -1,4 +1,5 @@
-//! Tests how the keys of merged records resolve, both now and as of revisions before and after the merge.
+//! Tests which record an identifier leads to when two records have been merged. The tests read current data, and data as of
+//! revisions before and after the merge.
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::registry::event::Event as Life;

@@ -1,4 +1,5 @@
-//! Checks the store against an in-memory map as the model, for reads of the present and as of every earlier revision.
+//! Property tests that compare the state machine's database with a model, which is an in-memory map. The two must agree on reads
+//! of current data, and on reads as of every earlier revision.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tests of exactly-once writes: retries, reused request ids, and expiry.
+//! Tests of exactly-once writes: retries, reused request ids, and the expiry of stored responses.
 
 use super::*;
 use crate::storage::state::requests::EXPIRE_MAX;

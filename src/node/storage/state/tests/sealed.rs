@@ -1,5 +1,5 @@
-//! Tests of encryption at rest: across restarts and key changes, in snapshots between nodes with different keys, and after
-//! tampering.
+//! Tests of encryption at rest. They cover restarts, key changes, snapshots that are sent between nodes with different keys, and
+//! tampering with the stored data.
 
 use super::*;
 use crate::storage::sealing::Keyring;

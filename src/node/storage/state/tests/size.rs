@@ -1,4 +1,4 @@
-//! Measures the disk space per record on the synthetic population, prints it, and checks it against a limit.
+//! Measures the disk space per record for a synthetic population, prints the result, and checks it against a limit.
 
 use std::collections::BTreeMap;
 
