@@ -5,8 +5,8 @@
 //! against them. Verification is linearizable at every node.
 //!
 //! This crate only re-exports the workspace's crates under their stable public paths; `src/README.md` describes them. With
-//! `default-features = false`, it provides [`client`], the messages in [`proto`] and their dependencies, without RocksDB. The
-//! default feature `server` adds the rest. The library never installs a global allocator.
+//! `default-features = false`, this crate provides only [`client`], the messages in [`proto`] and their dependencies, and does
+//! not need RocksDB. The default feature `server` adds the rest. The library never installs a global allocator.
 
 #[cfg(feature = "server")]
 pub use dancu_cli as cli;

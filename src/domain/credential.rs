@@ -11,8 +11,10 @@
 //! | from `status_since` to `expires_on` | IN_FORCE, SUSPENDED or REVOKED, according to the status |
 //! | after `expires_on` | EXPIRED, or REVOKED if the credential had been revoked by then |
 //!
-//! A stored date may consist of only a year, or of a year and a month. If the given date falls within that year or month, the
-//! verdict is also UNDETERMINED. To find an earlier status, read the version of the record from that time.
+//! To find an earlier status, read the version of the person's record that was current at the time.
+//!
+//! A stored date may consist of only a year, or of a year and a month. If the given date falls within that year or month, it is
+//! unknown which of the two dates comes first. A verdict that depends on their order is then UNDETERMINED too.
 
 use std::cmp::Ordering;
 

@@ -1,6 +1,7 @@
 //! Partial dates, which may lack the day, or both the month and the day. A birth year alone is a legal birth date.
 //!
-//! Two partial dates are compared at the lower of their precisions, and that precision is returned with the result.
+//! Two partial dates are compared only on the components that both have. For example, 1990 and 17 May 1990 are compared by year.
+//! The comparison returns the precision that it used along with its result.
 
 use std::cmp::Ordering;
 

@@ -1,12 +1,13 @@
 //! Translates records written under an earlier [cluster version](crate::level) to the current representation.
 //!
-//! Each row stores the cluster version under which it was written. If a later version represents a value differently, the row is
-//! translated on every read, whether the read evaluates a write or serves a client. The row on disk is not rewritten until the
-//! record changes. All nodes switch versions at the same log entry, so they read the same values at every revision.
+//! Each stored record carries the cluster version under which it was written. If a later version represents a value differently,
+//! the record is translated every time it is read, both for clients and for evaluating writes. The copy on disk is not rewritten
+//! until the record changes. All nodes switch versions at the same Raft log entry, so they all read the same values at any given
+//! revision.
 //!
 //! | cluster version | change of representation |
 //! |---|---|
-//! | 1 | Ethnicity codes follow the 2008 list instead of the 1979 list. Only the code changes, not the ethnicity. |
+//! | 1 | Ethnicity codes follow the official list of 2008 instead of that of 1979. A person keeps their ethnicity, but its code may change. |
 
 use dancu_proto::registry::Person;
 use dancu_proto::store::PersonRow;

@@ -1,4 +1,4 @@
-//! Bit sets of protobuf enum values, such as the fields of a record.
+//! Bit sets of protobuf enum values. For example, such a set can select some of the fields of a record.
 
 use std::marker::PhantomData;
 

@@ -13,9 +13,9 @@
 //! list of country codes can grow, so any code except 000 is accepted. Digit 4 is 0 for men and 1 for women born from 1900 to
 //! 1999, 2 for men and 3 for women born from 2000 to 2099, and so on up to 2399.
 //!
-//! Source: decree 137/2015/ND-CP article 13 and circular 59/2021/TT-BCA article 4. The laws in force since 1 July
-//! 2024, law 26/2023/QH15 article 12 and decree 70/2024/ND-CP, only require 12 digits, and new numbers still have this
-//! structure. Sources differ on whether the last six digits may all be zero; they are accepted here.
+//! This structure is defined by decree 137/2015/ND-CP article 13 and circular 59/2021/TT-BCA article 4. Since 1 July 2024, the
+//! law requires only that an id has 12 digits (law 26/2023/QH15 article 12 and decree 70/2024/ND-CP), but new ids still have the
+//! same structure. Sources differ on whether the last six digits may all be zero. This module accepts such ids.
 
 use std::fmt;
 

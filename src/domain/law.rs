@@ -8,16 +8,17 @@
 //! | If a person who was declared dead returns, the spouse's later marriage remains valid. | law 52/2014/QH13 article 67 | 1 January 2015 |
 //! | An adopted child is [under 16](ADOPTED_UNDER), or [under 18](ADOPTED_BY_KIN_UNDER) if adopted by a step-parent, uncle or aunt. | law 52/2010/QH12 article 8 | 1 January 2011 |
 //! | An adopter other than a step-parent, uncle or aunt is at least [20 years](ADOPTER_OLDER_BY) older than the child. | law 52/2010/QH12 article 14 | 1 January 2011 |
-//! | If both parents have the same ethnicity, the child has it too. | law 91/2015/QH13 article 29 | 1 January 2017 |
+//! | If both parents have the same ethnicity, their child has that ethnicity. | law 91/2015/QH13 article 29 | 1 January 2017 |
 //! | The members of a household live at one lawful residence, and one of them is its head. | law 68/2020/QH14 article 10 | 1 July 2021 |
 //! | A temporary residence lasts at most [two years](TEMPORARY_YEARS) and can be extended any number of times. | law 68/2020/QH14 article 27 | 1 July 2021 |
 //! | There are 34 provinces and no districts. The earlier administrative units are [abolished](MERGER). | decision 19/2025/QD-TTg | 1 July 2025 |
 //! | The law defines the contents of a record and the 12-digit personal id. | law 26/2023/QH15 articles 9 and 12 | 1 July 2024 |
 //! | Correcting the gender or birth year requires a new personal id. | decree 70/2024/ND-CP article 11 | 1 July 2024 |
-//! | A level 2 electronic identity account requires a valid card and an age of at least six. | decree 69/2024/ND-CP article 7 | 1 July 2024 |
+//! | An electronic identity account has level 1 or 2. For level 2, the holder needs a valid card and must be at least six years old. | decree 69/2024/ND-CP article 7 | 1 July 2024 |
 //!
-//! Some of these rules have legal exceptions, and a record cannot show whether an exception applies. A write that violates such
-//! a rule raises a plausibility warning, and succeeds once an officer confirms the warning (see `command::doubt`).
+//! Some of these rules have legal exceptions, and a record cannot show whether an exception applies. The registry rejects a write
+//! that violates such a rule with a plausibility warning. An officer can then confirm that the write is correct, and the registry
+//! accepts it (see `command::doubt`).
 //!
 //! # Not checked
 //!

@@ -1,8 +1,9 @@
 //! The cluster version, which determines what the Raft log may contain. Identifiers and wire names call it `level`.
 //!
-//! During a rolling upgrade, a cluster has nodes of several releases. The cluster version is a number in the replicated state.
-//! A feature is not written to the log until the cluster version has reached the version that introduced it. Until then every
-//! member can read the log, and any node can be downgraded to its previous release.
+//! During a rolling upgrade, a cluster has nodes of several releases, and older nodes cannot read log entries that use newer
+//! features. The cluster version, a number that is replicated through Raft, keeps such entries out of the log. Each feature
+//! belongs to a version, and is not used until the cluster has reached that version. Until the version is raised, every member
+//! can read the log, and any upgraded node can be downgraded to its previous release.
 //!
 //! The leader raises the cluster version once all members have reported support for a higher one (`raft::levels`). The version
 //! never decreases. A node refuses to start if it does not support its cluster's version.
@@ -12,27 +13,27 @@
 //! | 0 | The first release. |
 //! | 1 | A name may consist of a given name only. A household's residence file number may contain hyphens and slashes. |
 //! | | A household may have up to 1,000 members. |
-//! | | Ethnicity codes follow the 2008 list. |
-//! | | An electronic identity account of either level requires a valid card. A foreigner's residence card qualifies. |
+//! | | Ethnicity codes follow the official list of 2008. |
+//! | | Every electronic identity account requires a valid card. A foreigner's residence card qualifies. |
 //! | | An audit log checkpoint stores a signature that external witnesses can verify. |
 //! | | An import recognizes a registered person by name if the imported or the stored record has no personal id. |
-//! | | A write that looks like a mistake raises a plausibility warning, and is rejected until the sender confirms it. |
+//! | | A write that looks like a mistake is rejected with a plausibility warning until the sender confirms that it is correct. |
 //! | | An operator can reset the count of an agency's failed verification attempts. |
 //! | | Several policy changes can be applied atomically, and policies can be deleted. |
-//! | | A death, a marriage or a merge can be annulled, and a cancelled personal id can be revived. |
-//! | 2 | The leader evaluates each command, and the log contains the resulting rows instead of the command. |
+//! | | A death, a marriage or a merge of two records can be annulled, and a cancelled personal id can be reactivated. |
+//! | 2 | The leader evaluates each command, and replicates the resulting row changes instead of the command. |
 //! | | Change feeds are available. |
-//! | | After a recovery or a restore, a new cluster can continue the registry of an earlier one. |
-//! | | Policies can permit reading statistics, and telling a person who has accessed their record. |
+//! | | After a disaster recovery or a restore from backup, a new cluster can take over the registry of an earlier cluster. |
+//! | | Policies can permit an agency to read statistics, or to tell a person who has accessed their record. |
 //! | 3 | A spouse's record stores the marriage date. |
-//! | | The reply to a write lists its non-blocking plausibility warnings. |
+//! | | The reply to an accepted write includes notices about anything unusual in the write. |
 //! | | Agencies can identify people by tokens (agency-specific pseudonyms). |
-//! | | Every node reports a hash of its state to the other nodes, to detect divergence (`raft::agreement`). |
+//! | | Every node reports a hash of its database to the other nodes, to detect divergence (`raft::agreement`). |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
-//! of those versions must therefore never change. This includes rejection messages, which are stored with the reply and compared
-//! between nodes; [`as_released`] restores their original wording. From version 2 on, only the leader evaluates commands, so
-//! rules may differ between releases.
+//! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
+//! stores the messages and the nodes compare their databases. [`as_released`] converts a rejection to its original wording.
+//! From version 2 on, only the leader evaluates commands, so rules may differ between releases.
 //!
 //! To add a version, add a row to this table and a match arm to [`added`], and raise [`HIGHEST`]. For each new kind of command,
 //! make [`needed`] return the version that the command requires.

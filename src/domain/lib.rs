@@ -8,18 +8,18 @@
 //! First, the gRPC service calls [`validate`] before it proposes a write to Raft. A malformed request therefore fails
 //! immediately with one clear error, and nothing is replicated.
 //!
-//! Second, storage calls [`command::decide`] for each command in log order. This function evaluates the command: it computes the
-//! rows to write and the reply. (In this crate, "decide" never refers to Raft consensus.) It repeats the validation, because a
-//! log entry may have been written by an earlier build. Storage then writes the rows in one batch, and stores the reply under
-//! the request id.
+//! Second, the storage layer calls [`command::decide`] for each command (a write in the form in which it is proposed to Raft),
+//! in log order. This function evaluates the command: it computes the rows to write and the reply. In this crate, "decide" never
+//! refers to Raft consensus. The function repeats the validation, because an earlier build may have written the log entry. The
+//! storage layer then writes the rows in one batch, and stores the reply under the request id so that it can answer retries.
 //!
-//! In [cluster versions](level) 0 and 1, every node calls `decide` after the command is committed. From version 2 on, only the
-//! leader calls it, and the log replicates the resulting rows.
+//! Which nodes call `decide` depends on the [cluster version](level). In versions 0 and 1, every node calls it after the command
+//! is committed. From version 2 on, only the leader calls it, and the leader replicates the resulting row changes.
 //!
 //! `decide` reads the registry through a [`command::View`] and never writes anything itself. The same stored rows and the same
 //! command produce the same result ([`command::Decision`]), bit for bit, on every node. A rejection is a result too, not an
-//! error: it is returned as the reply, changes nothing, and advances no counter. The only possible error is a failed read of the
-//! view, which is a local fault and is returned unchanged.
+//! error: it is returned as the reply and changes nothing. `decide` returns an error only if reading through the view fails,
+//! which indicates a fault on the local node. It passes that error on unchanged.
 //!
 //! # The rules
 //!
@@ -27,14 +27,14 @@
 //!   12-digit national numbers) and CMND numbers (those of the former 9-digit identity card) are secondary keys, because the law
 //!   allows a person's numbers to change.
 //! * A personal id belongs to one person forever. When a person gets a new id, the old one stays in the record as cancelled, and
-//!   lookups by the old id still find the person. It is never assigned to anyone else.
+//!   lookups by the old id still find the person. The old id is never assigned to anyone else.
 //! * A CMND number may belong to several people, because 50,000 numbers were issued twice. A request that identifies a person by
 //!   such a shared number is rejected as ambiguous.
-//! * The registry's revision counts changes. A write that changes nothing or is rejected consumes no revision. An all-or-nothing
-//!   batch consumes one revision for all of its writes.
+//! * The registry's *revision* is a counter that each change increments. A write that changes nothing or is rejected does not
+//!   increment it. An all-or-nothing batch increments it once for all of its writes.
 //! * Strings to be stored must be in Unicode normalization form NFC, and are stored exactly as sent, without silent corrections.
-//!   A claim (a value that a caller wants verified) is never stored, so it may be in any form and is normalized before the
-//!   comparison.
+//!   A *claim* is a value that a caller wants verified against a record. Claims are never stored, so they may be in any
+//!   normalization form. They are normalized before the comparison.
 //! * A verification reports whether each claim matches the record. It never returns the stored value.
 //!
 //! # The modules
@@ -53,7 +53,7 @@
 //! | [`editions`] | translates records written under an earlier cluster version |
 //! | [`credential`] | determines whether a card, license or certificate is in force on a date |
 //! | [`units`] | administrative units before and after July 2025, and which unit contains which |
-//! | [`access`] | selects the fields of a record that a caller lists, or that an administrative procedure needs |
+//! | [`access`] | reduces a record to the fields that a caller requests or that a government service needs |
 //! | [`policy`] | access control: which agency may read and change which fields |
 //! | [`feed`] | change feeds for agencies |
 //! | [`fields`] | sets of fields, for partial reads |

@@ -1,8 +1,8 @@
 //! Unicode normalization, and the characters allowed in names and other strings.
 //!
-//! Strings in writes must be in normalization form NFC. They are never corrected silently, because two systems that apply
-//! different corrections would disagree on a name. Values that a caller submits for verification are compared but not stored, so
-//! [`nfc_trimmed`] normalizes them.
+//! Strings in writes must be in normalization form NFC. The registry rejects other strings instead of correcting them silently,
+//! because two systems that apply different corrections would disagree on a name. Values that a caller submits for verification
+//! are never stored, so they may be in any form. [`nfc_trimmed`] normalizes them before they are compared.
 //!
 //! A name consists of Latin letters, single spaces, hyphens, apostrophes and periods. It must not contain digits, symbols,
 //! control or invisible characters, or letters of other scripts, such as a Cyrillic "а". Three Latin letters that look like Đ

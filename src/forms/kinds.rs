@@ -1,5 +1,5 @@
-//! The table of all kinds of life events and their input fields (`Part` in the code). Each input field defines both an option of
-//! `dancu event` and a field of the console's form.
+//! The table of all kinds of life events and their input fields (`Part` in the code). Each input field appears both as a
+//! command-line option of `dancu event` and as a field in the web console's form.
 
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
 use super::kind::{Kind, Part, hinted, part};

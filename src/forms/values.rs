@@ -1,5 +1,5 @@
-//! The value types of options and form fields. Their parsers accept values as clerks write them: see
-//! `dancu_lists::import::typed`.
+//! The types of the values that clerks enter in command-line options and form fields. The parsers accept everyday notation, such
+//! as `17/05/1990` for a date. See `dancu_lists::import::typed`.
 
 use std::ffi::OsStr;
 

@@ -1,5 +1,5 @@
-//! Helpers for translatable error messages. They prefix a message with the name of a file or column, extract the message from a
-//! rejection, and convert a message to and from a form that can be stored in a file.
+//! Helpers for translatable error messages. They prefix a message with the name of a file or column, and extract the message from
+//! a rejection. They also serialize and deserialize messages, so that a message can be saved in a file.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

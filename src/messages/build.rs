@@ -1,4 +1,4 @@
-//! Generates the typed messages of the catalog in `locales/`.
+//! Build script: generates Rust constants and types for the translated messages in `locales/`.
 
 fn main() -> Result<(), dancu_catalog::Error> {
     dancu_catalog::generate()

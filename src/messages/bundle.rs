@@ -1,5 +1,5 @@
-//! Formats messages with `fluent-bundle`. Also implements the Fluent function `LOOKUP`, with which a message translates the
-//! names of fields and enum values in its arguments.
+//! Formats messages with `fluent-bundle`. Also implements the custom Fluent function `LOOKUP`. If an argument of a message
+//! contains names of fields or enum values, the message can call `LOOKUP` to translate those names.
 
 use fluent_bundle::concurrent::FluentBundle;
 use fluent_bundle::{FluentArgs, FluentResource, FluentValue};

@@ -1,9 +1,10 @@
 //! A message with its arguments, and its flat form for the wire.
 //!
-//! The flat form is the message id and a list of named strings, one for each argument. An argument can itself be a message, and
-//! its string is then its English text. The list also has the id and the arguments of that nested message, which a client may
-//! ignore. For example, if the argument `cause` is a message with the argument `max`, the list has `cause`, `cause-message_id`
-//! and `cause-max`.
+//! The flat form is the message id and a list of name-value pairs, one for each argument. All values are strings.
+//!
+//! An argument can itself be a message. Its value is then the nested message's English text, and additional pairs give the nested
+//! message's id and arguments. A client may ignore those additional pairs. For example, if the argument `cause` is a message with
+//! the argument `max`, the list has the names `cause`, `cause-message_id` and `cause-max`.
 
 use std::fmt::{self, Display};
 

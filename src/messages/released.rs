@@ -1,11 +1,11 @@
 //! The English wording that the API's messages had in the releases before message ids were introduced. This wording is in
 //! `released.ftl`, which must never change. It is needed for two conversions:
 //!
-//! * From a message to the old wording ([`Message::released`]). Up to cluster version 1, every node evaluates each command
-//!   itself, stores the text of any rejection, and compares its state with the other nodes. A node that replays such a log must
-//!   therefore produce the same bytes as the release that wrote it.
-//! * From the old wording to a message ([`Message::recognize`]). Rejections that those releases stored or sent have only their
-//!   English text, so the id and the arguments are recovered by pattern matching.
+//! * From a message to the old wording ([`Message::released`]). In cluster versions 0 and 1, every node evaluates each command in
+//!   the Raft log itself, and stores the text of any rejection in its database. The nodes' databases must be identical. A node
+//!   that replays such a log must therefore produce exactly the same text as the release that wrote the log.
+//! * From the old wording to a message ([`Message::recognize`]). The rejections that earlier releases stored or sent have only
+//!   their English text, so the id and the arguments are recovered by pattern matching.
 
 use std::cmp::Reverse;
 use std::sync::LazyLock;

@@ -1,13 +1,16 @@
-//! Invariants between records. Tests check them after each random event, and the same checks can audit a whole registry after
-//! it has been loaded.
+//! Invariants that must hold between the records of different people. Tests apply random life events, such as births and
+//! marriages, and check the invariants after each event. The same checks can audit a whole registry after it has been loaded.
 //!
 //! Add the records in any order with `Records::put`. Then `Records::findings` checks everyone, and `Records::findings_about`
 //! checks the given people and their relatives.
 //!
-//! Each invariant is a [`Rule`]. Some rules are *certain*, which means that a correct registry never violates them. If an event
-//! would violate a certain rule, the registry either rejects the event or updates the other records to match. The remaining
-//! rules have exceptions in real life or in law, such as twins born days apart. An event that violates such a rule raises a
-//! plausibility warning, which an officer must confirm (`command::doubt`). This module still reports the violation afterwards.
+//! Each invariant is a [`Rule`]. There are two kinds:
+//!
+//! * A *certain* rule is never violated in a correct registry. If an event would violate it, the registry either rejects the
+//!   event or updates the other records so that the rule still holds.
+//! * Any other rule has exceptions in real life or in law, such as twins born days apart. If an event would violate it, the
+//!   registry rejects the event with a plausibility warning until an officer confirms that the event is correct
+//!   (`command::doubt`). This module reports the violation even if it was confirmed.
 //!
 //! A violation is reported as a [`Finding`]. It identifies a person only by uid (internal record id), so it is safe to print and
 //! log.
@@ -21,9 +24,9 @@
 //! # Deliberately absent
 //!
 //! * Rules within one field or record. Every write checks those (`validate`).
-//! * Checks of the indexes (`command::aliases`).
-//! * Distinguishing adopted from biological children. A record does not say whether a child is adopted, so every rule about
-//!   births has exceptions.
+//! * Checks that the lookup indexes agree with the records (see `command::aliases`).
+//! * Distinguishing adopted from biological children. A record does not say whether a child is adopted, so no rule about
+//!   births can be certain.
 
 mod facts;
 mod home;

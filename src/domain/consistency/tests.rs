@@ -1,5 +1,5 @@
-//! Tests each rule with a set of records that violates only that rule. Also checks that the synthetic population satisfies all
-//! rules that allow no exceptions.
+//! Tests each invariant between records, using a set of records that violates only that invariant. Also checks that the
+//! generated test population satisfies every invariant that allows no exceptions.
 
 use RelationKind::{Child, Father, Mother, Spouse};
 use dancu_proto::registry::{

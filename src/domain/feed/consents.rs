@@ -1,5 +1,5 @@
-//! A change feed can be limited to people who have consented. This module determines which consents apply to such a feed, and
-//! which of them may have begun or ended since the feed last checked them.
+//! An agency's change feed can be limited to people who have consented to share their data with that agency. This module
+//! determines which consents apply to such a feed, and which consents may have begun or ended since the feed last checked.
 
 use dancu_proto::registry::{ConsentRecord, Feed, FeedMoment};
 

@@ -1,8 +1,8 @@
-//! A change feed streams changes to records to an agency. This module computes which part of each change the agency receives.
+//! A change feed notifies an agency when records change. This module computes which part of each change the agency receives.
 //!
 //! A [`Scope`] combines the feed's definition with the agency's current permissions. Given a person's record before and after a
-//! change, the scope returns the item to send, if any. A new scope is built for each message on the stream. If an operator
-//! changes a policy, suspends the agency or narrows the feed, that therefore takes effect with the next message.
+//! change, the scope returns the item to send, if any. The scope is rebuilt for each message of the feed. So if an operator
+//! changes a policy, suspends the agency's access or narrows the feed, the very next message reflects that action.
 //!
 //! A person is *in scope* if the agency's permissions cover their province and their record has not been merged into another.
 //!
@@ -13,17 +13,19 @@
 //! | yes | no | a notice that the person has left the scope (`left`), without field values |
 //! | no | no | nothing |
 //!
-//! A consumer that is catching up receives old changes under today's permissions. A person therefore counts as in scope after a
-//! change only if their current record is in scope too. This keeps the feed from sending the earlier values of someone who has
-//! since moved away.
+//! A consumer that is catching up receives old changes, but today's permissions apply to them. A person therefore counts as "in
+//! scope after the change" only if their current record is in scope too. Without this rule, the feed would send the earlier
+//! values of someone who has since moved out of the agency's provinces.
 //!
-//! If the feed's legal basis is CONSENT, it sends only the fields to which each person has consented. Consents begin and end
-//! without a change to the record, some merely because time passes, so they are scanned periodically (`consents.rs`).
+//! If the feed's legal basis is CONSENT, it sends only the fields that each person has consented to share. A consent can begin
+//! or end without any change to the person's record, for example by expiring. The feed therefore checks the consents
+//! periodically (`consents.rs`).
 //!
 //! # Known limit
 //!
-//! A person may be in scope only because of a temporary residence. Its expiry does not change the record, so the consumer is not
-//! told that the person has left until the record next changes.
+//! A person may be in scope only because they have a temporary residence in a permitted province. When that residence expires,
+//! the record does not change. The consumer therefore learns that the person has left the scope only when the record next
+//! changes.
 
 mod consents;
 mod scope;

@@ -1,4 +1,4 @@
-//! The scope of a change feed: the people and fields that its agency may receive under its current permissions.
+//! The scope of an agency's change feed: the people and fields that the agency's current permissions allow it to receive.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Compares birth dates, and checks claims that a person has reached a given age.
+//! Compares birth dates, and verifies whether a person has reached a given age.
 
 use std::cmp::Ordering;
 

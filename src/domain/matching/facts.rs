@@ -1,6 +1,7 @@
 //! Compares enumerated attributes, such as gender and marital status.
 //!
-//! If the stored value is UNKNOWN, a caller's claim that it is UNKNOWN matches. Any other claim gets the verdict NOT_AVAILABLE.
+//! If the stored value is UNKNOWN, it matches only if the caller also submits UNKNOWN. Any other submitted value gets the verdict
+//! NOT_AVAILABLE.
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::claim::Value;

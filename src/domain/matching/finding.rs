@@ -1,5 +1,5 @@
-//! The result of comparing one claim (a value that a caller wants verified) with a record. Also validates a claim's string value
-//! and its required match strength, which says how closely two strings must agree.
+//! The result of comparing one claim (a value that a caller wants verified) with a record. This module also validates two parts
+//! of a claim: its string value, and its required match strength (how closely the claimed and stored strings must agree).
 
 use std::borrow::Cow;
 

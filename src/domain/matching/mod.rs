@@ -6,7 +6,7 @@
 //! | This build does not know the claimed attribute. | UNSUPPORTED |
 //! | The claim is malformed, or has the wrong type for the attribute. | INVALID_INPUT |
 //! | The record has no value, or its value is too imprecise to compare. | NOT_AVAILABLE |
-//! | The claim equals the record's value, or follows from it, as a minimum age does. | MATCH |
+//! | The claim equals the record's value, or follows from it. For example, "at least 18 years old" follows from a birth date. | MATCH |
 //! | None of the above applies. | NO_MATCH |
 //!
 //! The first row that applies wins, so a malformed claim is INVALID_INPUT whatever the record contains.
@@ -17,8 +17,9 @@
 //!
 //! The *strength* of a match says how closely two strings agree. From strongest to weakest, the strengths are EXACT, CANONICAL
 //! (ignores differences such as case), VARIANT (also accepts spelling variants) and FOLDED (also ignores diacritics). Each claim
-//! specifies the strength that it requires, by default CANONICAL. Any caller may require EXACT, but a weaker strength needs
-//! permission from a policy. The verdict reports the actual strength even if that is below the required one.
+//! specifies the minimum strength that counts as a match, by default CANONICAL. Any caller may choose EXACT or CANONICAL. To
+//! choose a weaker strength, the caller needs permission from an access policy. The verdict reports the strength at which the
+//! strings actually agree, even if that is too weak to count as a match.
 //!
 //! A verdict may have a note that explains the expected format or why the result is undetermined. A note never repeats a value
 //! from the claim or the record.

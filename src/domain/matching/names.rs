@@ -1,12 +1,12 @@
 //! Compares full names, parts of names, and a person's other names.
 //!
 //! Some systems store a name as one string. Others store the family, middle and given names separately, but split them in
-//! different places. For example, a name with a compound family name may be "Nguyễn Phúc | Minh | An" in one system and "Nguyễn
-//! | Phúc Minh | An" in another.
+//! different places. For example, one system may store "Nguyễn Phúc Minh An" with the family name "Nguyễn Phúc" and the middle
+//! name "Minh". Another may store it with the family name "Nguyễn" and the middle name "Phúc Minh".
 //!
-//! If a caller submits adjacent parts of a name for verification, they are therefore compared twice: part by part, and joined
-//! into one string. They match if either comparison succeeds. A part that is submitted alone is compared only with the same part
-//! of the stored name.
+//! To allow for this, adjacent parts of a name that a caller submits are compared with the stored name twice: part by part, and
+//! joined into one string. They match if either comparison succeeds. A part that is submitted alone is compared only with the
+//! same part of the stored name.
 
 use std::borrow::Cow;
 

@@ -1,5 +1,6 @@
-//! Compares a claimed address with a stored one: the country, the administrative unit, and the house and street (`detail`) if
-//! the caller provides them. Each address may use the units from before or after the 2025 merger of provinces.
+//! Compares an address that a caller wants verified with a stored address. The comparison covers the country and the
+//! administrative unit, such as the commune. It also covers the house and street (`detail`) if the caller provides them. Either
+//! address may use the administrative units from before or after the 2025 merger of provinces.
 
 use std::borrow::Cow;
 

@@ -1,17 +1,17 @@
-//! Match strengths, which say how closely two strings agree. [`PROFILE`] names this set of rules. Each strength has its own way
-//! of normalizing a string, and two strings match at that strength if their normalized forms are equal. From strongest to
-//! weakest:
+//! Match strengths, which say how closely two strings agree. Each strength has its own way of normalizing a string, and two
+//! strings match at that strength if their normalized forms are equal. The constant [`PROFILE`] holds the name of this set of
+//! rules. From strongest to weakest, the strengths are:
 //!
 //! * **EXACT** applies Unicode NFC and trims the string.
 //! * **CANONICAL** also converts to lower case, collapses spaces, and uses one form of apostrophe. In a syllable that ends in
 //!   "oa", "oe" or "uy", it moves the tone mark to the second vowel (see below).
-//! * **VARIANT** also removes apostrophes and replaces hyphens with spaces. It replaces "y" with "i" if that is the only vowel
+//! * **VARIANT** also removes apostrophes and replaces hyphens with spaces. It replaces "y" with "i" where "y" is the only vowel
 //!   of a syllable.
 //! * **FOLDED** keeps only letters and digits, and removes diacritics (see the `text` module).
 //!
 //! Each normalized form is derived from the previous one, so strings that match at one strength also match at all weaker ones.
-//! Matching at each strength is an equivalence relation. Only FOLDED ignores the boundaries between words, because "Ngọc Hân"
-//! and "Ngọ Chân" are different names.
+//! Matching at each strength is an equivalence relation. The strengths other than FOLDED preserve the boundaries between words,
+//! because "Ngọc Hân" and "Ngọ Chân" are different names.
 //!
 //! # The tone of an open syllable
 //!
@@ -31,8 +31,9 @@
 //!
 //! # Single consonants
 //!
-//! No word in the languages of these names is a single consonant, so a consonant that stands alone belongs to the next word. "H
-//! Hen" therefore matches "H'Hen", and "K' Brêu" matches "K'Brêu". "Y Blim" keeps its space, because "Y" is a vowel.
+//! Names from Viet Nam's minority languages can start with a single consonant, as in "H'Hen". A single consonant is never a word
+//! by itself, so it is joined to the next word. "H Hen" therefore matches "H'Hen", and "K' Brêu" matches "K'Brêu". "Y Blim" keeps
+//! its space, because "Y" is a vowel.
 
 use dancu_proto::registry::MatchStrength;
 use unicode_normalization::UnicodeNormalization;

@@ -1,8 +1,8 @@
-//! An agency's guess budget for each person, and its daily call quota.
+//! Two limits on an agency: its guess budget for each person, and its daily quota of calls.
 //!
-//! The guess budget limits failed verification attempts within a time window, so that an agency cannot discover a stored value
-//! by guessing. Each distinct wrong value for a person counts once, because repeating it reveals nothing new. Correct values do
-//! not count, and each agency has its own budgets.
+//! The *guess budget* is the number of failed verification attempts that an agency may make about one person within a time
+//! window. It keeps the agency from discovering a stored value by guessing. Submitting the same wrong value again does not count,
+//! because it reveals nothing new. Correct values do not count either. Each agency has its own budgets.
 //!
 //! Once an agency exceeds the budget, all of its verifications of that person fail until the time window ends or an operator
 //! resets the budget. Verifications of correct values must fail too. Otherwise a successful response would reveal that the value

@@ -1,4 +1,5 @@
-//! Validates changes to access control and returns the rows to write. The changes in one request are applied atomically.
+//! Validates changes to access control, such as a new policy, and computes the database rows that store them. The changes in one
+//! request are applied atomically.
 
 use std::collections::BTreeMap;
 

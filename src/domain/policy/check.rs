@@ -1,4 +1,4 @@
-//! Validates the definitions of agencies, administrative procedures, policies and consents.
+//! Validates the definitions of agencies, administrative procedures (government services), access policies and consents.
 
 use dancu_messages::{Message, Text, api};
 use dancu_proto::error::reject;

@@ -3,16 +3,16 @@
 //!
 //! 1. The agency in the client certificate must be known, and must not have been suspended by an operator.
 //! 2. The call states its purpose, its legal basis, and possibly the administrative procedure (government service) that it
-//!    serves. The agency's policies that cover these values are combined.
+//!    serves. All of the agency's policies that apply to this purpose, legal basis and procedure are combined.
 //! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
 //! The call is then checked against the `Licence`, and is rejected if a check fails. For example, `may_read` checks the fields
 //! to read, `covers` checks that the person lives in a permitted province, and `of_person` checks that the person is the one who
 //! consented.
 //!
-//! For a read, the serving node takes the permissions and the data from the same state of the registry. For a write, the check
-//! is part of the command's deterministic evaluation (`command::decide`). [`explain()`] uses the same code to describe why a
-//! call would be allowed or denied.
+//! For a read, the serving node takes the permissions and the data from the same version of its database. For a write, the
+//! permissions are checked during the deterministic evaluation of the write (`command::decide`). [`explain()`] runs the same
+//! checks to describe why a call would be allowed or denied.
 //!
 //! | file | contents |
 //! |---|---|
@@ -22,15 +22,17 @@
 //! | `papers.rs` | permissions by document type |
 //! | `refusal.rs` | limits what a rejected write reveals |
 //! | `check.rs` | validates agencies, administrative procedures, policies and consents |
-//! | `change.rs` | turns policy changes into rows |
+//! | `change.rs` | computes the database rows that store a policy change |
 //! | `explain.rs` | explains why a call would be allowed or denied |
 //! | `budget.rs` | guess budgets, which limit failed verification attempts, and daily call quotas |
 //! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
 //! # Deliberately absent
 //!
-//! * Policy priorities and deny rules. Anything that no policy permits is denied, and no rule revokes a permission.
-//! * Permissions for individual officers. Each agency is responsible for its own officers, whom the audit log identifies.
+//! * Policy priorities and deny rules. Anything that no policy permits is denied, and one policy cannot revoke what another
+//!   grants.
+//! * Permissions for individual officers. Each agency is responsible for its own officers. The audit log records which officer
+//!   made a call.
 
 pub mod budget;
 pub mod change;

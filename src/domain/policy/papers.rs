@@ -1,9 +1,9 @@
 //! Permissions by document type (`papers` in the code). For example, permission to read driving licenses does not extend to
 //! health certificates.
 //!
-//! Each policy lists document types, and all of its permissions apply to those types. If an agency has several policies, their
-//! types are combined separately for each kind of access. For example, if one policy permits reading driving licenses and
-//! another permits verifying passports, the agency may not read passports.
+//! Each policy lists document types, and all of its permissions apply to those types. If an agency has several policies, one
+//! policy's permissions do not extend to another policy's document types. For example, if one policy permits reading driving
+//! licenses and another permits verifying passports, the agency may not read passports.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -7,21 +7,22 @@
 //! * If the agency may read all fields on which the rejection can depend, it receives the real reason.
 //! * Otherwise, it receives a *public reason* if one applies. These are the reasons that any sender may learn: the request is
 //!   invalid, the person is unknown, an identifying number is already taken, or the record has a newer version.
-//! * If no public reason applies, the agency receives a generic message. The write then counts against the agency's *guess
-//!   budget* (its limit on failed verification attempts) for each person in the write.
+//! * If no public reason applies, the agency receives a generic message. The rejection is then charged to the agency's *guess
+//!   budget* for each person in the write. That budget limits the failed verification attempts that it may make about the person.
 //!
-//! The public reason is computed separately, regardless of which check really failed first. Otherwise, an agency could
-//! deliberately include a taken number, and learn from the reported reason whether all earlier checks had passed. An
-//! all-or-nothing batch is treated as a single write, because reporting which of its writes failed would reveal that the earlier
-//! ones passed.
+//! The public reason is computed by separate checks, and does not depend on which check actually rejected the write. Otherwise,
+//! an agency could deliberately include a number that is already taken. The response "number taken" would then reveal that the
+//! write had passed all earlier checks. For the same reason, an all-or-nothing batch is treated as a single write: reporting
+//! which of its writes failed would reveal that the earlier writes had passed.
 //!
 //! # Known limits
 //!
-//! * The fact that a write was rejected is still information, which is why it counts against the guess budgets.
-//! * The fact that a write was applied is information too, but such a write leaves a trace in the record's history.
-//! * An attempt to add a person who is already registered counts against the budget only if the request contains nothing else
-//!   that could cause a rejection, such as a household. If it always counted, the remaining budget would reveal whether the
-//!   existing record or that other content caused the rejection.
+//! * Even a generic message reveals that the write was rejected. That is why it is charged to the guess budgets.
+//! * A successful write reveals that it passed all checks. However, it leaves a trace: a new version of the record.
+//! * A write that adds a person can be rejected because that person seems to be registered already. Normally, this rejection is
+//!   charged to the budget for the registered person. It is not charged to that budget if the write also specifies a household,
+//!   relatives, documents or former id numbers. Such a write can fail for several reasons, and a charge would tell the agency
+//!   which reason applied.
 
 use std::collections::BTreeSet;
 

@@ -7,8 +7,8 @@
 //! token  = "person_" || base32(tag || hidden)      Crockford's base 32, which gives 26 letters and digits
 //! ```
 //!
-//! This is deterministic authenticated encryption in the style of SIV (Rogaway and Shrimpton, 2006). It must be deterministic so
-//! that an agency always gets the same token for a person. The registry therefore stores one key for each agency, and no tokens.
+//! This is deterministic authenticated encryption in the style of SIV (Rogaway and Shrimpton, 2006). Because it is deterministic,
+//! an agency always gets the same token for a person. The registry stores only one key for each agency, and no tokens.
 //!
 //! A forged token is accepted with a probability of 2^-64 for each attempt. If two people have the same tag, their tokens reveal
 //! the XOR of their uids. Among n people, the probability of such a pair is n² / 2^65, which is 3 % for a billion people.
@@ -24,9 +24,12 @@
 //!
 //! # Token-only agencies
 //!
-//! If an agency has tokens and none of its policies permits reading personal ids, it identifies people only by tokens. Such an
-//! agency can neither learn nor use uids. Uids are sequential, so it could guess them, and they are the same for all agencies,
-//! so two agencies could use them to link their tokens. Record revisions would allow the same linking, so they are hidden too.
+//! An agency is *token-only* if it may use tokens and none of its policies permits reading personal ids (the 12-digit national
+//! numbers). Such an agency identifies people only by tokens:
+//!
+//! * Its requests must not contain uids, because uids are sequential and easy to guess.
+//! * Responses to it omit uids and the revision numbers of records. These values are the same for all agencies, so two agencies
+//!   could use them to find out which of their tokens refer to the same person.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -2,14 +2,14 @@
 //!
 //! People are numbered by an index. Each block of 21 consecutive people forms six households of 1, 2, 3, 4, 5 and 6 people, in a
 //! random order for each block. A person's index alone therefore determines their household. Dead people belong to no household.
-//! All members have the same address, usually in the province where the head was born.
+//! All members of a household have the same address, usually in the province where the head of the household was born.
 //!
 //! The head is the first living adult, or the first living person if there is no adult. The other members get a role that fits
 //! their age, such as the head's spouse, child, sibling or parent. A member whose randomly chosen role conflicts with the rest
 //! of the household gets the role OTHER_RELATIVE. Spouses, parents and children list each other in their records (`kin.rs`).
 //!
-//! Children have the family name, ethnicity and place of origin of their father. The head's father and siblings have those of
-//! the head.
+//! Children have the family name, ethnicity and place of origin of their father. The head's father and siblings share these
+//! three values with the head.
 
 use dancu_proto::registry::{
     AbsenceDeclaration, Address, Gender, HouseholdRole, MaritalStatus, PartialDate, Person,

@@ -1,7 +1,7 @@
 //! Generates the relatives in the synthetic population's records: parents, spouse, children and legal representatives.
 //!
-//! A record describes each relative by name and identifying number, as a document would. It has no link to the relative's
-//! record, because only events such as a birth or a marriage create links.
+//! A generated record describes each relative by name and identifying number, as a paper document would. It does not link to the
+//! relative's own record, because the registry creates such links only when it records an event such as a birth or a marriage.
 
 use dancu_proto::registry::{Gender, Person, RelatedPerson, RelationKind};
 

@@ -1,39 +1,43 @@
 //! A synthetic population generated from a seed, for tests, demonstrations and load generation. None of these people are real.
 //!
-//! [`Population::person`] returns the person at an index. Each person is computed independently of the others, and is
-//! the same on every machine, because only integer arithmetic is used.
+//! People are numbered by an index, and [`Population::person`] generates the person with a given index. Each person is computed
+//! independently of the others. The result is the same on every machine, because only integer arithmetic is used.
 //!
 //! # How identifiers stay unique
 //!
-//! There are 2^27 (134,217,728) indexes and as many *slots*. A permutation that depends on the seed maps each index to a slot.
+//! Each person's identifiers are derived from a *slot*, a number that no other person has. There are 2^27 (134,217,728) indexes
+//! and as many slots. A permutation that depends on the seed maps each index to its slot.
+//!
 //! The slots are divided into consecutive *groups*, one for each combination of province, birth year and gender. A group's size
-//! is proportional to the number of communes in its province, and to the share of its year in an age pyramid from 1930 to 2025.
+//! is proportional to the number of communes in its province. It is also proportional to the share of people born in its year,
+//! according to an age pyramid for the years 1930 to 2025.
 //!
-//! A person's group determines the first six digits of their personal id, which encode province, gender and birth year. The last
-//! six digits come from the slot's offset within the group. The offset is multiplied by a number coprime to a million, modulo a
-//! million, so different offsets give different digits.
+//! A person's group determines the first six digits of their 12-digit personal id, which encode province, gender and birth year.
+//! The last six digits come from the slot's offset within the group. The offset is multiplied by a number coprime to a million,
+//! modulo a million, so different offsets give different digits.
 //!
-//! No group has more than half a million slots, so the offsets from half a million up are free. They are used for cancelled ids:
-//! a person's cancelled id has such an offset in the corresponding group of the next province. Every id, active or cancelled, is
-//! therefore unique in the population. The numbers of former identity cards (CMND) are derived in the same way, from the slot's
-//! offset within its province.
+//! Some people also have a cancelled id, which simulates an id that was issued with the wrong province. It uses the code of the
+//! next province and an offset of at least half a million. No group has more than half a million slots, so a cancelled id never
+//! collides with an active one.
 //!
-//! The populations of seeds 1 to 7 can share one registry, because their household and document numbers are disjoint. Their
-//! personal ids can collide, but rarely while the populations are small: two populations of 100,000 people have about one
+//! The number of a person's former identity card (CMND) is derived in a similar way, from the slot's offset within its province.
+//!
+//! The populations generated from seeds 1 to 7 can share one registry, because their household and document numbers are disjoint.
+//! Their personal ids can collide, but rarely while the populations are small: two populations of 100,000 people have about one
 //! collision.
 //!
 //! # Content
 //!
-//! * Family names follow their real frequency, and middle and given names depend on the gender. All are in NFC, as the registry
-//!   requires.
-//! * 2 % have only a birth year.
+//! * Family names follow their real frequency, and middle and given names depend on the gender. All names are in Unicode NFC, as
+//!   the registry requires.
+//! * 2 % of the people have a birth year but no birth month or day.
 //! * 20 % have a CMND number (two in seven of those born up to 2006).
 //! * 0.3 % have a cancelled personal id as well as its replacement.
 //! * 3 % are deceased, and one in a thousand of the others is declared missing.
-//! * Among the first 10,000,000 people, each block of 200 has one pair who share a CMND number, provided that both are old
-//!   enough to have one. These numbers are from 271450001 to 271500000, the range that was issued twice in reality.
-//! * [`Population::claim_name`] returns a name as a caller would type it. In 3 % of the names the tone mark is on the other
-//!   vowel (hòa, hoà), and 1 % use combining marks (Unicode NFD).
+//! * Some people share a CMND number, because the numbers 271450001 to 271500000 were issued twice in reality. Among the first
+//!   10,000,000 people, each block of 200 has one such pair, provided that both people are old enough to have a CMND.
+//! * [`Population::claim_name`] returns a name as a caller might type it for verification. In 3 % of these names, the tone mark
+//!   is on a different vowel than in the record (hòa, hoà). In 1 %, the name uses combining marks (Unicode NFD).
 //!
 //! | file | contents |
 //! |---|---|

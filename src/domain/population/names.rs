@@ -1,4 +1,4 @@
-//! Generates random names, and converts names between the two conventions for placing tone marks.
+//! Generates random names. Also converts names between the two Vietnamese conventions for placing tone marks (hòa, hoà).
 
 use dancu_proto::registry::{Gender, PersonName};
 

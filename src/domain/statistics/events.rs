@@ -1,4 +1,4 @@
-//! Counts the births, deaths, marriages and moves of a month from that month's changes to records.
+//! Counts the births, deaths, marriages and moves in a month by examining how records changed during that month.
 //!
 //! The registry stores versions of records, not events, so an event is recognized by the difference between two versions. See
 //! `PopulationEvent` in `proto/dancu/registry/v1/statistics.proto`.

@@ -1,4 +1,4 @@
-//! Calendar months, and their start times in Viet Nam.
+//! Calendar months, and the times at which they start in Viet Nam's time zone.
 
 use dancu_proto::registry::PartialDate;
 

@@ -1,5 +1,5 @@
-//! Counts living people by province (as a `Territory`, which covers the provinces both before and after their merger in 2025),
-//! gender and month of birth.
+//! Counts living people by province, gender and month of birth. The province is represented as a `Territory`, so that the same
+//! counts can be reported for the provinces from before or after their merger in 2025.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,5 +1,5 @@
-//! Tests that statistics tables agree with counting the records one by one, that they add up for the provinces both before and
-//! after the 2025 merger, and that they reveal nothing about an individual.
+//! Tests that statistics tables agree with counting the records one by one, and that they reveal nothing about an individual.
+//! Also tests that the totals add up, both for the provinces from before the 2025 merger and for the merged ones.
 
 use UnitEdition::{V34, V63};
 use dancu_proto::registry::{

@@ -1,5 +1,6 @@
-//! Determines whether the administrative unit of one address contains that of another. Also converts addresses between the two
-//! *editions* of the list of units, from before and after the 2025 merger of provinces.
+//! Determines whether the administrative unit of one address contains the unit of another address. Also converts addresses
+//! between the two *editions* of the list of units: the edition from before the 2025 merger of provinces, and the one from after
+//! it.
 
 use dancu_proto::registry::{Address, Person, UnitEdition};
 

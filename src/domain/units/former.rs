@@ -1,8 +1,9 @@
 //! Infers the province of a commune that was abolished before 30 June 2025. Cards and records still refer to such communes.
 //!
-//! The embedded lists of units start at that date and lack these communes, but a commune's code reveals its province. In 2004,
-//! the communes of each province were numbered in sequence, with gaps for communes to be created later. If a code lies between
-//! the codes of two communes of one province, it therefore belonged to that province.
+//! The lists of administrative units that are built into dancu start at that date, so they lack these communes. However, a
+//! commune's code reveals its province. In 2004, the communes of each province were numbered in sequence, with gaps for communes
+//! to be created later. So if an unknown code lies between the codes of two communes of one province, it belonged to that
+//! province.
 //!
 //! This rule was checked against the lists of 2019 to 2025. Of the 1,132 communes abolished in those years, it finds the province
 //! of 1,117, leaves 13 undetermined, and is wrong for the two in [`ELSEWHERE`].

@@ -9,7 +9,7 @@
 //! A code has two digits for a province, three for a district, and five for a commune.
 //!
 //! Every V63 province became part of one V34 province. Of the V63 communes, 442 were each split among two to five V34 communes.
-//! Five districts, all islands, had no communes and became one commune each.
+//! Five V63 districts, all islands, had no communes. Each of them became a V34 commune.
 //!
 //! # Parts
 //!
@@ -17,13 +17,13 @@
 //! are 10,571 parts. Every unit of either edition is a set of parts, so conversion and containment are set operations:
 //!
 //! * `convert(unit, to)` returns the units of edition `to` that contain the parts of `unit`.
-//! * `covers(claimed, held)` tests whether the unit that a caller claims contains the unit that a record holds. It returns
-//!   `Covers` if all parts of `held` are in `claimed`, and `Apart` if none is. It returns `Undetermined` if only some are, which
-//!   happens if `held` is larger than `claimed` or is a commune that was split.
+//! * `covers(claimed, held)` tests whether `claimed`, a unit that a caller wants verified, contains `held`, the unit in a record.
+//!   It returns `Covers` if all parts of `held` are in `claimed`, `Apart` if none is, and `Undetermined` if only some are. The
+//!   last case occurs if `held` is larger than `claimed`, or if `held` is a commune that was split.
 //!
-//! The parts are numbered twice, once in the order of each edition's hierarchy. A unit is therefore a contiguous range in its
-//! own edition's numbering, and a sorted list in the other edition's. Comparing two units only compares range bounds and does
-//! not allocate.
+//! Each edition numbers the parts in the order of its own hierarchy. In the numbering of its own edition, a unit's parts
+//! therefore form a contiguous range. In the other edition's numbering, they are stored as a sorted list. Comparing two units
+//! only compares numbers with the bounds of a range, and does not allocate.
 //!
 //! # Codes
 //!
@@ -32,9 +32,9 @@
 //!
 //! In V63, a three-digit code can denote a district, or a province whose code is padded with a leading zero, as it is in a
 //! personal id. For 42 of the 63 provinces, the padded code is also the code of a district: 024 is both the city of Hà Giang (a
-//! district) and the province of Bắc Giang. **The district takes precedence:** [`find`] returns the district if it exists, and
-//! otherwise the province. A record may have meant either, so [`covers`] and [`in_edition`] give only results that hold for both
-//! interpretations. To specify a province unambiguously, use two digits.
+//! district) and the province of Bắc Giang. For such an ambiguous code, [`find`] returns the district. A record may have meant
+//! either unit, so [`covers`] and [`in_edition`] give only results that hold for both. To specify a province unambiguously, use
+//! two digits.
 //!
 //! A code may be missing from its edition's list because the unit was abolished earlier. Comparing such a code with itself gives
 //! `Covers`, and with any other code `Undetermined`. [`covers_former`] can infer the province of most former communes.
@@ -44,24 +44,29 @@
 //! The names, codes and hierarchy come from the official lists and are complete. The mapping from V63 communes to V34 communes
 //! comes from a public project, which extracted it from the state map publisher's website about the merger (see SOURCES.md in
 //! src/domain/data). The mapping has not been checked against the legal resolutions that enacted the merger. The source confused
-//! some communes that have the same name, so 31 of its parts were removed. Tests show that the mapping is consistent:
+//! some communes that have the same name, so 31 wrong parts were removed from the mapping. Tests show that it is consistent:
 //!
 //! * Each V63 commune maps to communes of the V34 province that its own province was merged into.
 //! * Every commune of both editions has at least one part.
-//! * A V34 commune overlaps the V63 commune whose code it took over.
+//! * If a V34 commune took over the code of a V63 commune, the two overlap.
 //! * No V34 commune spans two V63 provinces.
 //!
-//! The mapping was also compared, by commune name, with a second, independent public list. The two agree on 9,799 of 10,016 V63
-//! communes. For another 201, the second list gives fewer V34 communes. Of the 9,569 communes that this mapping assigns to a
-//! single V34 commune, the second list assigns 12 to an additional commune and one to a different commune. So both sources
-//! confirm nearly all `Covers` and `Apart` results, and no error is known in the rest. `Undetermined` may be returned more often
-//! than necessary.
+//! The mapping was also compared, by commune name, with a second, independent public list:
+//!
+//! * The two sources agree on 9,799 of the 10,016 V63 communes that were compared. For another 201, the second list gives fewer
+//!   V34 communes than the mapping does.
+//! * The mapping assigns 9,569 of the compared communes to a single V34 commune. For 12 of these, the second list gives an
+//!   additional V34 commune, and for one it gives a different V34 commune.
+//!
+//! The second list thus confirms nearly all `Covers` and `Apart` results, and none of the others is known to be wrong.
+//! `Undetermined` may be returned more often than necessary.
 //!
 //! # Deliberately absent
 //!
 //! * The size of a part, and which houses are in it. An address in a commune that was split stays undetermined.
-//! * Names of units abolished before 30 June 2025, and boundary changes since 1 July 2025. Later changes to a unit's name or kind
-//!   are listed in `renamed34.csv`.
+//! * Names of units abolished before 30 June 2025.
+//! * Boundary changes since 1 July 2025. Changes to a unit's name or kind (such as rural commune or ward) are included, and are
+//!   listed in `renamed34.csv`.
 //! * Province and district boundaries that moved before 2025. V63 is the list as of its last day.
 
 mod address;

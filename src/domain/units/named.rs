@@ -5,12 +5,12 @@
 //!
 //! A name may start with the *kind* of unit, such as "phường" (ward) or "xã" (rural commune).
 //!
-//! * If a name matches both a current commune and one from before July 2025, the current one is chosen, unless the address
-//!   includes the district of the former one.
-//! * If a name is unique in its province, it is accepted with either kind, because rural communes become wards while lists keep
-//!   the old kind.
-//! * If a name matches several units, the result is the larger unit that contains them all. The ambiguous name then remains part
-//!   of the other text.
+//! * If a name matches both a current commune and a commune from before July 2025, the current commune is chosen. The exception
+//!   is an address that also includes the former commune's district.
+//! * If a commune's name is unique in its province, the address may call it either a ward or a rural commune. Rural communes are
+//!   sometimes reclassified as wards, and existing addresses keep the old kind.
+//! * If a name matches several units, the result is the larger unit that contains them all, such as their province. The ambiguous
+//!   name is then returned as unparsed text, together with the house and street.
 
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 

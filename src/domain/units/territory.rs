@@ -2,10 +2,10 @@
 //! from before the 2025 merger, and V34 has the 34 merged ones. A territory is a small integer that determines the province in
 //! both editions, so one set of counts serves both.
 //!
-//! * Most addresses determine a V63 province, which is then their territory. That is true of any commune and of any V63
-//!   province. For example, the territory Bắc Giang is reported as Bắc Giang in V63, and as part of Bắc Ninh in V34.
-//! * If an address gives only a V34 province that was merged from several V63 provinces, its territory is that V34 province. It
-//!   is reported as the V34 province in both editions.
+//! * Most addresses determine a V63 province, because they specify either that province or a commune. The V63 province is then
+//!   their territory. For example, the territory Bắc Giang is reported as Bắc Giang in V63, and as part of Bắc Ninh in V34.
+//! * Some addresses specify only a V34 province that was merged from several V63 provinces. That V34 province is then their
+//!   territory, and is reported as such in both editions.
 //! * If an address is unknown or abroad, its territory is `NONE`.
 //!
 //! The count for a V34 province is the sum of its V63 provinces, plus the people for whom only the V34 province is known.

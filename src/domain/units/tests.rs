@@ -1,6 +1,6 @@
 //! Tests the data files of administrative units, and the seven codes that denote different provinces before and after the 2025
-//! merger. Also checks that the code that determines whether one unit contains another agrees with the definition of
-//! containment.
+//! merger. Also tests the function that determines whether one unit contains another, by comparing its results with the
+//! definition of containment.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 

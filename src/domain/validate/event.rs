@@ -1,6 +1,6 @@
-//! Validates one life event, such as a birth or a move: each field, and the rules between fields. Person records inside the
-//! event are validated elsewhere. The field path in a rejection begins with the kind of event, as in `birth.mother` or
-//! `move.movers[1].person`.
+//! Validates one life event, such as a birth or a move. It checks each field and the cross-field rules. Person records inside the
+//! event are validated elsewhere. A rejection gives the path of the invalid field, starting with the kind of event, as in
+//! `birth.mother` or `move.movers[1].person`.
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::event::Event as Kind;

@@ -1,15 +1,15 @@
-//! Validates messages: every limit stated in a comment of `proto/dancu/registry/v1`, and the rules between fields of
-//! one message.
+//! Validates protobuf messages. It enforces every limit that the comments in `proto/dancu/registry/v1` state, and the cross-field
+//! rules within a message.
 //!
 //! Each check takes a message. If the message is invalid, the check returns a [`Rejection`] with the dotted path of the field at
 //! fault, as in `person.birth_date` or `person.old_id_numbers[1]`. Paths are relative to the write (`CreatePerson`,
-//! `UpdatePerson`, `PatchPerson`) or to the request. A write is validated twice, first by the gRPC service and later by
-//! [`super::command::decide`], which evaluates it, and both report the same path.
+//! `UpdatePerson`, `PatchPerson`) or to the request. Each write is validated twice: first by the gRPC service, and again when
+//! [`super::command::decide`] evaluates it. Both validations report the same path.
 //!
-//! * `request.rs`: request contexts, person keys, read options, counts.
+//! * `request.rs`: the common parts of requests, such as the caller's context and the keys that identify people.
 //! * `person/`: a record and its parts.
 //! * `write.rs`: one write, or a batch of them.
-//! * `event.rs`, `annulment.rs`: one life event; an annulment.
+//! * `event.rs`, `annulment.rs`: a life event, such as a birth, and the annulment of a mistaken event.
 //! * `query.rs`: read requests.
 //!
 //! Checks that need to read the registry, such as whether an identifier is taken or a revision is current, are in `command`.

@@ -1,4 +1,5 @@
-//! Validates the common parts of requests: request contexts, person keys, read options and counts.
+//! Validates the common parts of requests: the context (such as the request id and the agency), the keys that identify people,
+//! the read options, and the number of items requested.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;

@@ -1,5 +1,5 @@
-//! Tests each limit of requests and writes at its boundary, and each rule between fields. Every case checks the field path and
-//! the reason that the caller sees.
+//! Tests the validation of requests and writes. Each limit is tested with values at its boundary, and each cross-field rule is
+//! tested too. For every rejection, the tests check the reported reason and the path of the invalid field.
 
 use ErrorReason::{FieldInvalid, FieldMaskInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
 use dancu_proto::registry::person_key::Key;

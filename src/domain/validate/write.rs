@@ -1,7 +1,8 @@
 //! Validates one write, or a batch.
 //!
-//! The *frame* of a write is everything except the person records in it. When [`super::super::command::decide`] evaluates a
-//! write, it uses this module to check only the frame, because it validates each resulting record separately.
+//! The *frame* of a write is everything except the person records in it. [`super::super::command::decide`], which evaluates
+//! writes, uses this module to check only the frame. It validates the records separately, in the form that they have after the
+//! write.
 
 use dancu_messages::api;
 use dancu_proto::registry::change_credential::Change;

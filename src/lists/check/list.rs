@@ -2,9 +2,9 @@
 //! column to a field of a person. Otherwise the fields are inferred from the column headers.
 //!
 //! **Token columns.** A list may identify people by tokens instead of identification numbers. A token is a pseudonymous
-//! identifier that only one agency can use. Rows are parsed into `Person` messages, which have no field for a token. The token is
-//! therefore carried in one of the person's extensions (custom name-value pairs): it becomes the name of an extension that has no
-//! value. This is safe because no real person has such an extension, and extensions are not compared.
+//! identifier that only one agency can use. Rows are parsed into `Person` messages, which have no field for a token, but do have
+//! *extensions* (custom name-value pairs). The parser therefore stores the token as the name of an extension that has no value.
+//! This is safe because a real extension always has a value, and extensions are not compared with the registry.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

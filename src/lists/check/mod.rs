@@ -10,12 +10,13 @@
 //! * `copy` combines the list and the journal into the output file, `LIST.checked.xlsx` (or `.csv` or `.ndjson`).
 //! * `summary` counts the findings, and selects the rows that most need attention.
 //!
-//! **The check only requests verdicts**, so an agency needs no permission to read records. As with `dancu verify`, a wrong value
-//! counts against the agency's guess budget: the number of failed verification attempts that it may make about one person.
+//! **The check reads no records.** It requests only verdicts, so an agency needs no read permission. As with `dancu verify`, a
+//! wrong value counts against the agency's guess budget: the number of failed verification attempts that it may make about one
+//! person.
 //!
 //! **The check is resumable.** The journal is kept next to the output file until that file is complete. After an interruption,
-//! the same command verifies only the remaining rows. This requires that it runs on the same day, with the same list, agency and
-//! stated purpose.
+//! rerunning the command verifies only the remaining rows. The rerun must be on the same day, and must use the same list, agency
+//! and stated purpose.
 
 mod claims;
 mod copy;

@@ -1,5 +1,5 @@
-//! Unit tests for `dancu check`: how it parses lists, and the journal from which it resumes after an interruption. The tests
-//! against a cluster are in `tests/it/check_list.rs`.
+//! Unit tests for `dancu check`. They cover the parsing of lists, and the journal that lets the command resume after an
+//! interruption. The tests against a cluster are in `tests/it/check_list.rs`.
 
 use std::path::Path;
 

@@ -5,8 +5,8 @@
 //! precise than the record's is not a difference either: for example, a year instead of a full date, or a province instead of a
 //! commune.
 //!
-//! A row is matched to a record by personal id. If either of them has no personal id, they are matched by name, birth date and
-//! gender.
+//! A row is matched to a record by personal id. If the row or the record has no personal id, they are matched by name, birth date
+//! and gender.
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::may_be_one;

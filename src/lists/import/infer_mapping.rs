@@ -1,5 +1,5 @@
-//! Generates a mapping file, which assigns the columns of a table to the fields of a person, if the user has not supplied one.
-//! The file is saved next to the table for the user to review.
+//! A *mapping* file assigns the columns of a table to the fields of a person. If the user has not supplied one, this module
+//! generates it, and saves it next to the table for the user to review.
 
 use std::io;
 use std::path::{Path, PathBuf};

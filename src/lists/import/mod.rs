@@ -24,21 +24,22 @@
 //! record are checked before the row is sent, using the registry's own code. Rules that depend on other records are checked by
 //! the registry.
 //!
-//! **Surprises are reported first.** Some rows are accepted but may not be imported as the user expects. For example, an address
-//! names an unknown commune, a person has a role in a household but no household number, or the row is hidden in the spreadsheet.
-//! Such rows produce *remarks*, which are counted before anything is sent and listed in `FILE.remarks.ndjson`.
+//! **Possible surprises are reported in advance.** Some rows are valid but may not be imported as the user expects. For example,
+//! an address contains an unknown commune, a person has a role in a household but no household number, or the row is hidden in
+//! the spreadsheet. Each such row produces a *remark*. The import counts the remarks before it sends anything, and lists them in
+//! `FILE.remarks.ndjson`.
 //!
 //! **Nothing is guessed.** The import examines the whole file to detect text in a legacy encoding, numbers that lost their
-//! leading zeros, and dates with the month first. It converts such values only if the mapping says so. Otherwise the error
-//! message gives the cause and the remedy.
+//! leading zeros, and dates with the month first. It converts such values only if the mapping says so. Otherwise it reports an
+//! error that gives the cause and the remedy.
 //!
 //! **An import is resumable.** Each import is identified by a hash of the file, the mapping and the chunk size. The registry
-//! applies each chunk of an import at most once, so a rerun after an interruption simply sends all chunks again. For a chunk that
-//! was already applied, the registry returns the result that it stored the first time. If that stored result has expired, the
-//! people in the chunk are counted as already registered.
+//! applies each chunk of an import at most once, so a rerun after an interruption simply sends all chunks again. The registry
+//! keeps the result of each applied chunk for a limited time, and returns that result if the chunk is sent again. After that
+//! time, the people in a resent chunk are counted as already registered.
 //!
 //! **Text is normalized to NFC** before it is sent. Input files write Vietnamese in both composed (NFC) and decomposed (NFD)
-//! Unicode. The two are equivalent, but the registry accepts only NFC. The import reports how many people were affected.
+//! Unicode. The two are equivalent, but the registry accepts only NFC. The import reports how many people needed this conversion.
 
 mod columns;
 mod existing;

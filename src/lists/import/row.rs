@@ -1,5 +1,5 @@
-//! Converts one input row to a person, and describes rejected rows. Shared by all commands that read lists, and usable on any
-//! thread.
+//! Converts one input row to a person, and describes why a row was rejected. All commands that read lists of people use this
+//! module. It can run on any thread.
 
 use std::borrow::Cow;
 

@@ -1,8 +1,9 @@
 //! Sends the people in a file to the registry in chunks, through the client library's import session, and handles the responses.
 //!
-//! If an earlier run already applied a chunk, the registry returns its stored response from that run, which reports the people as
-//! created. They must not be counted as new again. The import therefore notes the registry's revision when it starts, and counts
-//! anyone who was created at or before that revision as already registered.
+//! An import can be rerun, and the rerun must not count people as new if an earlier run created them. The responses alone do not
+//! show this: for a chunk that was already applied, the registry repeats its original response, which says "created". The import
+//! therefore notes the registry's revision when it starts. Anyone who was created at or before that revision counts as already
+//! registered.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! The results of an import: counts, a progress bar, the list of rejected rows, and the summary of their causes.
+//! The results of an import: counts, a progress bar, the list of rejected rows, and a summary of why rows were rejected.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

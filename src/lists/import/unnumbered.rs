@@ -1,6 +1,6 @@
 //! Detects duplicates among the people in a file who have no personal id. Such people are identified by name, birth date, gender
-//! and parents. If two rows agree on all of these, there is no way to tell whether they are the same person, so the second is
-//! rejected.
+//! and parents. If two rows agree on all of these, the import cannot tell whether they describe one person or two, so it rejects
+//! the second row.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;

@@ -4,9 +4,11 @@
 //! file and a record differ, an option determines which value wins. The changes are listed in `FILE.changes.ndjson`. With
 //! `--apply`, the changes and any new people are then written in batches.
 //!
-//! Each change is conditional on the record revision that was read. If the record has changed since, the row is rejected, and the
-//! next run compares it again. Because every run computes its changes from the current records, an interrupted update is simply
-//! rerun from the start. It does not rely on the deduplication of requests, and each batch has a new request id.
+//! Each change is a compare-and-swap: it applies only if the record still has the revision that was read. Otherwise the row is
+//! rejected, and the next run compares it again.
+//!
+//! An interrupted update is simply rerun from the start. This is safe because every run computes its changes from the current
+//! records. The update therefore does not need the registry to deduplicate requests, and gives each batch a new request id.
 
 use std::collections::BTreeMap;
 use std::fs::File;

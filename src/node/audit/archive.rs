@@ -1,8 +1,10 @@
-//! The copies of other nodes' audit logs that a central (voting) node keeps, and the index over all logs.
+//! Each node writes its own audit log, and central (voting) nodes keep copies of the other nodes' logs. This module stores those
+//! copies, and maintains an index over all the logs.
 //!
-//! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. Each fetch starts
-//! at the end of the copy, so every record is stored exactly once even if either node fails between fetches. The copy must match
-//! the originating node's *checkpoints*, in which that node signs the size and Merkle root of its log.
+//! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. A central node extends
+//! a copy by fetching the records that follow the copy's last record. Every record is therefore stored exactly once, even if
+//! either node fails between fetches. The copy must match the originating node's *checkpoints*, which are signed statements of
+//! the size and Merkle root of its log.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Checkpoints, in which a node signs the size and Merkle root of its audit log.
+//! A checkpoint is a node's signed statement of the size and Merkle root of its audit log.
 //!
 //! The node signs the following text with its Ed25519 key. Each line ends with a line feed, which is signed too.
 //!
@@ -14,9 +14,10 @@
 //! The node also signs the checkpoint in a second format (see [`note`]) for public *witnesses*: independent services that cosign
 //! a checkpoint if it is consistent with the earlier ones.
 //!
-//! The private key is generated at the first start, is stored in the file `key` next to the log, and never leaves the node. The
-//! cluster stores the public key with the node's last checkpoint and accepts no other key for that node. Checkpoints are also
-//! appended to the file `checkpoints` next to the log, so that the directory can be verified without the cluster.
+//! A node generates its private key when it first starts. The key is stored in the file `key` next to the log, and never leaves
+//! the node. The cluster stores the node's public key together with its latest checkpoint, and accepts no other key for that
+//! node. The node also appends its checkpoints to the file `checkpoints` next to the log, so that the log can be verified without
+//! the cluster.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;

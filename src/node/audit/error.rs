@@ -1,6 +1,6 @@
-//! Audit log errors. While its audit log is unusable, a node serves no lookups, because the people concerned could never learn of
-//! an unrecorded read. The node keeps voting and accepting writes. After a full disk, it recovers automatically once there is
-//! space. Any other error requires an operator.
+//! Audit log errors. While its audit log is unusable, a node serves no lookups of people's records. Such a lookup would go
+//! unrecorded, so the person could never learn of it. The node keeps voting in Raft and accepting writes. If the cause is a full
+//! disk, the node recovers automatically once there is space. Any other error requires an operator.
 
 use std::path::PathBuf;
 

@@ -6,8 +6,8 @@
 //! root of an empty tree  = SHA-256 of no bytes
 //! ```
 //!
-//! The left child of a node with n leaves holds the largest power of two that is less than n. For example, a tree of 7 leaves has
-//! 4 on the left and 3 on the right, and those 3 are split into 2 and 1.
+//! If a node has n leaves below it, its left child gets k of them, where k is the largest power of two less than n. For example,
+//! a tree of 7 leaves has 4 on the left and 3 on the right, and those 3 are split into 2 and 1.
 //!
 //! A *subtree* is identified by a level and an index. It covers 2^level leaves, starting at leaf `index * 2^level`. Once all of
 //! these leaves exist, the subtree is complete and never changes, so its hash is stored. All other hashes are computed from those
@@ -15,8 +15,8 @@
 //!
 //! | proof | proves that |
 //! |---|---|
-//! | inclusion | the leaf at this position is in the tree with this root |
-//! | consistency | the tree with the later root begins with all leaves of the earlier one, in the same order |
+//! | inclusion | a given leaf is at a given position in the tree with a given root |
+//! | consistency | a later tree begins with all the leaves of an earlier tree, in the same order |
 
 use bytes::Bytes;
 use dancu_sha256::Sha256;

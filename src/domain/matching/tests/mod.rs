@@ -1,4 +1,5 @@
-//! Tests that complement the scripts run by `spec.rs`: claims of the wrong type, limits, and properties of all names.
+//! Tests for matching that complement the scripts run by `spec.rs`. They cover submitted values of the wrong type, the limits on
+//! such values, and properties that must hold for every name.
 //!
 //! A failed property test prints the command and the seed that reproduce it.
 

@@ -4,16 +4,16 @@
 //! A script can use these commands:
 //!
 //! * `agree ONE OTHER` prints how closely two strings agree (their match strength), compared in both directions.
-//! * `record ATTRIBUTE=VALUE ..` defines a person who has only these values. It applies until the next `record`. `locked=yes`
-//!   locks the person's electronic identity account.
+//! * `record ATTRIBUTE=VALUE ..` defines a person who has only these values. Later commands use this person until the next
+//!   `record`. `locked=yes` locks the person's electronic identity account.
 //! * `claim ATTRIBUTE=VALUE .. [require=STRENGTH]` verifies these values together against that person, optionally with a
 //!   required match strength.
 //!
 //! Values are written as follows:
 //!
 //! * A date is `1990-05-17` or `1990`.
-//! * An address is `01@v63, Số 12`: the code of an administrative unit, the edition of the list of units, and the house or
-//!   street. An address abroad is `FR, Lyon`.
+//! * An address in Viet Nam is `01@v63, Số 12`. Here `01` is the code of an administrative unit, `v63` selects the list of units
+//!   from before the 2025 merger (63 provinces), and `Số 12` is the house or street. An address abroad is `FR, Lyon`.
 //! * An age on a given day is `18 on 2008-05-17`.
 //! * An enum value is its name.
 //!

@@ -1,4 +1,4 @@
-//! Validates addresses, residences and their periods.
+//! Validates addresses and residences, including the start and end dates of a residence.
 
 use dancu_messages::api;
 use dancu_proto::registry::{Address, ErrorReason, PartialDate, Person, TemporaryResidence, UnitEdition};

@@ -1,4 +1,4 @@
-//! Validates a person record: each field, and the rules between fields.
+//! Validates a person record: each field, and the cross-field rules.
 //!
 //! * `mod.rs`: the record as a whole, names, numbers, birth and death.
 //! * `address.rs`: addresses, residences and absence.

@@ -1,5 +1,5 @@
-//! Tests each limit of a record at and just past its boundary, and each rule between fields. Every case checks the field path
-//! and the reason that the caller sees.
+//! Tests the validation of person records. Each limit is tested with a value at the limit and a value just beyond it, and each
+//! cross-field rule is tested too. For every rejection, the tests check the reported reason and the path of the invalid field.
 
 use ErrorReason::{DateInvalid, FieldInvalid, IdStructureInvalid, NameCharset, TooLarge, Unspecified};
 use dancu_proto::json::Fields as _;

@@ -1,5 +1,7 @@
-//! Applies a mapping, which assigns columns to the fields of a person, to a particular table. It locates each column by its
-//! header. It also checks the formats that the mapping specifies against statistics of each column's actual values.
+//! A *mapping* assigns the columns of a table to the fields of a person, and specifies their formats. This module applies a
+//! mapping to a particular table. It locates each column by its header, and checks that the column's values fit the specified
+//! format. For example, it reports an error if the mapping says that dates have the day first, but the values have the month
+//! first.
 
 use dancu_domain::text;
 use dancu_ui::Failure;

@@ -1,5 +1,5 @@
-//! A table column that is assigned to a field of a person. This module converts the column's cells to values, and stores each
-//! value in the JSON form of the row's person.
+//! A table column that is assigned to a field of a person. Each row is converted to a JSON object that describes one person. This
+//! module parses the column's cell in a row, and stores the value in that object.
 
 use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, PartialDate, Rejection};

@@ -1,7 +1,8 @@
 //! A *mapping* is a TOML file that assigns the columns of a table to the fields of a person, and specifies their formats.
 //!
-//! `Mapping::load` reads the file, and `bind` matches it to the table's header. After that, `person` converts each row to a
-//! person. If a field of that person is rejected, `column` finds the column that the field came from, for the error message.
+//! `Mapping::load` reads the file, and `bind` matches it to the table's header. The method `person` then converts each row to a
+//! person. If a field of that person is rejected, the method `column` finds the column that the field came from, so that the
+//! error message can point to it.
 //!
 //! `mapping.toml` in the parent directory is both documentation and example; `dancu import --help` prints it. A mapping is
 //! rejected before any row is sent if it lists an unknown column or field, or if it omits a column of the table.

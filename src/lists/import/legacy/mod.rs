@@ -1,9 +1,11 @@
 //! Detects and converts Vietnamese text in legacy encodings that predate Unicode.
 //!
-//! Fonts for the VNI and TCVN3 encodings draw Vietnamese letters in place of other Latin letters. When such text is copied into a
-//! Unicode file, those other letters appear: Nguyễn Văn Lực becomes `Nguyeãn Vaên Löïc`. Checking individual characters cannot
-//! detect this, because each of them occurs in some real name. Detection therefore works on whole words. Text is in a legacy
-//! encoding if its words are not valid Vietnamese syllables, but become valid when they are converted from that encoding.
+//! The VNI and TCVN3 encodings rely on special fonts, which draw Vietnamese letters in place of accented Western European
+//! letters. When such text is copied into a Unicode file, the Western letters appear: Nguyễn Văn Lực becomes `Nguyeãn Vaên Löïc`.
+//!
+//! Checking individual characters cannot detect this, because each of those letters occurs in some real name. Detection therefore
+//! works on whole words. Text is in a legacy encoding if its words are not valid Vietnamese syllables, but become valid when they
+//! are converted from that encoding.
 //!
 //! | encoding | how an accented letter is stored | correct text | how it appears |
 //! |---|---|---|---|

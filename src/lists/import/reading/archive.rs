@@ -1,8 +1,8 @@
 //! Checks the size of a workbook before it is parsed, to guard against zip bombs.
 //!
-//! A workbook is a zip archive of XML files. A few kilobytes can unpack to gigabytes, and an XML parser needs memory for the
-//! whole of the current text node and for the names of all open elements. Each XML file is therefore first unpacked as a stream
-//! and measured.
+//! A workbook is a zip archive of XML files, and a few kilobytes can unpack to gigabytes. Even a streaming XML parser can then
+//! run out of memory, because it holds the entire current text node and the names of all open elements. This module therefore
+//! first unpacks each XML file as a stream, only to measure it.
 
 use std::fs::File;
 use std::io::Read;

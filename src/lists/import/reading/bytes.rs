@@ -4,8 +4,9 @@
 //! * UTF-16 is converted, with or without a byte order mark.
 //! * Vietnamese text in Windows-1258 is converted. Its tone marks remain separate combining characters until the text is
 //!   normalized later.
-//! * Vietnamese text in the legacy encodings VNI, TCVN3 and VISCII is decoded to the wrong Latin letters, the same that Windows
-//!   would display. The `legacy` module converts those letters to Vietnamese if the user's mapping file says so.
+//! * Vietnamese text in the legacy encodings VNI, TCVN3 and VISCII is not converted here. It is decoded as if it were Western
+//!   European text, which gives the same garbled letters that Windows would display. The `legacy` module later converts those
+//!   letters to Vietnamese, if the user's import settings (the mapping file) specify the encoding.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};

@@ -1,8 +1,8 @@
 //! Finds the header row of a table, and detects which delimiter separates the cells.
 //!
 //! A document title and other headings may come before the column headers. The column headers may also take two rows, with cells
-//! of the upper row spanning several columns. The first rows of the file are split by each possible delimiter, and the row with
-//! the most recognized column headers is taken as the header.
+//! of the upper row spanning several columns. This module tries each possible delimiter on the first rows of the file. It chooses
+//! the delimiter and the row that yield the most recognized column headers.
 
 use dancu_ui::language::Message;
 

@@ -1,8 +1,8 @@
 //! Splits a JSON file into objects. The file may have one object per line, objects that span several lines, or an array of
 //! objects.
 //!
-//! An unclosed object would swallow the rest of the file. For such an object only the first line is rejected, and the following
-//! lines are read again.
+//! An unclosed object would swallow the rest of the file. In that case, only the object's first line is rejected, and parsing
+//! restarts at the next line.
 
 use dancu_ui::Failure;
 

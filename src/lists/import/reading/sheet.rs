@@ -1,7 +1,7 @@
 //! Reads the rows of a sheet in a workbook.
 //!
-//! The reader of cells borrows the open workbook, so one struct cannot own both. Instead, both live on a separate thread, which
-//! sends the rows to the caller through a short queue.
+//! The cell reader borrows the open workbook, so one struct cannot own both the reader and the workbook. Instead, both live on a
+//! separate thread, which sends the rows to the caller through a short queue.
 
 use std::fs::File;
 use std::io::BufReader;

@@ -1,4 +1,5 @@
-//! Tests with realistic files. Each row's expected result is a person as JSON, or the rejected column and part of the message.
+//! Tests the import with realistic files. For a valid row, a test states the expected person as JSON. For an invalid row, it
+//! states the rejected column and part of the error message.
 
 use serde_json::{Value, json};
 

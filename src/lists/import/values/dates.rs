@@ -1,5 +1,5 @@
-//! Parses the dates in a table. It accepts the date patterns that the user's mapping file specifies, and any format that is
-//! unambiguous.
+//! Parses the dates in a table. It accepts any unambiguous format, as well as the date patterns that the user specifies in the
+//! import settings (the mapping file).
 
 use dancu_domain::date;
 use dancu_proto::error::text_of;

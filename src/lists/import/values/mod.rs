@@ -1,9 +1,9 @@
-//! Converts the cells of a table to values in a person's JSON form.
+//! Converts the cells of a table to the JSON values of a person's fields.
 //!
 //! The text of a cell is cleaned first. Then one of three cases applies:
 //!
 //! 1. The text is a word that stands for a value, such as `nữ` for female. Such words are built in, or defined in the user's
-//!    mapping file.
+//!    import settings (the mapping file).
 //! 2. The text is a placeholder for "unknown", so the field gets no value.
 //! 3. Any other text is parsed according to the type of the field, and is rejected if it is invalid.
 //!

@@ -1,6 +1,6 @@
-//! Restores identification numbers and codes of administrative units that a spreadsheet altered by treating them as numbers. The
-//! examples are personal ids, which have 12 digits. Leading zeros are restored only if the user's mapping file sets
-//! `lost_zeros = true`.
+//! Restores identification numbers and administrative unit codes that a spreadsheet has altered by treating them as numeric
+//! values. Leading zeros are restored only if the user sets `lost_zeros = true` in the import settings (the mapping file). These
+//! examples are personal ids, which have 12 digits:
 //!
 //! | in the file | cause | result |
 //! |---|---|---|

@@ -1,5 +1,5 @@
-//! The words that lists of people commonly use for enum values, such as `nữ` for the gender "female". The user's mapping file can
-//! define more words.
+//! The words that commonly stand for enum values in imported lists, such as `nữ` for the gender "female". The user can define
+//! more words in the import settings (the mapping file).
 
 use dancu_domain::matching::ethnicity_named;
 use dancu_ui::language::Text;

@@ -4,15 +4,15 @@
 //!
 //! 1. Write the encoded records to the last segment, and sync it.
 //! 2. Write their hashes to the file that stores the log's Merkle tree.
-//! 3. Update the durability watermark, a separate file that holds the number of acknowledged records.
+//! 3. Update the durability watermark: a separate file that holds the number of records that have been synced.
 //! 4. Make the records visible to readers.
 //!
-//! A rollover first syncs the Merkle tree file. It then writes the new segment's header under a temporary name, syncs the file
-//! and renames it. Later appends go to the new segment.
+//! A rollover first syncs the Merkle tree file. It then writes the new segment's header to a temporary file, syncs that file, and
+//! renames it to the segment's name. Later appends go to the new segment.
 //!
 //! Up to a megabyte of zeros is preallocated after the last record, because syncing an overwrite takes only two thirds as long as
-//! syncing a growing file. The zeros are truncated when the log is closed, or reopened after a crash. The log does not bypass the
-//! page cache: `O_DIRECT` would save only about 10 us of CPU time per sync, and many responses share each sync.
+//! syncing a growing file. The zeros are truncated when the log is closed, or reopened after a crash. The log does not use
+//! `O_DIRECT`, which would save only about 10 us of CPU time per sync. That is negligible, because one sync covers many records.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;

@@ -1,8 +1,11 @@
-//! The durability watermark of an audit log: the number of acknowledged records, stored in the file `mark`.
+//! The durability watermark of an audit log: the number of records that have been synced to disk. It is stored in the file
+//! `mark`.
 //!
-//! The watermark distinguishes a torn write from corruption. A bad record beyond the watermark was never acknowledged and can be
-//! truncated, whereas a bad record below it is corruption. The file is written after each sync of the log but is not synced
-//! itself. It survives a process crash. After a power failure it may lag behind the log, but it is never ahead.
+//! Recovery uses the watermark to distinguish a torn write from corruption. A bad record beyond the watermark is treated as a
+//! torn write and can be truncated, whereas a bad record below it is corruption.
+//!
+//! The file `mark` is written after each sync of the log, but is not synced itself. It therefore survives a process crash. After
+//! a power failure, the watermark may be lower than the number of synced records, but it is never higher.
 
 use crate::storage::codec;
 use crate::storage::error::StorageError;

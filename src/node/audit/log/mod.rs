@@ -3,20 +3,27 @@
 //! An append adds the record to a buffer and returns its position. The buffered records form a batch, which is stored with one
 //! write and one `fdatasync`. The log then updates its count of durable records and wakes the callers that wait for them.
 //!
-//! **Batching.** Appending the first record of a batch spawns the task that writes the batch. Each lookup announces in advance
-//! that it will append a record ([`Log::announce`]). The task waits for the previous batch to be written, and then for the
-//! announced lookups to finish. More lookups may start in the meantime. If they outnumber the records in the batch, the task
-//! waits for them too, because waiting then helps more callers than it delays. A lookup that runs alone does not wait. Clients
-//! that send their next request right after each response soon fall into step, so that twice as many of them share a sync.
+//! **Batching.** The aim is to let many lookups (reads of people's records) share one sync. When a lookup starts, it announces
+//! that it will append an audit record ([`Log::announce`]). Appending the first record of a batch spawns a writer task, which
+//! takes these steps:
+//!
+//! 1. It waits until the previous batch has been written.
+//! 2. It waits, for a limited time, until the lookups that have been announced so far have finished.
+//! 3. More lookups may have started in the meantime. If they outnumber the records in the batch, the task repeats step 2, because
+//!    waiting then helps more callers than it delays.
+//! 4. It writes and syncs the batch.
+//!
+//! A lookup that runs alone is therefore not delayed. Clients that send their next request right after each response soon all
+//! send at the same time, which doubles the number of lookups per sync.
 //!
 //! **Failures.** The first failure closes the log permanently, and a failed sync is never retried. If the disk was full, a
-//! new [`Log`] replaces this one once there is space (`Audit::reopen`). The old one is not reused, because a caller that is
-//! waiting for one of its lost records must never be told that the record is durable.
+//! new [`Log`] replaces the closed one once there is space (`Audit::reopen`). The closed log is not reused, because callers may
+//! still be waiting for records that it lost. Those callers must never be told that their records are durable.
 //!
 //! **The writer task blocks a Tokio worker thread during the sync.** This is acceptable because the runtime has at least two
 //! threads, a sync usually takes a fraction of a millisecond, and only one writer runs at a time. Handing each batch to a
-//! separate thread would cost two more wake-ups and leave that thread's CPU idle under load. Moving the blocked thread's other
-//! tasks elsewhere (`block_in_place`), or running them first, costs more than it gains.
+//! separate thread would cost two more wake-ups and leave that thread's CPU idle under load. Using `block_in_place` to move the
+//! worker's other tasks to another thread also costs more than it gains.
 //!
 //! | module | responsibility |
 //! |---|---|
@@ -24,7 +31,7 @@
 //! | `segments` | reading the segment files |
 //! | `disk` | recovery, appending, and rolling over to new segments |
 //! | `tree` | the stored hashes of the Merkle tree |
-//! | `mark` | the durability watermark: a file with the number of acknowledged records, which reveals lost records |
+//! | `mark` | the durability watermark: a file with the number of synced records, which lets recovery detect lost records |
 
 pub mod disk;
 pub mod frame;

@@ -1,4 +1,4 @@
-//! Reads the segment files of an audit log. While the writer appends, readers may read the records that it has reported durable.
+//! Reads the segment files of an audit log. Records that are already durable may be read while new ones are being appended.
 //!
 //! A segment is a sequence of checksummed frames, and is named after the position of its first record:
 //!
@@ -8,9 +8,9 @@
 //! 00000000000000004711.log    header, record 4711, record 4712, ..
 //! ```
 //!
-//! The header (`AuditSegment`) holds the node and cluster ids, the position of the segment's first record, and the Merkle
-//! *frontier*: the subtree hashes that summarize all earlier records and suffice to extend the log's Merkle tree. Opening a log
-//! therefore needs to read only the last segment.
+//! The header (`AuditSegment`) holds the node and cluster ids, and the position of the segment's first record. It also holds the
+//! *frontier* of the log's Merkle tree: a few subtree hashes that summarize all records in earlier segments. The frontier is
+//! enough to extend the tree, so opening a log requires reading only the last segment.
 
 use std::fs::File;
 use std::io;

@@ -1,8 +1,10 @@
 //! Stores the Merkle tree of an audit log in the file `tree`, so that a proof takes only a few reads.
 //!
-//! The file holds the 32-byte hash of every complete subtree, in the order in which the subtrees were completed. It is
-//! derived from the records, so appends are not synced. It is synced before a new segment starts, so recovery has to
-//! recompute only the hashes of the last segment.
+//! A subtree is *complete* once all of its leaves exist, and its hash then never changes. The file holds the 32-byte hash of
+//! every complete subtree, in order of completion.
+//!
+//! The hashes can be recomputed from the log's records, so the file is not synced after each append. It is synced before the
+//! log starts a new segment file. Recovery therefore has to recompute only the hashes for the last segment.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
