@@ -164,7 +164,7 @@ impl Dev<'_> {
         let endpoint = if first.port() == BASE_PORT { String::new() } else { format!(" -e {first}") };
         format!(
             "dancu is ready after {seconds:.1} s; data in {data}\n{shown}\n\
-             Any node takes reads and writes, from holders of its certificates. In another terminal:\n\n  \
+             Every node accepts reads and writes. To use the client certificates, run this in another terminal:\n\n  \
              export DANCU_TLS={agency}\n  \
              export DANCU_OPERATOR_TLS={operator}\n  \
              export DANCU_AUDITOR_TLS={auditor}\n  \
