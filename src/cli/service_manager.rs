@@ -4,11 +4,11 @@
 //! then, so restarting the nodes one after another does not interrupt clients.
 //!
 //! A node that cannot make progress on its own also reports startup as complete. This prevents a deadlock when a stopped cluster
-//! is started one node at a time, because the first node cannot become ready until others have started. There are two such
-//! cases:
+//! is started one node at a time, because the first node cannot become ready until others have started. A node is considered
+//! unable to make progress in two cases:
 //!
 //! * The node is waiting to be added to a cluster.
-//! * For [`STALL_TIMEOUT`], the node has neither applied a log entry nor received more of a snapshot, for example because there
+//! * The node has not applied a log entry or received snapshot data within the last [`STALL_TIMEOUT`], for example because there
 //!   is no leader.
 //!
 //! Until startup is complete, the node keeps extending the start timeout (`TimeoutStartSec=`), because it may have to apply hours

@@ -5,8 +5,8 @@
 //! are never stored, so they may be in any form. [`nfc_trimmed`] normalizes them before they are compared.
 //!
 //! A name consists of Latin letters, single spaces, hyphens, apostrophes and periods. It must not contain digits, symbols,
-//! control or invisible characters, or letters of other scripts, such as a Cyrillic "а". Three Latin letters that look like Đ
-//! and đ (U+0110, U+0111) are also rejected.
+//! control or invisible characters, or letters of other scripts, such as a Cyrillic "а". Đ (U+0110) and đ (U+0111) are allowed,
+//! but their lookalikes U+00D0, U+00F0 and U+0189 are rejected.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;

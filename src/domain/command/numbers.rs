@@ -5,11 +5,11 @@
 //! been assigned.
 //!
 //! Every node that evaluates the command must try the same candidates in the same order. Each candidate therefore comes from a
-//! SHA-256 hash of three values: random bytes that the leader adds to the command, the position of the write in the command, and
-//! the number of the attempt.
+//! SHA-256 hash of three values: random bytes that the leader adds to the command, the index of the write within the command (a
+//! command can contain several writes), and the number of the attempt.
 //!
-//! If nearly all ids with the same first six digits are taken, all of these attempts may fail. The generator then picks a
-//! pseudorandom starting point and tries consecutive ids from there.
+//! The number of hashed candidates is limited. If all of them are taken, the generator picks a pseudorandom starting point and
+//! tries consecutive ids from there.
 
 use dancu_messages::api;
 use dancu_proto::error::{reject, text_of};

@@ -2,11 +2,11 @@
 //! its own audit log, and the index covers the logs of all nodes.
 //!
 //! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and then ingested into
-//! RocksDB as one sorted file. These files are numbered consecutively. Each file also records how far each node's log has been
+//! RocksDB as one SST file. These files are numbered consecutively. Each file also records how far each node's log has been
 //! indexed. If a crash loses buffered rows, indexing resumes from those positions.
 //!
-//! A row identifies an audit record by the record's timestamp, its node, and its position in that node's log. Rows are grouped
-//! into *buckets*, and the rows of one file that share a bucket are stored as one RocksDB value. There are two kinds of rows:
+//! A row identifies an audit record by the record's timestamp, its node, and its position in that node's log. Each row belongs to
+//! a *bucket*. An SST file has one key-value pair per bucket, which holds that bucket's rows. There are two kinds of rows:
 //!
 //! - A *person row* links one audit record to one person. Its bucket is the person's uid (internal id) modulo the number of
 //!   buckets.

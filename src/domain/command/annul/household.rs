@@ -1,4 +1,4 @@
-//! Returns a person to the household from which a mistaken event removed them.
+//! Restores a person's household membership after a mistaken event removed it.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Infers which field of a person each column of a table holds, by recognizing the column headers that are common in Vietnamese
-//! lists. It formats the result as a mapping file, which the user can review and edit.
+//! Maps the columns of a table to person fields by recognizing common Vietnamese column headers. The result is a mapping file,
+//! which the user can review and edit.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
