@@ -19,6 +19,7 @@
 //! - `io_thread` takes the queued operations, writes one batch and syncs once. It then updates the watermark, publishes the id of
 //!   the last durable entry (the *durable id*), and runs the callers' callbacks. New operations accumulate during the sync.
 //! - `open` checks the log against the watermark, and `wal` removes a batch that a power failure left partly written.
+//! - `live_wal` fails a write if another program has deleted a file of RocksDB's write-ahead log.
 //! - `table` defines and verifies the rows in RocksDB, and `read` reads entries from the cache and from RocksDB.
 //! - `offline` gives tools read-only access to the log of a stopped node.
 //!
@@ -43,6 +44,7 @@ mod cache;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 mod io_thread;
+mod live_wal;
 pub(super) mod mark;
 mod offline;
 mod open;

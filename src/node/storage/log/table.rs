@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use dancu_proto::store::{LogId, Vote};
+use parking_lot::Mutex;
 use prost::Message;
 use rocksdb::{
     ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRecoveryMode, LogLevel, Options,
@@ -26,6 +27,7 @@ use rocksdb::{
 };
 
 use super::LogEntry;
+use super::live_wal::LiveWal;
 use super::read::ReadBuffer;
 use crate::storage::codec::{self, SEALED};
 use crate::storage::error::StorageError;
@@ -69,6 +71,7 @@ pub(super) struct Table {
     db: DB,
     path: PathBuf,
     keyring: Arc<Keyring>,
+    wal: Mutex<LiveWal>,
     /// Makes every write fail, like a broken disk.
     #[cfg(test)]
     pub(super) broken: std::sync::atomic::AtomicBool,
@@ -96,6 +99,7 @@ impl Table {
             db,
             path,
             keyring,
+            wal: Mutex::default(),
             #[cfg(test)]
             broken: std::sync::atomic::AtomicBool::new(false),
         }
@@ -199,7 +203,19 @@ impl Table {
         }
         let mut options = WriteOptions::default();
         options.set_sync(sync);
-        self.db.write_opt(batch.rows, &options).map_err(StorageError::rocks("write to", &self.path))
+        let mut wal = self.wal.lock();
+        self.db.write_opt(batch.rows, &options).map_err(StorageError::rocks("write to", &self.path))?;
+        wal.check(&self.db)
+    }
+
+    /// Flushes the entries, and the meta rows too if `with_meta`. RocksDB switches to a new write-ahead log file, and no longer
+    /// needs the older ones once both are flushed.
+    #[cfg(test)]
+    pub(super) fn flush(&self, with_meta: bool) {
+        self.db.flush_cf(self.log()).expect("the flush succeeds");
+        if with_meta {
+            self.db.flush_cf(self.meta_family()).expect("the flush succeeds");
+        }
     }
 
     /// RocksDB's sequence number, which increases with every write.
