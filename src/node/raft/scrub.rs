@@ -1,14 +1,14 @@
 //! The scrubber, which slowly and repeatedly reads this node's RocksDB table files to find corruption in data that no request
 //! reads.
 //!
-//! A node with a corrupt file stops serving, so that operators replace it before a second node fails. Each pass begins at a
+//! A node with a corrupt or missing file stops serving, so that operators replace it before a second node fails. Each pass begins at a
 //! random file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread
 //! from disk.
 
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use dancu_runtime::background;
@@ -38,18 +38,13 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         return;
     }
     let per_mb = Duration::from_secs(1) / mb_per_second;
-    let (stopping, replica) = (replica.stopping.clone(), Arc::downgrade(replica));
+    let (stopping, weak) = (replica.stopping.clone(), Arc::downgrade(replica));
     tokio::spawn(stopping.run_until_cancelled_owned(async move {
         let mut pause = FIRST;
-        while let Some(replica) = upgrade_after(&replica, pause).await {
+        while let Some(replica) = upgrade_after(&weak, pause).await {
             let (begun, metrics, fault) = (Instant::now(), replica.metrics.clone(), replica.fault.clone());
-            let (log, state) = (replica.log.clone(), replica.state.clone());
             drop(replica);
-            let scrubbed = async {
-                let files = background::run(move || table_files(&log, &state));
-                pass(&data, files.await??, per_mb, &metrics).await
-            };
-            if let Err(error) = scrubbed.await {
+            if let Err(error) = pass(&data, || live_files(&weak), per_mb, &metrics).await {
                 return fault.declare(error.to_string());
             }
             pause = INTERVAL.saturating_sub(begun.elapsed());
@@ -71,19 +66,33 @@ fn table_files(log: &LogStore, state: &StateStore) -> Result<Vec<PathBuf>, Stora
     Ok([log.table_files()?, state.table_files()?].concat())
 }
 
-/// Verifies these files of a data directory, taking `per_mb` for each MiB.
-async fn pass(
+/// The replica's current table files; none once the replica is gone.
+async fn live_files(replica: &Weak<Replica>) -> Result<Vec<PathBuf>, StorageError> {
+    let stores = replica.upgrade().map(|replica| (replica.log.clone(), replica.state.clone()));
+    let Some((log, state)) = stores else { return Ok(Vec::new()) };
+    background::run(move || table_files(&log, &state)).await?
+}
+
+/// Verifies the files of a data directory that `list` returns, taking `per_mb` for each MiB.
+async fn pass<F: Future<Output = Result<Vec<PathBuf>, StorageError>>>(
     data: &Path,
-    mut files: Vec<PathBuf>,
+    list: impl Fn() -> F,
     per_mb: Duration,
     metrics: &Metrics,
 ) -> Result<(), StorageError> {
+    let mut files = list().await?;
     let first = timers::random().random_range(0..=files.len());
     files.rotate_left(first);
     let mut is_complete = true;
     for path in files {
         let verified = scrub(path.clone(), per_mb, metrics).await;
-        is_complete &= verified.inspect_err(|error| verify::remember(data, &path, error))?;
+        let outcome = verified.inspect_err(|error| verify::remember(data, &path, error))?;
+        // A compaction or a newer snapshot may have replaced the file, but then the file is no longer listed.
+        if outcome == Outcome::Missing && list().await?.contains(&path) {
+            let what = format!("the table file {}", path.display());
+            return Err(StorageError::corrupt(what, "it is missing, although the database still uses it"));
+        }
+        is_complete &= outcome != Outcome::Skipped;
     }
     if is_complete {
         metrics.scrub_completed_seconds.set(now_ms() / 1000);
@@ -91,25 +100,55 @@ async fn pass(
     Ok(())
 }
 
-/// Verifies one file. False if it was skipped although it exists.
-async fn scrub(path: PathBuf, per_mb: Duration, metrics: &Metrics) -> Result<bool, StorageError> {
+/// The result for a file in which no corruption was found.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Verified,
+    Missing,
+    /// The file could not be opened for another reason.
+    Skipped,
+}
+
+/// Verifies one file.
+async fn scrub(path: PathBuf, per_mb: Duration, metrics: &Metrics) -> Result<Outcome, StorageError> {
     let opened = background::run(move || File::open(&path).map(|file| TableCheck::begin(file, &path)));
     let mut check = match opened.await? {
         Ok(check) => check?,
-        // A compaction or a newer snapshot has replaced it.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Outcome::Missing),
         // An error such as too many open files says nothing about the disk.
         Err(error) => {
             tracing::warn!(%error, "the scrub skips a table file that it cannot open");
-            return Ok(false);
+            return Ok(Outcome::Skipped);
         }
     };
     loop {
         let begun = Instant::now();
         let verified;
         (verified, check) = background::run(move || (check.advance(), check)).await?;
-        let Some(bytes) = verified? else { return Ok(true) };
+        let Some(bytes) = verified? else { return Ok(Outcome::Verified) };
         metrics.scrubbed_bytes_total.inc_by(bytes);
         sleep_until(begun + per_mb * u32::try_from(bytes >> 10).unwrap_or(u32::MAX) / 1024).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::future::ready;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn missing_file_is_damage_only_if_it_is_still_live() {
+        let (dir, metrics) = (tempfile::tempdir().unwrap(), Metrics::new());
+        let files = vec![dir.path().join("000007.sst")];
+        let still_live = || ready(Ok(files.clone()));
+        let error = pass(dir.path(), still_live, Duration::ZERO, &metrics).await.unwrap_err();
+        assert!(error.to_string().contains("000007.sst is damaged: it is missing"), "{error}");
+        assert_eq!(metrics.scrub_completed_seconds.get(), 0);
+
+        let listed_once = Cell::new(files);
+        pass(dir.path(), || ready(Ok(listed_once.take())), Duration::ZERO, &metrics).await.unwrap();
+        assert_ne!(metrics.scrub_completed_seconds.get(), 0);
     }
 }
