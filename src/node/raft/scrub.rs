@@ -1,11 +1,10 @@
 //! The scrubber, which slowly and repeatedly reads this node's RocksDB table files to find corruption in data that no request
 //! reads.
 //!
-//! A node with a corrupt or missing file stops serving, so that operators replace it before a second node fails. Each pass begins at a
-//! random file, so that a node that restarts often still covers all files. Pages in the operating system's cache are not reread
-//! from disk.
+//! A node with a corrupt or missing file stops serving, so that operators replace it before a second node fails. Each pass begins
+//! at a random file, so that a node that restarts often still covers all files. Reads bypass the page cache, where the file system
+//! supports that.
 
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -111,7 +110,8 @@ enum Outcome {
 
 /// Verifies one file.
 async fn scrub(path: PathBuf, per_mb: Duration, metrics: &Metrics) -> Result<Outcome, StorageError> {
-    let opened = background::run(move || File::open(&path).map(|file| TableCheck::begin(file, &path)));
+    let opened =
+        background::run(move || verify::open_direct(&path).map(|file| TableCheck::begin(file, &path)));
     let mut check = match opened.await? {
         Ok(check) => check?,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Outcome::Missing),

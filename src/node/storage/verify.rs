@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 
 use dancu_runtime::background::Pace;
 use prost::encoding::decode_varint;
+use rustix::fs::{OFlags, fcntl_setfl};
 use ruzstd::decoding::StreamingDecoder;
 use twox_hash::XxHash3_64;
 
@@ -36,6 +37,9 @@ const TRAILER: usize = 5;
 
 /// The number of bytes read at once, unless a single block is larger.
 const READ_BYTES: u64 = 256 << 10;
+
+/// Direct I/O requires the offset, the length and the buffer's address to be multiples of the device's block size.
+const ALIGNMENT: usize = 4096;
 
 /// The value of the property [`INDEX_TYPE`] for a partitioned index.
 const PARTITIONED: [u8; 4] = 2_u32.to_le_bytes();
@@ -89,6 +93,41 @@ pub fn check_remembered(data: &Path, tables: &[PathBuf]) -> Result<(), StorageEr
         checksum(path, &mut Pace::urgent())?;
     }
     std::fs::remove_file(&note).map_err(StorageError::io("remove", &note))
+}
+
+/// Opens a file for [`TableCheck`] with direct I/O (`O_DIRECT`), which reads the device and leaves the page cache unchanged. Falls
+/// back to buffered I/O if the file system does not support direct I/O.
+///
+/// # Errors
+/// Those of [`File::open`].
+pub fn open_direct(path: &Path) -> io::Result<File> {
+    let file = File::open(path)?;
+    let _unsupported = fcntl_setfl(&file, OFlags::DIRECT);
+    Ok(file)
+}
+
+/// Reads `count` bytes at `offset` from a file that may use direct I/O.
+fn read_range(file: &File, offset: u64, count: usize) -> io::Result<Vec<u8>> {
+    let before = length(offset % ALIGNMENT as u64)?;
+    let aligned = (before + count).next_multiple_of(ALIGNMENT);
+    let mut buffer = vec![0_u8; aligned + ALIGNMENT];
+    let address = buffer.as_ptr().addr();
+    let start = address.next_multiple_of(ALIGNMENT) - address;
+    let wanted = start + before..start + before + count;
+    match file.read_at(&mut buffer[start..start + aligned], offset - before as u64) {
+        Ok(read) if read >= before + count => {}
+        Err(error) if !matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Interrupted) => {
+            return Err(error);
+        }
+        // The read was incomplete, or the file system refuses direct I/O with this alignment.
+        _ => {
+            fcntl_setfl(file, OFlags::empty())?;
+            file.read_exact_at(&mut buffer[wanted.clone()], offset)?;
+        }
+    }
+    buffer.truncate(wanted.end);
+    buffer.drain(..wanted.start);
+    Ok(buffer)
 }
 
 /// The position of a block, without its trailer.
@@ -169,7 +208,7 @@ impl TableFile {
         let footer_offset =
             file.metadata()?.len().checked_sub(FOOTER as u64).ok_or_else(|| damaged("it is too short"))?;
         let mut footer = [0; FOOTER];
-        file.read_exact_at(&mut footer, footer_offset)?;
+        footer.copy_from_slice(&read_range(&file, footer_offset, FOOTER)?);
         let table = Self { file, footer, footer_offset };
         // The footer's checksum is computed with zeros in its own place.
         footer[5..9].fill(0);
@@ -197,8 +236,7 @@ impl TableFile {
         if last.end() > self.footer_offset {
             return Err(damaged("a block lies beyond its end"));
         }
-        let mut bytes = vec![0; length(last.end() - first.offset)?];
-        self.file.read_exact_at(&mut bytes, first.offset)?;
+        let bytes = read_range(&self.file, first.offset, length(last.end() - first.offset)?)?;
         let mut rest = &bytes[..];
         for block in blocks {
             let covered = take(&mut rest, block.size + 1)?;

@@ -4,6 +4,7 @@
 use std::os::unix::fs::FileExt as _;
 
 use dancu_runtime::background::Pace;
+use rustix::fs::{Mode, OFlags, fcntl_getfl};
 
 use super::super::ReceiveError;
 use super::super::tables::Table;
@@ -64,6 +65,18 @@ fn flipped_bit_is_found_in_any_byte() {
         assert!(matches!(found, Err(StorageError::Corrupt { .. })), "byte {at}: {found:?}");
         flip(&path, at);
     }
+}
+
+/// An unaligned read would fall back to buffered I/O, which clears the flag.
+#[test]
+fn whole_file_is_verified_with_direct_io_where_supported() {
+    let disk = filled(1000);
+    let path = largest(&disk);
+    let is_supported = rustix::fs::open(&path, OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty()).is_ok();
+    let file = verify::open_direct(&path).unwrap();
+    let mut check = verify::TableCheck::begin(file.try_clone().unwrap(), &path).unwrap();
+    while check.advance().unwrap().is_some() {}
+    assert_eq!(fcntl_getfl(&file).unwrap().contains(OFlags::DIRECT), is_supported);
 }
 
 #[test]
