@@ -128,6 +128,7 @@ pub fn one(node: &Found) -> String {
             format!("revision {revision} with {persons} people, at entry {}{later}", place(node.applied)),
         ),
     ];
+    rows.extend(node.damage.iter().map(|damage| row("DAMAGED", damage.clone())));
     for fork in &node.lineage {
         let revision = fork
             .revision
@@ -147,7 +148,7 @@ pub fn one(node: &Found) -> String {
 pub fn several<'a>(last: &str, nodes: impl Iterator<Item = (&'a Found, String)>) -> String {
     let row = |(node, text): (&Found, String)| {
         vec![
-            node.name.clone(),
+            if node.damage.is_some() { format!("{} (DAMAGED)", node.name) } else { node.name.clone() },
             place(node.last),
             place(node.committed),
             grouped(node.uncertain_entries),

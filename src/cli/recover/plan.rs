@@ -21,7 +21,7 @@ struct Step {
 }
 
 /// Describes what happens to a replica.
-fn describe_fate(fate: Fate) -> String {
+fn describe_fate(node: &Found, fate: Fate) -> String {
     match fate {
         Fate::Joins { lacks: 0, drops: 0 } => "joins with its data".to_owned(),
         Fate::Joins { lacks, drops: 0 } => {
@@ -30,8 +30,21 @@ fn describe_fate(fate: Fate) -> String {
         Fate::Joins { drops, .. } => {
             format!("joins with its data; uncommitted entries that it drops: {}", grouped(drops))
         }
+        Fate::Filled if node.damage.is_some() => "joins with an empty data directory".to_owned(),
         Fate::Filled => "holds another past: is filled anew".to_owned(),
     }
+}
+
+/// Explains why a damaged node was not chosen, and whether that loses writes.
+fn describe_damage(node: &Found, survivor: &Found) -> Option<String> {
+    let mut text = format!("\n\n{} cannot be used: {}.", node.name, node.damage.as_ref()?);
+    if node.is_ahead_of(survivor) {
+        text.push_str(&format!(
+            " It has later entries than {}, and the new cluster will lack those writes. Keep a copy of its data directory.",
+            survivor.name
+        ));
+    }
+    Some(text)
 }
 
 /// The node's addresses for peers and clients, from its own log.
@@ -88,7 +101,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
 pub fn text(plan: &Plan<'_>) -> String {
     let first = plan.survivor;
     let begins = if plan.has_begun { "began the new cluster: start it" } else { "begins the new cluster" };
-    let others = plan.others.iter().map(|(node, fate)| (*node, describe_fate(*fate)));
+    let others = plan.others.iter().map(|(node, fate)| (*node, describe_fate(node, *fate)));
     let nodes = several("then", std::iter::once((first, begins.to_owned())).chain(others));
     let unseen: Vec<&str> = plan.unseen.iter().map(|member| member.name.as_str()).collect();
     let mut text = String::new();
@@ -99,6 +112,7 @@ pub fn text(plan: &Plan<'_>) -> String {
         ));
     }
     text.push_str(&nodes);
+    text.extend(plan.others.iter().filter_map(|(node, _)| describe_damage(node, first)));
     if !plan.has_begun {
         text.push_str(&match first.uncertain_entries {
             0 => format!("\n\n{} knows all of its entries to be committed.", first.name),
@@ -134,6 +148,7 @@ pub fn value(plan: &Plan<'_>) -> Value {
             "keeps_data": lacks.is_some(),
             "lacks_entries": lacks,
             "drops_entries": drops,
+            "damage": node.damage,
         })
     };
     let steps = steps(plan).into_iter().map(|step| json!({ "on": step.on, "command": step.command }));

@@ -11,11 +11,13 @@
 //! | file | contents |
 //! |---|---|
 //! | `plan` | choosing the survivor |
+//! | `damage` | verifying the table files, because a damaged node cannot be the survivor |
 //! | `apply` | making the survivor the only voter; also starts a new cluster from bulk-loaded data |
 //! | `joining` | letting the other nodes join with their existing data |
 //! | `gate` | rejecting agencies' requests until an operator has confirmed the recovery |
 
 mod apply;
+mod damage;
 mod gate;
 mod joining;
 mod plan;
@@ -57,6 +59,8 @@ pub struct Survivor {
     pub applied: Applied,
     /// The newest membership in the log.
     pub membership: Membership,
+    /// Describes a corrupt table file, if [`look`] found one.
+    pub damage: Option<String>,
 }
 
 impl Survivor {
@@ -107,6 +111,7 @@ impl Survivor {
             members: members.collect(),
             lineage: forks.collect(),
             voter_sets,
+            damage: self.damage.clone(),
         }
     }
 }
@@ -147,17 +152,18 @@ fn locked(config: &NodeConfig) -> Result<(DataDir, Identity), StorageError> {
     Ok((dir, identity))
 }
 
-/// Reads the data directory of a stopped node without changing it. Blocks.
+/// Reads the data directory of a stopped node without changing it, and verifies its table files. Blocks.
 ///
 /// # Errors
 /// `Locked` while a process uses the directory; `Identity` if it does not belong to a cluster member; other errors for damaged,
 /// missing or unknown files.
 pub fn look(config: &NodeConfig) -> Result<Survivor, StorageError> {
     let (_dir, identity) = locked(config)?;
-    survivor(config, identity)
+    let survivor = survivor(config, identity)?;
+    Ok(Survivor { damage: damage::first_in(&damage::tables_in(&config.data_dir)?)?, ..survivor })
 }
 
-/// Like [`look`], for a data directory that is already locked.
+/// Like [`look`], for a data directory that is already locked. Does not verify the table files.
 fn survivor(config: &NodeConfig, identity: Identity) -> Result<Survivor, StorageError> {
     let data = &config.data_dir;
     let log = LogView::open(data, Keyring::open_to_read(data, Masters::of(&config.encryption)?)?)?;
@@ -173,6 +179,7 @@ fn survivor(config: &NodeConfig, identity: Identity) -> Result<Survivor, Storage
         committed: log.committed(),
         membership: later.or(held).unwrap_or_default(),
         applied,
+        damage: None,
     })
 }
 

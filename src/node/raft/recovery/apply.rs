@@ -37,7 +37,7 @@ use dancu_runtime::machine::{self, now_ms};
 use dancu_runtime::metrics::Metrics;
 use prost::Message;
 
-use super::{CHUNK_BYTES, Recovered, decoded, described, last_membership, locked};
+use super::{CHUNK_BYTES, Recovered, damage, decoded, described, last_membership, locked};
 use crate::raft::leader::voters_of;
 use crate::raft::stores;
 use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
@@ -50,7 +50,8 @@ use crate::storage::state::StateStore;
 /// are shown to the operator who confirms the recovery. Resumes if it is run again after an interruption.
 ///
 /// # Errors
-/// As [`super::look`], and when the node is already the only voter. Nothing is changed unless the stores are usable.
+/// As [`super::look`], and when the node is already the only voter or has a corrupt table file. Nothing is changed unless the
+/// stores are usable.
 pub async fn apply(
     config: &NodeConfig,
     member: Member,
@@ -115,6 +116,7 @@ impl NewCluster {
     fn run(&self, lost_changes: Vec<LostChange>) -> Result<Recovered, StorageError> {
         let end = self.log.last();
         let end = end.ok_or_else(|| self.refused("its log is empty, so there is nothing to recover"))?;
+        self.verify_tables()?;
         let mut lineage = self.leave(end)?;
         let last = lineage.forks.last().and_then(|fork| fork.last).unwrap_or_default();
         if end == last {
@@ -129,6 +131,15 @@ impl NewCluster {
         }
         self.apply_all()?;
         self.settle(Log::Keep, Some(lineage))
+    }
+
+    /// Fails if a table file is corrupt. This precedes step 1, because the node cannot return to its old cluster afterwards.
+    fn verify_tables(&self) -> Result<(), StorageError> {
+        let tables = [self.log.table_files()?, self.state.table_files()?].concat();
+        let Some(damage) = damage::first_in(&tables)? else { return Ok(()) };
+        Err(self.refused(&format!(
+            "{damage}. A damaged node cannot start a new cluster. Nothing was changed. Recover from another node, or restore a backup"
+        )))
     }
 
     /// Makes a snapshot of the state and closes the log.

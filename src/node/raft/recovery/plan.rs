@@ -11,6 +11,9 @@
 //! | A | 7 | 102 | 100 | A is the survivor, because its last entry is the most recent. |
 //! | B | 7 | 101 | 101 | B keeps its data, because its committed entries are a prefix of A's log. |
 //! | C | 6 | 80 | 80 | C keeps its data for the same reason, but has more entries to catch up on. |
+//!
+//! A node with a corrupt table file cannot serve. It is never the survivor, even if it has the most recent entry, and it does not
+//! count toward a quorum.
 
 use dancu_proto::store::LogId;
 use serde::{Deserialize, Serialize};
@@ -101,13 +104,24 @@ pub struct Found {
     /// The earlier clusters from which its registry descends, oldest first.
     #[serde(default)]
     pub lineage: Vec<KnownFork>,
+    /// Describes a corrupt table file. Absent if there is none, or if an earlier version wrote the report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
 }
 
 impl Found {
+    /// True if this node's last entry is more recent than that of another node of the same cluster.
+    pub fn is_ahead_of(&self, other: &Self) -> bool {
+        self.cluster_id == other.cluster_id && self.log_end() > other.log_end()
+    }
+
+    fn log_end(&self) -> (u64, u64, u64) {
+        self.last.map_or((0, 0, 0), |last| (last.term, last.leader_id, last.index))
+    }
+
     /// Orders nodes by their last entry. A tie goes to a voter, which does not need to change its role.
-    fn rank(&self) -> (u64, u64, u64, bool) {
-        let last = self.last.map_or((0, 0, 0), |last| (last.term, last.leader_id, last.index));
-        (last.0, last.1, last.2, self.votes())
+    fn rank(&self) -> ((u64, u64, u64), bool) {
+        (self.log_end(), self.votes())
     }
 
     /// True if the node is a voter according to its own log.
@@ -148,7 +162,7 @@ pub enum Fate {
         /// committed.
         drops: u64,
     },
-    /// It has committed entries that contradict the survivor's log. It must start with an empty data directory.
+    /// It is damaged, or has committed entries that contradict the survivor's log. It must start with an empty data directory.
     Filled,
 }
 
@@ -184,6 +198,15 @@ pub enum NoPlan {
         /// Its cluster.
         of_other: String,
     },
+    /// Every node that could start the new cluster has a corrupt table file.
+    #[error(
+        "{}. A damaged node cannot start a new cluster. Examine other nodes, or restore a backup. Nothing was changed",
+        reports.join("; ")
+    )]
+    Damaged {
+        /// Each node's name and its damage.
+        reports: Vec<String>,
+    },
     /// A quorum is still available.
     #[error(
         "{}: these are a majority of the voters, so nothing is lost. Start them, and the cluster continues by itself. Nothing was changed",
@@ -195,7 +218,7 @@ pub enum NoPlan {
     },
 }
 
-/// Chooses the node with the highest last entry as the survivor, and determines the fate of the others.
+/// Chooses the undamaged node with the highest last entry as the survivor, and determines the fate of the others.
 ///
 /// # Errors
 /// [`NoPlan`]; also when a majority of the voters is available, which makes a recovery unnecessary.
@@ -211,14 +234,18 @@ pub fn plan(found: &[Found]) -> Result<Plan<'_>, NoPlan> {
             of_other: other.cluster_id.clone(),
         });
     }
-    let survivor = found.iter().filter(is_newest).max_by_key(|node| node.rank()).unwrap_or(newest);
-    let here: Vec<u64> = found.iter().filter(is_newest).map(|node| node.node_id).collect();
+    let usable = || found.iter().filter(is_newest).filter(|node| node.damage.is_none());
+    let Some(survivor) = usable().max_by_key(|node| node.rank()) else {
+        let report = |node: &Found| Some(format!("{}: {}", node.name, node.damage.as_ref()?));
+        return Err(NoPlan::Damaged { reports: found.iter().filter_map(report).collect() });
+    };
+    let here: Vec<u64> = usable().map(|node| node.node_id).collect();
     // After an earlier `apply`, the survivor alone is a quorum of the new cluster, but the others still need a plan to join it.
-    let has_begun = found.len() > here.len();
+    let has_begun = found.iter().any(|node| !is_newest(&node));
     let has_majority =
         |set: &Vec<u64>| 2 * set.iter().filter(|voter| here.contains(voter)).count() > set.len();
     if !has_begun && survivor.voter_sets().iter().all(has_majority) {
-        let voters = found.iter().filter(|node| node.votes()).map(|node| node.name.clone());
+        let voters = usable().filter(|node| node.votes()).map(|node| node.name.clone());
         return Err(NoPlan::MajorityIsHere { names: voters.collect() });
     }
     let others = found.iter().filter(|node| !std::ptr::eq(*node, survivor));
@@ -233,7 +260,7 @@ pub fn plan(found: &[Found]) -> Result<Plan<'_>, NoPlan> {
 
 fn fate(survivor: &Found, other: &Found) -> Fate {
     let Some(end) = survivor.shares(other).map(LogId::from) else { return Fate::Filled };
-    if !joining::is_part_of(end, other.known()) {
+    if other.damage.is_some() || !joining::is_part_of(end, other.known()) {
         return Fate::Filled;
     }
     let count = |index: Option<u64>| index.map_or(0, |index| index + 1);
@@ -275,6 +302,7 @@ mod tests {
             members: (1..=5).map(member).collect(),
             voter_sets: vec![vec![1, 2, 3]],
             lineage: Vec::new(),
+            damage: None,
         }
     }
 
@@ -290,6 +318,21 @@ mod tests {
         // Among equals a voter is preferred, because its role stays the same.
         let equal = [node(4, place(7, 90), 88), node(3, place(7, 90), 80)];
         assert_eq!(plan(&equal).unwrap().survivor.node_id, 3);
+    }
+
+    #[test]
+    fn damaged_node_is_never_the_survivor() {
+        let damaged = |node: Found| Found { damage: Some("7.sst is damaged".to_owned()), ..node };
+        // The damaged voter has the same entries or more. With node 1 it would be a quorum.
+        for (last, healthy) in [(90, 4), (91, 4), (90, 1)] {
+            let found = [node(healthy, place(7, 90), 88), damaged(node(3, place(7, last), 88))];
+            let planned = plan(&found).unwrap();
+            assert_eq!((planned.survivor.node_id, planned.has_begun), (healthy, false));
+            assert_eq!(planned.others, [(&found[1], Fate::Filled)]);
+            assert_eq!(found[1].is_ahead_of(planned.survivor), last > 90);
+        }
+        let refused = plan(&[damaged(node(3, place(7, 90), 88))]).unwrap_err().to_string();
+        assert!(refused.starts_with("central-3: 7.sst is damaged"), "{refused}");
     }
 
     #[test]

@@ -202,3 +202,33 @@ fn replica_with_another_history_is_refused_and_not_changed() {
     // A replica that merely lacks entries does not have a different history.
     assert_eq!(joined(&data, &ended_at(9)).unwrap().lacks, 7);
 }
+
+#[tokio::test]
+async fn damaged_table_file_is_reported_and_stops_a_recovery() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("left");
+    left_behind(&data);
+    let config = config(&data);
+    let state = StateStore::open(&data, &StateOptions::default(), Arc::new(())).unwrap();
+    let next = state.last_applied().map_or(0, |id| id.index + 1);
+    state.apply(&[entry(next, Payload::Blank(Blank {}))]).unwrap();
+    let snapshot = state.freeze().unwrap().finish().unwrap();
+    let listed = snapshot.manifest().files.iter().map(|file| snapshot.folder().join(&file.name));
+    let table = listed.filter(|path| path.extension().is_some_and(|it| it == "sst")).min().unwrap();
+    drop((snapshot, state));
+    // The unfinished output of a compaction is not damage.
+    std::fs::write(data.join("raft/999999.sst"), [7; 100]).unwrap();
+    assert_eq!(look(&config).unwrap().damage, None);
+
+    // Replace the hard link, so that only the snapshot is damaged and RocksDB notices nothing.
+    let mut bytes = std::fs::read(&table).unwrap();
+    bytes[0] ^= 1;
+    std::fs::remove_file(&table).unwrap();
+    std::fs::write(&table, bytes).unwrap();
+    let damage = look(&config).unwrap().found().damage.unwrap();
+    assert!(damage.contains(table.to_str().unwrap()), "{damage}");
+    let refused = apply(&config, described(&config, ME), Vec::new()).await.unwrap_err().to_string();
+    assert!(refused.contains("is damaged") && refused.contains("Nothing was changed"), "{refused}");
+    assert_eq!(Identity::read(&data).unwrap().unwrap().cluster_id, "old");
+    assert_eq!(lineage::read(&data).unwrap(), Lineage::default());
+}

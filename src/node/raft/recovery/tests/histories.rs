@@ -135,6 +135,7 @@ impl Cluster {
             members: (0..NODES).map(member).collect(),
             voter_sets: Vec::new(),
             lineage: Vec::new(),
+            damage: None,
         }
     }
 }
