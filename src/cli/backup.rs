@@ -29,6 +29,10 @@ use crate::m;
 /// alert, because this machine's clock may be skewed.
 const STALE_AFTER_MS: u64 = 300_000;
 
+/// What the status is based on.
+const CHECKED: &str = "object names, sizes of base backup files, and log segments that a node reported as truncated. No content was \
+                       read: only `dancu backup drill` proves that a restore works";
+
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
@@ -280,6 +284,7 @@ fn status_text(status: &ArchiveStatus) -> String {
     }
     rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
     rows.extend(status.complaints.iter().map(|complaint| row("PROBLEM", complaint_text(complaint))));
+    rows.push(row("checked", CHECKED.to_owned()));
     rows.push(row("last drill", status.drill.as_ref().map_or("never".to_owned(), drill_text)));
     table(&["", tr(time::TIME)], rows)
 }

@@ -36,6 +36,7 @@ use super::envelope::sealed_len;
 use super::error::BackupError;
 use super::keys::PublicKey;
 use super::place::{Place, Upload};
+use super::truncation::truncated_segments;
 use crate::storage::error::StorageError;
 use crate::storage::log::{LogEntry, LogStore};
 use crate::storage::state::Snapshot;
@@ -121,6 +122,8 @@ pub struct Survey {
     pub catalog: Catalog,
     /// The base backups that are missing files.
     pub incomplete: Vec<Base>,
+    /// The log segments that are known to be truncated.
+    pub truncated: Vec<Segment>,
 }
 
 /// Options for writing a log segment.
@@ -199,12 +202,15 @@ impl Archive {
         Ok(Catalog::new(&bases, &segments.map(|(name, _)| name).collect::<Vec<_>>(), newest))
     }
 
-    /// Like [`Archive::catalog`], but sets aside the base backups whose files are missing or truncated.
+    /// Like [`Archive::catalog`], but sets aside the base backups whose files are missing or truncated, and the log segments
+    /// that are known to be truncated.
     ///
     /// # Errors
     /// `Store`.
     pub async fn survey(&self) -> Result<Survey, BackupError> {
         let mut catalog = self.catalog().await?;
+        let truncated = truncated_segments(&self.place).await?;
+        catalog.segments.retain(|segment| !truncated.contains(segment));
         let there = &self.place.sizes("files").await?;
         let checked = stream::iter(catalog.bases.clone())
             .map(|base| async move { Ok::<_, BackupError>((base, self.has_files(base, there).await?)) });
@@ -217,7 +223,7 @@ impl Archive {
             incomplete.retain(|base| bases.contains(&base.to_string()));
         }
         catalog.bases = checked.into_iter().filter(|(_, whole)| *whole).map(|(base, _)| base).collect();
-        Ok(Survey { catalog, incomplete })
+        Ok(Survey { catalog, incomplete, truncated })
     }
 
     /// Whether all files of a base backup are present with their full size. Lists written by earlier releases have no sizes.

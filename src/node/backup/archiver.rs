@@ -26,8 +26,9 @@ use super::error::BackupError;
 use super::keys::PublicKey;
 use super::place::Place;
 use super::pruning::Unused;
+use super::truncation::SegmentSizes;
 
-/// How often the archive is checked for missing objects and for a failed drill.
+/// How often the archive is checked for missing or truncated objects and for a failed drill.
 const SURVEY_INTERVAL: Duration = Duration::from_mins(2);
 
 /// The initial and the maximum delay before a failed base backup is retried. The delay doubles with each failure.
@@ -72,8 +73,8 @@ struct SmallSegments {
     bytes: u64,
 }
 
-/// A task that merges small segments and returns their object names.
-type MergeTask = AbortOnDropHandle<Result<Vec<String>, BackupError>>;
+/// A task that merges small segments into one. It returns that segment, its size in bytes, and the object names of the small ones.
+type MergeTask = AbortOnDropHandle<Result<(Segment, u64, Vec<String>), BackupError>>;
 
 /// A base backup that is being uploaded.
 struct BaseUpload {
@@ -104,6 +105,7 @@ pub struct Archiver {
     gaps: u64,
     /// The time up to which everything is archived, by the voters' clocks.
     newest_ms: u64,
+    sizes: SegmentSizes,
     small: SmallSegments,
     /// The merge in progress, with the index of its first entry.
     merging: Option<(u64, MergeTask)>,
@@ -135,6 +137,7 @@ impl Archiver {
             next: tail.next().unwrap_or(first),
             gaps: 0,
             newest_ms: catalog.newest.map_or(0, |(_, at_ms)| at_ms),
+            sizes: SegmentSizes::default(),
             small: SmallSegments::default(),
             merging: None,
             merged: Vec::new(),
@@ -211,6 +214,7 @@ impl Archiver {
             let written =
                 self.archive.write_segment_as(&self.owner.key, log, self.next, end, options).await?;
             self.tail.add_segment(written.0);
+            self.sizes.remember(written.0, written.1);
             self.small.segments.push(written.0);
             self.small.bytes += written.1;
             self.next = last + 1;
@@ -232,6 +236,7 @@ impl Archiver {
     async fn survey(&mut self) -> Result<(), BackupError> {
         // If the backup disk is not mounted, the archive would look empty.
         self.archive.place().check_mounted().await?;
+        self.sizes.check(self.archive.place()).await?;
         self.tail = self.archive.survey().await?.catalog.tail();
         self.failed_drill = failed_drill(&self.archive).await?;
         self.surveyed = Instant::now();
@@ -264,7 +269,10 @@ impl Archiver {
     async fn merge(&mut self, log: &impl Entries, first: u64, end: &Applied, is_confirmed: bool) {
         if let Some((_, task)) = self.merging.take_if(|(_, task)| task.is_finished()) {
             match task.await.unwrap_or_else(|error| Err(error.into())) {
-                Ok(merged) => self.merged = merged,
+                Ok((segment, bytes, merged)) => {
+                    self.sizes.remember(segment, bytes);
+                    self.merged = merged;
+                }
                 Err(error) => {
                     tracing::info!(%error, "small segments of the backup were not merged: they stay");
                 }
@@ -283,11 +291,11 @@ impl Archiver {
         let replaced = std::mem::take(&mut self.merged);
         let task = tokio::spawn(async move {
             let options = SegmentOptions { pace: Pace::default(), is_confirmed };
-            archive.write_segment_as(&owner.key, &log, begin, &end, options).await?;
+            let (segment, bytes) = archive.write_segment_as(&owner.key, &log, begin, &end, options).await?;
             if let Err(error) = archive.place().delete(&replaced).await {
                 tracing::info!(%error, "merged segments of the backup cannot be deleted: they stay");
             }
-            Ok(small.segments.iter().map(|segment| format!("log/{segment}")).collect())
+            Ok((segment, bytes, small.segments.iter().map(|segment| format!("log/{segment}")).collect()))
         });
         self.merging = Some((begin, AbortOnDropHandle::new(task)));
     }

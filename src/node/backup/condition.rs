@@ -62,7 +62,7 @@ mod tests {
         let segment = |(first, last): &(u64, u64)| Segment { first: *first, end: point(*last) }.to_string();
         let bases: Vec<String> = bases.iter().map(|index| point(*index).to_string()).collect();
         let segments: Vec<String> = segments.iter().map(segment).collect();
-        Survey { catalog: Catalog::new(&bases, &segments, newest), incomplete: Vec::new() }
+        Survey { catalog: Catalog::new(&bases, &segments, newest), ..Survey::default() }
     }
 
     #[test]

@@ -11,6 +11,7 @@
 //! files/<sha-256>                        a snapshot file; base backups share the files that did not change
 //! refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
 //! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the database after them
+//! truncated/<segment>.<size>             marks a log segment that has become shorter than <size>; empty
 //! newest                                 how far the log has been archived, and when; plaintext
 //! drills/<time>                          the signed result of a test restore (a drill); plaintext
 //! ```
@@ -34,6 +35,7 @@
 //! | `source` | reads an archive for a restore, skips damaged objects, and finds related archives |
 //! | `pruning` | deletes outdated and unreferenced objects |
 //! | `archiver` | the task that a node runs every few seconds |
+//! | `truncation` | detects log segments that have become shorter |
 //! | `condition` | checks the health of an archive |
 //! | `restore` | rebuilds the database as of a recovery target |
 //! | `withdrawn` | keeps a restore from reviving consents and permissions that were withdrawn after the recovery target |
@@ -68,6 +70,7 @@ mod source;
 #[cfg(test)]
 mod tests;
 mod trial;
+mod truncation;
 mod withdrawn;
 
 pub use archive::{Archive, Newest, Survey};

@@ -32,10 +32,11 @@ impl Survey {
     /// The base backups and segments that are not needed to restore any time from `since_ms` on. The oldest retained base backup
     /// is one that has all its files.
     fn outdated(&self, since_ms: u64) -> (Vec<Base>, Vec<Segment>) {
-        let (mut bases, segments) = self.catalog.outdated(since_ms);
+        let (mut bases, mut segments) = self.catalog.outdated(since_ms);
         let kept = self.catalog.bases.iter().find(|base| !bases.contains(base));
-        if kept.is_some_and(|kept| kept.point.at_ms <= since_ms) {
-            bases.extend(self.incomplete.iter().filter(|base| Some(*base) < kept));
+        if let Some(kept) = kept.filter(|kept| kept.point.at_ms <= since_ms) {
+            bases.extend(self.incomplete.iter().filter(|base| *base < kept));
+            segments.extend(self.truncated.iter().filter(|segment| segment.end.index <= kept.point.index));
             bases.sort_unstable();
         }
         (bases, segments)

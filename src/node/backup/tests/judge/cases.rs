@@ -66,6 +66,25 @@ async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn truncated_segment_is_reported_and_gets_a_new_base() {
+    let _inline = simulated::Inline::begin();
+    let mut world = World::new(8, InjectedBug::None);
+    steps(&mut world, 10, SECONDS).await;
+    let archive = world.archive();
+    let name = format!("log/{}", archive.place().list("log").await.unwrap().iter().nth_back(1).unwrap());
+    let whole = archive.place().get(&name).await.unwrap().unwrap();
+    archive.place().put(&name, whole[..whole.len() / 2].to_vec()).await.unwrap();
+    steps(&mut world, 20, SECONDS).await;
+    // The gap ends at the new base backup. A restart of the node does not hide it.
+    world.nodes[0].restart();
+    steps(&mut world, 1, SECONDS).await;
+    let found = complaints(&world).await;
+    assert!(matches!(found[..], [Complaint::Gap(_)]), "{found:?}");
+    archive.place().put(&name, whole.to_vec()).await.unwrap();
+    assert_eq!(complaints(&world).await, [], "an intact copy repairs the archive");
+}
+
+#[tokio::test(start_paused = true)]
 async fn key_that_may_not_delete_gets_one_base_a_week() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(3, InjectedBug::None);

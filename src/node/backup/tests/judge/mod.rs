@@ -224,8 +224,17 @@ impl World {
                 self.damaged.insert(name);
             }
         }
-        self.promised = ranges(&archive.survey().await.unwrap());
+        self.promised = self.retained(&archive.survey().await.unwrap());
         Ok(())
+    }
+
+    /// The restorable ranges, including the segments that the store truncated. A node that notices such damage loses nothing.
+    fn retained(&self, survey: &Survey) -> Vec<(u64, u64)> {
+        let mut survey = survey.clone();
+        let lost = survey.truncated.iter().filter(|segment| self.damaged.contains(&format!("log/{segment}")));
+        survey.catalog.segments.extend(lost);
+        survey.catalog.segments.sort_unstable();
+        ranges(&survey)
     }
 
     /// Checks the invariants.
@@ -235,7 +244,7 @@ impl World {
             return Err("the folder of a disk that is not mounted was filled".to_owned());
         }
         let survey = self.archive().survey().await.unwrap();
-        let now = ranges(&survey);
+        let now = self.retained(&survey);
         let horizon_ms = self.cluster.applied(self.cluster.last()).time_ms.saturating_sub(KEEP_MS);
         let kept = self.cluster.at(horizon_ms).unwrap_or(0);
         for (first, last) in &self.promised {
@@ -244,7 +253,7 @@ impl World {
                 return Err(format!("entries {first} to {last} could be restored, and now only {now:?}"));
             }
         }
-        self.promised.clone_from(&now);
+        self.promised = now;
         if let Some((index, at_ms)) = survey.catalog.newest
             && self.cluster.at(at_ms) > Some(index)
         {
@@ -254,7 +263,8 @@ impl World {
             ));
         }
         // Reading all segments takes most of the checker's time.
-        match now.get(self.rng.random_range(0..now.len().max(1))) {
+        let restorable = ranges(&survey);
+        match restorable.get(self.rng.random_range(0..restorable.len().max(1))) {
             Some((from, to)) if self.rng.random_ratio(1, 4) => {
                 let target = if self.rng.random() { *to } else { self.rng.random_range(*from..=*to) };
                 self.restore(&survey, target).await
