@@ -37,6 +37,9 @@ const DAY_MS: u64 = 86_400_000;
 /// A backup whose newest point in time has not advanced for this long is reported as late. The alert rules use the same limit.
 const LATE_AFTER: Duration = Duration::from_mins(1);
 
+/// How often the node checks whether its backup is late.
+const LATE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
 /// How long a log segment waits for the voters to compare the state after its last entry. They compare twice a second.
 const COMPARISON_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -64,6 +67,20 @@ struct Progress {
     problem: String,
     /// When the archive was last up to date.
     fresh_at: Moment,
+    /// Whether the backup was late at the last check.
+    is_late: bool,
+}
+
+impl Progress {
+    fn new(now: Moment) -> Self {
+        Self { problem: String::new(), fresh_at: now, is_late: false }
+    }
+
+    /// Returns whether the backup is late, but only if that has changed since the last call.
+    fn lateness_change(&mut self, now: Moment, late_after: Duration) -> Option<bool> {
+        let is_late = now > self.fresh_at + late_after;
+        (std::mem::replace(&mut self.is_late, is_late) != is_late).then_some(is_late)
+    }
 }
 
 impl Archiving {
@@ -96,7 +113,7 @@ impl Archiving {
             log_every: Duration::from_millis(backup.log_every_ms),
             written_to: config.data_dir.join(WRITTEN_TO),
             needs: [first_in_log, first_in_log].map(AtomicU64::new),
-            progress: Mutex::new(Progress { problem: String::new(), fresh_at: Moment::now() }),
+            progress: Mutex::new(Progress::new(Moment::now())),
         }))
     }
 
@@ -104,7 +121,7 @@ impl Archiving {
     pub fn status(&self, metrics: &Metrics) -> BackupStatus {
         let progress = self.progress.lock();
         let age = progress.fresh_at.elapsed();
-        let problem = if progress.problem.is_empty() && age > LATE_AFTER.max(self.log_every * 3) {
+        let problem = if progress.problem.is_empty() && age > self.late_after() {
             format!(
                 "the backup lacks the last {} s: its location is slow or does not answer, or no majority of the voters confirms this node",
                 age.as_secs()
@@ -123,6 +140,10 @@ impl Archiving {
     /// The last entry that has been archived, and the last one that has been merged. The log must be retained after both.
     pub fn has(&self) -> [Option<u64>; 2] {
         self.needs.each_ref().map(|first| first.load(Ordering::Acquire).checked_sub(1))
+    }
+
+    fn late_after(&self) -> Duration {
+        LATE_AFTER.max(self.log_every * 3)
     }
 
     fn record(&self, problem: String, is_fresh: bool) {
@@ -157,6 +178,26 @@ pub fn start(replica: &Arc<Replica>) {
             }
         }));
         background::handle().spawn(archive_periodically(Arc::downgrade(replica), archiving.log_every));
+        tokio::spawn(
+            replica.stopping.clone().run_until_cancelled_owned(log_lateness(Arc::downgrade(replica))),
+        );
+    }
+}
+
+/// Logs when the backup becomes late, and when it has caught up. This is a separate task, because a hung disk blocks the
+/// archiving task without an error.
+async fn log_lateness(replica: Weak<Replica>) {
+    while let Some(replica) = upgrade_after(&replica, LATE_CHECK_INTERVAL).await {
+        let Some(archiving) = &replica.archiving else { return };
+        let change = archiving.progress.lock().lateness_change(Moment::now(), archiving.late_after());
+        match change {
+            Some(true) => {
+                let BackupStatus { location, problem, .. } = archiving.status(&replica.metrics);
+                tracing::warn!(location, problem, "the backup is out of date");
+            }
+            Some(false) => tracing::info!("the backup is up to date again"),
+            None => {}
+        }
     }
 }
 
@@ -268,4 +309,22 @@ fn confirmed(replica: &Replica) -> Option<Confirmed> {
     let age = u64::try_from(replica.barrier.age()?.as_millis()).unwrap_or(u64::MAX);
     let now_ms = replica.calls.clocks.agreed(&replica.raft)?;
     Some(Confirmed { at_ms: now_ms.saturating_sub(age), now_ms })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn late_backup_is_reported_once_per_outage() {
+        let start = Moment::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let mut progress = Progress::new(start);
+        // No step ends, as on a hung disk.
+        let changes = [60, 61, 300].map(|seconds| progress.lateness_change(at(seconds), LATE_AFTER));
+        assert_eq!(changes, [None, Some(true), None]);
+        progress.fresh_at = at(301);
+        let changes = [302, 303, 362].map(|seconds| progress.lateness_change(at(seconds), LATE_AFTER));
+        assert_eq!(changes, [Some(false), None, Some(true)]);
+    }
 }
