@@ -114,10 +114,9 @@ impl Agreement {
             // A lagging node can never compare the newest state of `with` itself, so it relies on the peer's result.
             comparisons.record_match(with, mark.agreed);
         }
-        let mine = self.0.state.hash_at(index).filter(|_| !defect::has(Defect::UncomparedStates));
-        let Some(mine) = mine else { return StateCheck::Unknown };
+        let Some(mine) = self.0.state.hash_at(index) else { return StateCheck::Unknown };
         let mut comparisons = self.0.comparisons.lock();
-        if mine.is_alike(&theirs) {
+        if mine.is_alike(&theirs) || defect::has(Defect::UncomparedStates) {
             comparisons.record_match(with, index);
             return StateCheck::Match;
         }
@@ -144,7 +143,7 @@ impl Agreement {
         let applied = self.0.state.applied();
         let members = applied.membership.and_then(|stored| stored.membership).unwrap_or_default();
         let voters = leader::voters_of(&members);
-        let is_known = applied.level >= STATE_MARKS && !defect::has(Defect::UncomparedStates);
+        let is_known = applied.level >= STATE_MARKS;
         !is_known || self.0.comparisons.lock().quorum_match_index(&voters, self.0.me) >= Some(index)
     }
 
