@@ -215,7 +215,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     match outcome {
         Ok(code) => code,
         Err(failure) => {
-            eprintln!("dancu: {failure}");
+            dancu_ui::errln!("dancu: {failure}");
             ExitCode::from(failure.code())
         }
     }

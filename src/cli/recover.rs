@@ -125,8 +125,8 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
         })?,
     };
     if !yes {
-        eprintln!("{}\n", nodes::one(&found.found()));
-        eprintln!(
+        dancu_ui::errln!("{}\n", nodes::one(&found.found()));
+        dancu_ui::errln!(
             "The nodes of the old cluster are refused from then on, and writes that only they had are gone."
         );
         confirm_by_typing(&name, "this ends the old cluster for good")?;
@@ -242,7 +242,7 @@ async fn confirm(connect: &Connect, yes: bool, output: &Output) -> Result<ExitCo
     }
     let asks = recovery.confirmed_at_ms == 0 && !yes;
     if asks {
-        eprintln!("{}\n", lost_text(&recovery));
+        dancu_ui::errln!("{}\n", lost_text(&recovery));
         confirm_by_typing(CONFIRMATION_WORD, "this lets agencies read and write again")?;
     }
     let changed = recovery.confirmed_at_ms == 0 && client.confirm_recovery().await?;

@@ -192,7 +192,7 @@ pub async fn guard(State((console, pages)): State<(Arc<Console>, Router)>, mut r
             if is_below { auth.prefix_links(answer).await } else { answer }
         }
         Verdict::SignedIn => {
-            eprintln!("{}", localize(m::TerminalSignedIn { link: auth.link() }));
+            dancu_ui::errln!("{}", localize(m::TerminalSignedIn { link: auth.link() }));
             auth.sign_in_response()
         }
         Verdict::Refused(status, text) => (status, within(language, || tr(text))).into_response(),

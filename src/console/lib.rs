@@ -201,7 +201,7 @@ async fn closed_terminal() {
 fn open_in_browser(link: &str) {
     let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     if let Err(error) = std::process::Command::new(program).arg(link).spawn() {
-        eprintln!("dancu: no browser was opened, because {program} cannot be started: {error}");
+        dancu_ui::errln!("dancu: no browser was opened, because {program} cannot be started: {error}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! Writes a command's result to standard output, as text or as one JSON value (`--json`), and formats tables and numbers.
 
 use std::borrow::Cow;
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
@@ -57,7 +57,7 @@ impl Output {
         self.result(json, text)?;
         let about = if self.json { String::new() } else { about() };
         if !about.is_empty() {
-            eprintln!("{about}");
+            crate::errln!("{about}");
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -86,7 +86,7 @@ pub fn asked(question: &str) -> Option<String> {
     if !io::stdin().is_terminal() {
         return None;
     }
-    eprint!("{question}");
+    to_stderr(format_args!("{question}"));
     let mut answer = String::new();
     // A read error leaves the reply empty, which confirms nothing.
     let _ = io::stdin().read_line(&mut answer);
@@ -105,6 +105,19 @@ pub fn paragraphs(texts: &[String]) -> String {
 /// As [`is_read`].
 pub fn line(text: impl Display) -> Result<(), Failure> {
     is_read(writeln!(io::stdout().lock(), "{text}")).map(drop)
+}
+
+/// Prints a line to standard error. Use it instead of `eprintln!`, which panics if the reader has closed the pipe.
+#[macro_export]
+macro_rules! errln {
+    ($($argument:tt)*) => {
+        $crate::output::to_stderr(format_args!("{}\n", format_args!($($argument)*)))
+    };
+}
+
+/// Writes to standard error, and ignores a failure, because there is nowhere left to report it.
+pub fn to_stderr(text: fmt::Arguments<'_>) {
+    let _ = io::stderr().write_all(text.to_string().as_bytes());
 }
 
 /// Interprets the result of a write to the output. Returns false if the reader has closed the pipe, as `| head` does, which is

@@ -64,7 +64,7 @@ pub(super) async fn next(session: &mut FeedSession, keep_retrying: bool) -> Resu
     loop {
         match session.next().await.map_err(Failure::from) {
             Err(Failure::Unavailable(why)) if keep_retrying => {
-                eprintln!("no node sends the feed, trying again: {why}");
+                dancu_ui::errln!("no node sends the feed, trying again: {why}");
             }
             answered => return answered,
         }

@@ -126,7 +126,7 @@ impl Receiver {
                 Attempt::TooLarge if batch.is_divisible() => {
                     self.max_bytes = size / 2;
                     self.limit_body_size(self.max_bytes);
-                    eprintln!(
+                    dancu_ui::errln!(
                         "{} takes no {size} bytes at once: sending at most {}",
                         redacted_url(&self.url),
                         size / 2
@@ -149,7 +149,7 @@ impl Receiver {
             };
             if why != known {
                 let (url, ids) = (redacted_url(&self.url), unsent.ids(&batch));
-                eprintln!("{url} did not take the events {ids}, trying until it does: {why}");
+                dancu_ui::errln!("{url} did not take the events {ids}, trying until it does: {why}");
                 known = why;
             }
             sleep(retry_after.unwrap_or(backoff)).await;
@@ -467,7 +467,7 @@ impl TlsConfig {
                 Ok(tls) => self.tls = tls,
                 Err(error) if error.to_string() == self.reported => {}
                 Err(error) => {
-                    eprintln!("the previous certificates stay in use: {error}");
+                    dancu_ui::errln!("the previous certificates stay in use: {error}");
                     self.reported = error.to_string();
                 }
             }

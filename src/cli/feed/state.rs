@@ -67,7 +67,7 @@ impl State {
             return Err(Failure::Input(text));
         }
         if !stored.receiver.is_empty() && stored.receiver != receiver {
-            eprintln!(
+            dancu_ui::errln!(
                 "{receiver} gets a new snapshot, because the events so far went to {}",
                 stored.receiver
             );

@@ -80,7 +80,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     if args.csv {
         figures.write_csv(std::io::stdout().lock())?;
         if let Some(coverage) = coverage {
-            eprintln!("{coverage}");
+            dancu_ui::errln!("{coverage}");
         }
         return Ok(ExitCode::SUCCESS);
     }

@@ -250,7 +250,7 @@ fn interrupted() -> CancellationToken {
     tokio::spawn(async move {
         if tokio::signal::ctrl_c().await.is_ok() {
             told.cancel();
-            eprintln!("dancu: {}", tr(m::IMPORT_STOPPING));
+            dancu_ui::errln!("dancu: {}", tr(m::IMPORT_STOPPING));
         }
     });
     stop
@@ -270,7 +270,7 @@ fn check(job: &Job) -> Result<(String, Tally), Failure> {
 fn warn(tally: &Tally) {
     let remarks = tally.remarks();
     if !remarks.is_empty() {
-        eprintln!("dancu: {}", remarks.trim_end());
+        dancu_ui::errln!("dancu: {}", remarks.trim_end());
     }
 }
 

@@ -93,7 +93,7 @@ impl Site {
         }
         if is_in_memory(&folder) {
             let shown = folder.display();
-            eprintln!(
+            dancu_ui::errln!(
                 "dancu: {shown} is in memory (tmpfs): an fsync costs nothing there, so the figures say nothing of disks"
             );
         }

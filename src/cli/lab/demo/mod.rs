@@ -54,7 +54,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     tokio::select! {
         outcome = run_steps(&args, &folder, output) => {
             if outcome.is_err() && let Some(temporary) = temporary {
-                eprintln!("dancu: the nodes' logs are kept in {}", temporary.keep().display());
+                dancu_ui::errln!("dancu: the nodes' logs are kept in {}", temporary.keep().display());
             }
             outcome
         }

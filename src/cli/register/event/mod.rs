@@ -96,7 +96,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     };
     let change = change.checked()?;
     if by_options {
-        change.remarks().iter().for_each(|remark| eprintln!("{remark}"));
+        change.remarks().iter().for_each(|remark| dancu_ui::errln!("{remark}"));
     }
     send.run(&change, by_options, output).await
 }

@@ -72,12 +72,12 @@ impl Options {
     /// # Errors
     /// If the options conflict in a way that clap cannot detect.
     pub fn change(mut self) -> Result<(SendOptions, Change), Failure> {
-        self.card_warnings().iter().for_each(|warning| eprintln!("{warning}"));
+        self.card_warnings().iter().for_each(|warning| dancu_ui::errln!("{warning}"));
         let on = self.kind.parts.iter().find(|part| part.name == "on");
         if let Some(on) = on.filter(|on| self.values.iter().all(|(part, _)| part.name != on.name)) {
             // Print the default date, because a forgotten `--on` would otherwise go unnoticed.
             let today = time::today();
-            eprintln!("{}", localize(m::EventDefaultDate { date: words::date(today) }));
+            dancu_ui::errln!("{}", localize(m::EventDefaultDate { date: words::date(today) }));
             self.values.push((on, json!(today)));
         }
         let change =

@@ -43,8 +43,8 @@ impl SendOptions {
         });
         let code = recorded.await?;
         if let Some(inherited) = inherited {
-            eprintln!("{}", inherited.title());
-            inherited.lines().iter().for_each(|(name, value)| eprintln!("  {name}: {value}"));
+            dancu_ui::errln!("{}", inherited.title());
+            inherited.lines().iter().for_each(|(name, value)| dancu_ui::errln!("  {name}: {value}"));
         }
         Ok(code)
     }
