@@ -6,8 +6,8 @@
 
 use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;
 use dancu_proto::cluster::{
-    DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadRecoveryResponse,
-    RotateReceiptKeyResponse, StatusResponse,
+    DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadDiagnosticsRequest,
+    ReadDiagnosticsResponse, ReadRecoveryResponse, RotateReceiptKeyResponse, StatusResponse,
 };
 
 use super::retry::Kind;
@@ -111,6 +111,15 @@ impl Client {
         let request = DigestRequest { at_least_revision };
         let send = send!(self, ClusterAdminClient.digest);
         self.call(|target| &target.operators, Kind::LongRead, request, send).await
+    }
+
+    /// Returns the responding node's part of a support bundle, which may be a few MiB large.
+    ///
+    /// # Errors
+    /// When no endpoint responds within the deadline; `UNIMPLEMENTED` from a node of release 0.3.0 or earlier.
+    pub async fn diagnostics(&self) -> Result<ReadDiagnosticsResponse, ClientError> {
+        let send = send!(self, ClusterAdminClient.read_diagnostics);
+        self.call(|target| &target.operators, Kind::LongRead, ReadDiagnosticsRequest {}, send).await
     }
 
     /// Adds the client addresses of all members, as reported by any node, to the endpoints, so that calls keep working if the

@@ -7,6 +7,7 @@ pub mod activity;
 pub mod background;
 pub mod config;
 pub mod cork;
+pub mod diagnostics;
 pub mod http;
 pub mod load_shed;
 pub mod machine;

@@ -95,6 +95,7 @@ mod clocks;
 mod contact;
 mod context;
 mod convert;
+mod diagnostics;
 mod disk_space;
 mod encryption;
 mod error;

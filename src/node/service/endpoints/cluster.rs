@@ -63,6 +63,8 @@ service! {
         Ok(RotateReceiptKeyResponse { node_id: order.node.member().node_id, kid, since_ms })
     };
     order status(StatusRequest) -> StatusResponse = statuses;
+    order read_diagnostics(ReadDiagnosticsRequest) -> ReadDiagnosticsResponse =
+        async |order, _| Ok(order.node.diagnostics());
     order digest(DigestRequest) -> DigestResponse = digest;
     call read_recovery(ReadRecoveryRequest) -> ReadRecoveryResponse = recovery;
     call confirm_recovery(ConfirmRecoveryRequest) -> ConfirmRecoveryResponse = confirm;
