@@ -36,6 +36,7 @@
 //! | | A permanent move has an effective date. A newborn inherits nationality and residence. Probable duplicates raise a warning. |
 //! | | A write can be checked without being applied. |
 //! | | An agency can let gateways call on its behalf. |
+//! | | Officers have certificates. A policy can require one and a case number, and limit the people whom an officer reads in a day. |
 //! | | An operator can lift an agency's failed verification attempts of a period. Each attempt records its time. |
 //! | | A restored or recovered cluster derives its first revision and uid from the time. Token keys record when they changed. |
 //!
@@ -124,7 +125,7 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::Write(_) | Op::WriteSet(_)) => {
             command.writes().iter().map(of_write).max().unwrap_or_default()
         }
-        Some(Op::CheckWrite(_)) => STANDING,
+        Some(Op::CheckWrite(_) | Op::CountReads(_)) => STANDING,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => STANDING,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),
@@ -153,7 +154,8 @@ pub fn needed(command: &Command) -> u32 {
         | None => 0,
         Some(Op::BeginCluster(begin)) => needed_if(begin.resume_at != 0, STANDING).max(CHANGES),
     };
-    of_op.max(needed_if(confirmed > CONFIRMED_BEFORE_STANDING, STANDING))
+    let has_proven_officer = command.context.as_ref().is_some_and(|context| context.officer_proven);
+    of_op.max(needed_if(confirmed > CONFIRMED_BEFORE_STANDING || has_proven_officer, STANDING))
 }
 
 /// The cluster version that introduced a type of credential.
@@ -216,7 +218,9 @@ fn of_policy(policy: &AccessPolicy) -> u32 {
         NEW_OPERATIONS.iter().find(|(new, _)| *new == operation).map_or(LOWEST, |(_, level)| *level)
     };
     let papers = policy.papers.iter().copied().map(of_credential_type);
-    let rest = [needed_if(policy.withheld_days > 0, CHANGES), needed_if(policy.require_living, STANDING)];
+    let is_strict =
+        policy.require_living || policy.require_case || super::policy::officers::requires_officer(policy);
+    let rest = [needed_if(policy.withheld_days > 0, CHANGES), needed_if(is_strict, STANDING)];
     policy.operations().map(of_operation).chain(papers).chain(rest).max().unwrap_or_default()
 }
 
@@ -334,6 +338,21 @@ mod tests {
                 level.max(1)
             );
         }
+    }
+
+    #[test]
+    fn proven_officers_and_their_policies_need_version_4() {
+        let of_op = |op| needed(&Command { op: Some(op), ..Command::default() });
+        assert_eq!(of_op(Op::CountReads(dancu_proto::store::CountReads::default())), 4);
+        for policy in [
+            AccessPolicy { require_officer: true, ..AccessPolicy::default() },
+            AccessPolicy { require_case: true, ..AccessPolicy::default() },
+            AccessPolicy { people_per_officer_day: 1, ..AccessPolicy::default() },
+        ] {
+            assert_eq!(of_op(Op::PutPolicy(PutPolicyItem { item: Some(Item::Policy(policy)) })), 4);
+        }
+        let context = RequestContext { officer_proven: true, ..RequestContext::default() };
+        assert_eq!(needed(&Command { context: Some(context), ..Command::default() }), 4);
     }
 
     #[test]

@@ -354,7 +354,7 @@ fn try_decide<V: View>(
 ) -> Step<V, Decision> {
     let is_known = |op: &&Op| match op {
         Op::LiftGuesses(_) | Op::ApplyPolicies(_) => counters.level > 0,
-        Op::CheckWrite(_) => counters.level >= super::level::STANDING,
+        Op::CheckWrite(_) | Op::CountReads(_) => counters.level >= super::level::STANDING,
         _ => true,
     };
     let Some(op) = command.op.as_ref().filter(is_known) else {
@@ -376,6 +376,7 @@ fn try_decide<V: View>(
         Op::LiftGuesses(asked) => policy::lift(at, asked),
         Op::ChargeGuesses(charge) => policy::charge(at, charge),
         Op::ReserveCalls(calls) => policy::reserve(at, *calls),
+        Op::CountReads(reads) => policy::count_reads(at, reads),
         Op::CompactHistory(_) => {
             let detail = api::COMMAND_COMPACTION_NOT_ALONE;
             Stop::rejected(ErrorReason::FieldInvalid, "op", detail)

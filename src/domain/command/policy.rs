@@ -13,7 +13,8 @@ use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{
-    ChargeGuesses, Charged, GrantConsent, GuessRow, LiftedGuesses, PolicyRow, PutPolicyItem, ReservedCalls,
+    Blank, ChargeGuesses, Charged, CountReads, GrantConsent, GuessRow, LiftedGuesses, PolicyRow,
+    PutPolicyItem, ReservedCalls,
 };
 
 use super::context::CommandContext;
@@ -21,6 +22,7 @@ use super::drafts::Drafts;
 use super::{Counters, Decision, Effect, Step, Stop, View, annul, checks, decision};
 use crate::feed::with_first_revision;
 use crate::level::{CHANGES, STANDING};
+use crate::policy::officers::DailyLimit;
 use crate::policy::{Licence, PolicyKey, budget, change, check};
 
 /// Creates or replaces an agency, a procedure, a policy or a change feed, or deletes a change feed.
@@ -286,4 +288,22 @@ pub(super) fn reserve<V: View>(at: &CommandContext<'_, V>, calls: u64) -> Step<V
         vec![Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::Calls(after)) } }]
     };
     Ok(decision(effects, Reply::Reserved(ReservedCalls { calls, until_ms }), at.counters))
+}
+
+/// Counts people toward an officer's daily limits, as the policies define them now.
+pub(super) fn count_reads<V: View>(at: &CommandContext<'_, V>, reads: &CountReads) -> Step<V, Decision> {
+    let policies = at.view.policies();
+    let named = policies.policies().filter(|policy| reads.policies.contains(&policy.name));
+    let mut effects = Vec::new();
+    for limit in named.filter_map(DailyLimit::of) {
+        let key = limit.key(at.origin.context);
+        let row = match at.view.policy_row(&key).map_err(Stop::View)?.and_then(|row| row.row) {
+            Some(Row::OfficerReads(row)) => Some(row),
+            _ => None,
+        };
+        if let Some(after) = limit.count(row, &reads.people, at.counters.time_ms)? {
+            effects.push(Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::OfficerReads(after)) } });
+        }
+    }
+    Ok(decision(effects, Reply::ReadsCounted(Blank {}), at.counters))
 }

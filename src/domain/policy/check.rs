@@ -8,6 +8,7 @@ use dancu_proto::registry::{
     UnitEdition,
 };
 
+use super::officers::MAX_PEOPLE_PER_DAY;
 use super::papers::SENSITIVE_PAPERS;
 use super::{ANY, Policies, is_sensitive, is_sensitive_attribute};
 use crate::validate::{self, AGENCY_CHARS};
@@ -139,6 +140,9 @@ pub fn policy(policy: &AccessPolicy) -> Checked {
     }
     if policy.withheld_days > WITHHELD_DAYS {
         return refuse("policy.withheld_days", api::AtMost { max: WITHHELD_DAYS });
+    }
+    if policy.people_per_officer_day > MAX_PEOPLE_PER_DAY {
+        return refuse("policy.people_per_officer_day", api::AtMost { max: MAX_PEOPLE_PER_DAY });
     }
     known::<PersonField>(&policy.read, "policy.read")?;
     known::<PersonField>(&policy.write, "policy.write")?;

@@ -49,6 +49,10 @@ pub fn explain(
         let because = "a verification fails unless the person is alive and the record is active";
         explanation.add_step("require_living", true, because);
     }
+    for limit in licence.daily_limits() {
+        let because = format!("policy {} lets one officer read {} people a day", limit.policy, limit.people);
+        explanation.add_step("people_per_officer_day", true, &because);
+    }
     if !licence.agency().is_none_or(|agency| agency.provinces.is_empty()) {
         explanation.add_step("provinces", true, "people who live elsewhere are not found");
     }
@@ -65,6 +69,8 @@ fn why(uncovered: Uncovered, context: &RequestContext) -> String {
             "it needs a procedure, and none is named".to_owned()
         }
         Uncovered::Procedure => "it does not cover this procedure".to_owned(),
+        Uncovered::Officer => "it needs an officer's own certificate".to_owned(),
+        Uncovered::Case => "it needs a case number, and none is stated".to_owned(),
     }
 }
 

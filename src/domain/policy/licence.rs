@@ -11,6 +11,7 @@ use dancu_proto::registry::{
     Person, PersonField, Rejection, UnitEdition,
 };
 
+use super::officers::DailyLimit;
 use super::{Compiled, Permissions, Uncovered};
 use crate::fields::{Fields, Set};
 use crate::units::{self, Coverage};
@@ -44,8 +45,10 @@ pub struct Licence {
     requires_living: bool,
     /// Whether the agency identifies people only by tokens. See `token.rs`.
     by_tokens_alone: bool,
-    /// The agency's policies that cover the call's purpose but not its legal basis or procedure. Rejections use them to tell the
-    /// caller what is missing.
+    /// The limits on the people whom the calling officer may read today.
+    daily_limits: Vec<DailyLimit>,
+    /// The agency's policies that cover the call's purpose but not the rest of its context. Rejections use them to tell the caller
+    /// what is missing.
     uncovered: Vec<(Uncovered, Arc<Compiled>)>,
 }
 
@@ -61,6 +64,7 @@ impl Licence {
             withheld_days: 0,
             requires_living: false,
             by_tokens_alone: false,
+            daily_limits: Vec::new(),
             uncovered: Vec::new(),
         }
     }
@@ -76,6 +80,7 @@ impl Licence {
             withheld_days: 0,
             requires_living: false,
             by_tokens_alone,
+            daily_limits: Vec::new(),
             uncovered: Vec::new(),
         }
     }
@@ -85,6 +90,8 @@ impl Licence {
         if part != Uncovered::Purpose {
             self.uncovered.push((part, policy.clone()));
         }
+        // Leaving out the officer or the case number must not lift a restriction.
+        self.requires_living |= part >= Uncovered::Officer && policy.policy.require_living;
     }
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
@@ -93,6 +100,8 @@ impl Licence {
         let uncovered = self.uncovered.iter().filter(|(_, policy)| does(&policy.permits));
         let uncovered = uncovered.map(|(part, _)| *part);
         match uncovered.max() {
+            Some(Uncovered::Case) => api::DENIED_BECAUSE_CASE,
+            Some(Uncovered::Officer) => api::DENIED_BECAUSE_OFFICER,
             Some(Uncovered::Procedure) => api::DENIED_BECAUSE_PROCEDURE,
             Some(_) => api::DENIED_BECAUSE_LEGAL_BASIS,
             None if self.consenting.is_some() => api::DENIED_BECAUSE_CONSENT,
@@ -105,6 +114,12 @@ impl Licence {
         self.permits = self.permits.and(&policy.permits);
         self.withheld_days = self.withheld_days.max(policy.policy.withheld_days);
         self.requires_living |= policy.policy.require_living;
+        self.daily_limits.extend(DailyLimit::of(&policy.policy));
+    }
+
+    /// The limits of the covering policies on the people whom one officer reads in a day. Empty unless the officer is proven.
+    pub fn daily_limits(&self) -> &[DailyLimit] {
+        &self.daily_limits
     }
 
     /// Restricts the permissions to the person and the fields of a consent. Removes all operations except TOKEN, because a token

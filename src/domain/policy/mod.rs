@@ -3,7 +3,8 @@
 //!
 //! 1. The agency in the client certificate must be known, and must not have been suspended by an operator.
 //! 2. The call states its purpose, its legal basis, and possibly the administrative procedure (government service) that it
-//!    serves. All of the agency's policies that apply to this purpose, legal basis and procedure are combined.
+//!    serves. All of the agency's policies that apply to this purpose, legal basis and procedure are combined. A policy that
+//!    requires a proven officer or a case number grants nothing to a call without them.
 //! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
 //! The call is then checked against the `Licence`, and is rejected if a check fails. For example, `may_read` checks the fields
@@ -26,15 +27,15 @@
 //! | `change.rs` | computes the database rows that store a policy change |
 //! | `explain.rs` | explains why a call would be allowed or denied |
 //! | `budget.rs` | guess budgets, which limit failed verification attempts, and daily call quotas |
+//! | `officers.rs` | the daily limit on the people whom one officer reads |
 //! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
 //! # Deliberately absent
 //!
 //! * Policy priorities and deny rules. Anything that no policy permits is denied, and one policy cannot revoke what another
-//!   grants. The one restriction that a policy can impose is `require_living`, which changes the result of a verification but not
-//!   what the agency may access.
-//! * Permissions for individual officers. Each agency is responsible for its own officers. The audit log records which officer
-//!   made a call.
+//!   grants. A policy can impose two restrictions on the calls that it covers: `require_living`, which changes the result of a
+//!   verification, and an officer's daily limit.
+//! * Permissions for individual officers. All officers of an agency have the same policies.
 
 pub mod budget;
 pub mod change;
@@ -43,6 +44,7 @@ mod explain;
 mod licence;
 #[cfg(test)]
 mod narrowing_tests;
+pub mod officers;
 pub mod papers;
 pub mod refusal;
 mod rejection_fields;
@@ -90,6 +92,15 @@ pub enum PolicyKey {
     Guesses(String, u64),
     /// The calls that an agency has reserved.
     Calls(String),
+    /// The people whom an officer has read under a policy.
+    OfficerReads {
+        /// The id of the agency.
+        agency: String,
+        /// The officer's staff ID.
+        officer: String,
+        /// The name of the policy.
+        policy: String,
+    },
     /// A change feed, by its name.
     Feed(String),
     /// The key of an agency's tokens.
@@ -201,8 +212,13 @@ impl Compiled {
         if !legal_bases.contains(&context.legal_basis) {
             return Some(Uncovered::LegalBasis);
         }
-        let is_in_procedure = procedures.is_empty() || procedures.contains(&context.procedure_code);
-        (!is_in_procedure).then_some(Uncovered::Procedure)
+        if !procedures.is_empty() && !procedures.contains(&context.procedure_code) {
+            return Some(Uncovered::Procedure);
+        }
+        if officers::requires_officer(&self.policy) && !context.officer_proven {
+            return Some(Uncovered::Officer);
+        }
+        (self.policy.require_case && context.case_id.is_empty()).then_some(Uncovered::Case)
     }
 }
 
@@ -212,6 +228,8 @@ enum Uncovered {
     Purpose,
     LegalBasis,
     Procedure,
+    Officer,
+    Case,
 }
 
 impl Uncovered {
@@ -230,6 +248,8 @@ impl Uncovered {
                 ("context.procedure_code", api::UNCOVERED_PROCEDURE_MISSING)
             }
             Self::Procedure => ("context.procedure_code", api::UNCOVERED_PROCEDURE),
+            Self::Officer => ("context.officer_id", api::UNCOVERED_OFFICER),
+            Self::Case => ("context.case_id", api::UNCOVERED_CASE),
         }
     }
 }
@@ -270,7 +290,7 @@ impl Policies {
                 None => drop(self.token_keys.remove(&row.agency_id)),
             },
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
-            Row::Consent(_) | Row::Guesses(_) | Row::Calls(_) => {}
+            Row::Consent(_) | Row::Guesses(_) | Row::Calls(_) | Row::OfficerReads(_) => {}
         }
     }
 

@@ -5,9 +5,10 @@
 //!
 //! A field's doc comment is also its HELP text, so each metric is described only once. Names get the prefix `dancu_`, and
 //! counters end in `_total` as the exposition format requires. Labels have low cardinality (read modes, method names, status
-//! codes, node ids and feed names) and never contain personal data. The fields are atomic counters, gauges and histograms, which
-//! are cheap to clone and take no locks on hot paths.
+//! codes, node ids, agency ids and feed names) and never contain personal data. The fields are atomic counters, gauges and
+//! histograms, which are cheap to clone and take no locks on hot paths.
 
+mod agencies;
 mod calls;
 mod process;
 
@@ -23,6 +24,7 @@ use prometheus_client::metrics::gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
+pub use self::agencies::{AgencyLabels, count_for_agency};
 pub use self::calls::{CallKind, CallTotals};
 pub use self::process::cpu_seconds;
 use crate::activity::DiskActivity;
@@ -249,6 +251,13 @@ metrics! {
     grpc_requests_total ("grpc_requests"): Family<CallLabels, Counter> = Family::default();
     /// Latency of client API calls in seconds, by method. The response is then sent once its audit records are on disk.
     grpc_seconds ("grpc_seconds"): SecondsByMethod = Family::new_with_constructor(seconds as fn() -> Histogram);
+
+    /// People whom this node returned or verified, by agency. A person counts once per request.
+    agency_people_read_total ("agency_people_read"): Family<AgencyLabels, Counter> = Family::default();
+    /// Writes that this node acknowledged, by agency. Each write of a batch or an import counts.
+    agency_writes_total ("agency_writes"): Family<AgencyLabels, Counter> = Family::default();
+    /// Requests that this node rejected because of an officer's daily limit, by agency.
+    agency_officer_limit_rejections_total ("agency_officer_limit_rejections"): Family<AgencyLabels, Counter> = Family::default();
 
     /// Revisions by which the last message to a consumer lagged the registry, by feed. Absent if the feed has no consumer
     /// at this node.

@@ -7,8 +7,10 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 
+use super::Officer;
+
 /// The prefix of a principal's name, which is a URI in the certificate: `urn:dancu:node:central-1`, `urn:dancu:agency:G12.45`,
-/// `urn:dancu:operator:admin:hoa`.
+/// `urn:dancu:operator:admin:hoa`, `urn:dancu:officer:G12.45:123-456:Hoa`.
 const URN: &str = "urn:dancu:";
 /// Maximum length of an agency's id (QD 20/2020/QD-TTg), and of an operator's name.
 const MAX_NAME: usize = 35;
@@ -34,8 +36,12 @@ impl TrustDomain {
 
     /// True if this principal may connect to a listener of the trust domain.
     pub(super) fn admits(self, holder: &Principal) -> bool {
-        matches!((self, holder), (Self::Peers, Principal::Node(_)))
-            || matches!((self, holder), (Self::Clients, Principal::Agency(_) | Principal::Operator { .. }))
+        match holder {
+            Principal::Node(_) => self == Self::Peers,
+            Principal::Agency(_) | Principal::Officer(_) | Principal::Operator { .. } => {
+                self == Self::Clients
+            }
+        }
     }
 }
 
@@ -67,6 +73,9 @@ pub enum Principal {
     Node(Arc<str>),
     /// Services of the agency with this id.
     Agency(Arc<str>),
+    /// One officer of an agency. The certificate does not also name the agency as a principal, so a release that does not know
+    /// officers refuses it instead of taking it for the agency's.
+    Officer(Officer),
     /// A person who runs the cluster and reads no records.
     Operator {
         /// The operator's name.
@@ -83,20 +92,30 @@ impl fmt::Display for Principal {
 }
 
 impl Principal {
-    /// "node", "agency" or "operator".
+    /// "node", "agency", "officer" or "operator".
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Node(_) => "node",
             Self::Agency(_) => "agency",
+            Self::Officer(_) => "officer",
             Self::Operator { .. } => "operator",
         }
     }
 
-    /// The name, followed by the right for an operator: "an (admin)".
+    /// The name, followed by the right for an operator, "an (admin)", or by the agency for an officer, "123-456 Hoa (G12)".
     pub fn label(&self) -> String {
         match self {
             Self::Node(name) | Self::Agency(name) => name.to_string(),
+            Self::Officer(officer) => format!("{officer} ({})", officer.agency),
             Self::Operator { name, right } => format!("{name} ({})", right.word()),
+        }
+    }
+
+    /// The agency for which the principal acts: its own ID, or that of an officer's agency.
+    pub fn agency_id(&self) -> Option<&str> {
+        match self {
+            Self::Agency(id) | Self::Officer(Officer { agency: id, .. }) => Some(id),
+            Self::Node(_) | Self::Operator { .. } => None,
         }
     }
 
@@ -113,11 +132,15 @@ impl Principal {
     }
 
     /// True if the name is valid in a certificate and as a directory name. It must have 1 to 35 characters (63 for a node)
-    /// from A-Z, a-z, 0-9, '.', '-' and '_', and start with a letter or digit.
+    /// from A-Z, a-z, 0-9, '.', '-' and '_', and start with a letter or digit. For an officer, this applies to the agency, and
+    /// [`Officer`] has the rules for the rest.
     pub fn is_well_named(&self) -> bool {
         let (name, longest) = match self {
             Self::Node(name) => (name, 63),
-            Self::Agency(name) | Self::Operator { name, .. } => (name, MAX_NAME),
+            Self::Officer(officer) if !officer.has_valid_id() || !officer.has_valid_name() => return false,
+            Self::Agency(name)
+            | Self::Officer(Officer { agency: name, .. })
+            | Self::Operator { name, .. } => (name, MAX_NAME),
         };
         let plain = |byte: u8| byte.is_ascii_alphanumeric();
         let bytes = name.as_bytes();
@@ -131,6 +154,7 @@ impl Principal {
         match self {
             Self::Node(name) => format!("node-{name}"),
             Self::Agency(id) => format!("agency-{id}"),
+            Self::Officer(officer) => format!("officer-{}", officer.folder()),
             Self::Operator { name, .. } => format!("operator-{name}"),
         }
     }
@@ -140,6 +164,7 @@ impl Principal {
         match self {
             Self::Node(name) => format!("{URN}node:{name}"),
             Self::Agency(id) => format!("{URN}agency:{id}"),
+            Self::Officer(officer) => format!("{URN}officer:{}", officer.urn()),
             Self::Operator { name, right } => format!("{URN}operator:{}:{name}", right.word()),
         }
     }
@@ -149,6 +174,7 @@ impl Principal {
         let holder = match kind {
             "node" => Self::node(name),
             "agency" => Self::agency(name),
+            "officer" => Self::Officer(Officer::from_urn(name)?),
             "operator" => {
                 let (word, name) = name.split_once(':')?;
                 let right = [Right::Observe, Right::Administer, Right::Audit]
@@ -165,12 +191,25 @@ impl Principal {
     pub(super) fn of(certificate: &CertificateDer<'_>) -> Result<Self, String> {
         let (_, parsed) = parse_x509_certificate(certificate).map_err(|error| error.to_string())?;
         let names = parsed.subject_alternative_name().map_err(|error| error.to_string())?;
-        let named = |name: &GeneralName<'_>| match name {
-            GeneralName::URI(uri) => Self::from_urn(uri),
+        let uris = names.iter().flat_map(|names| &names.value.general_names).filter_map(|name| match name {
+            GeneralName::URI(uri) => Some(*uri),
             _ => None,
-        };
-        let holders: Vec<_> =
-            names.iter().flat_map(|names| &names.value.general_names).filter_map(named).collect();
+        });
+        Self::among(uris)
+    }
+
+    fn among<'a>(uris: impl Iterator<Item = &'a str>) -> Result<Self, String> {
+        let mut holders = Vec::new();
+        for uri in uris {
+            match Self::from_urn(uri) {
+                Some(holder) => holders.push(holder),
+                // Skipping it could turn an officer's certificate into that of the whole agency.
+                None if uri.strip_prefix(URN).is_some_and(|rest| rest.starts_with("officer:")) => {
+                    return Err(format!("its officer is not of the form {URN}officer:AGENCY:STAFF_ID:NAME"));
+                }
+                None => {}
+            }
+        }
         match &holders[..] {
             [holder] => Ok(holder.clone()),
             [] => Err(format!("it names no principal ({URN}...)")),
@@ -207,6 +246,7 @@ mod tests {
         let holders = [
             Principal::node("central-1"),
             Principal::agency("000.00.00.G12"),
+            Principal::Officer(Officer::new("G12", "HĐ/17", "Trần Thị Bình")),
             Principal::operator("hoa", Right::Observe),
             Principal::operator("hoa", Right::Administer),
             Principal::operator("hoa", Right::Audit),
@@ -222,6 +262,17 @@ mod tests {
         for bad in ["", "../x", ".", "-a", "a b", "a/b", "a:b", "ộ", &"x".repeat(36)] {
             assert!(!Principal::agency(bad).is_well_named(), "{bad}");
         }
+    }
+
+    #[test]
+    fn officer_is_never_taken_for_the_agency() {
+        let officer = Principal::Officer(Officer::new("G1", "7", ""));
+        assert_eq!(officer.urn(), "urn:dancu:officer:G1:7:");
+        assert!(TrustDomain::Clients.admits(&officer) && !TrustDomain::Peers.admits(&officer));
+        for uri in ["urn:dancu:officer:G1:7:", "urn:dancu:officer:G1::", "urn:dancu:officer:G 1:7:"] {
+            assert!(Principal::among([uri, "urn:dancu:agency:G1"].into_iter()).is_err(), "{uri}");
+        }
+        assert_eq!(Principal::among(["urn:other", "urn:dancu:officer:G1:7:"].into_iter()), Ok(officer));
     }
 
     #[test]

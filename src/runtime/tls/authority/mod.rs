@@ -16,6 +16,7 @@
 //! clients/...                the same CA files as above, for the client trust domain
 //! clients/node-NAME/         a node's certificate and key; the directory for its `client_tls` setting
 //! clients/agency-ID/         an agency's certificate and key
+//! clients/officer-AGENCY+ID/ the certificate and key of one officer of an agency
 //! clients/operator-NAME/     an operator's certificate and key
 //! ```
 //!

@@ -1,0 +1,15 @@
+# Messages about officers' certificates, and about the policies that require them.
+
+officer-mismatch = the request names another officer than the certificate, which belongs to { $officer }; leave `context.officer_id` empty (dancu: omit --officer and unset DANCU_OFFICER)
+officer-needs-cluster-version = officers' certificates work from cluster version { $needed } on, but the cluster is at version { $current }; finish upgrading the nodes, or use the agency's certificate
+officer-is-no-gateway = an officer's certificate cannot call on behalf of another agency
+officer-daily-limit = policy { $policy } lets one officer read { $limit } people a day, and this request would exceed that (left today: { $left }); the count restarts at midnight in Vietnam
+uncovered-officer = the agency's policies for this purpose require an officer's own certificate, and a stated officer is not enough
+uncovered-case = the call states no case number, which the agency's policies for this purpose require
+denied-because-officer = without an officer's own certificate, which its policy requires
+denied-because-case = without a case number, which its policy requires: state it in context.case_id (dancu: --case)
+word-officer_proven = proven officer
+word-officer_name = officer's name
+word-require_officer = requires a proven officer
+word-require_case = requires a case number
+word-people_per_officer_day = people per officer and day

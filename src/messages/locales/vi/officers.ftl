@@ -1,0 +1,15 @@
+# Messages about officers' certificates, and about the policies that require them.
+
+officer-mismatch = yêu cầu nêu một cán bộ khác với chứng thư số, vốn được cấp cho { $officer }; hãy để trống `context.officer_id` (dancu: bỏ --officer và DANCU_OFFICER)
+officer-needs-cluster-version = chứng thư số của cán bộ chỉ dùng được từ phiên bản cụm { $needed }, nhưng cụm đang ở phiên bản { $current }; hãy nâng cấp xong các nút, hoặc dùng chứng thư số của cơ quan
+officer-is-no-gateway = không thể dùng chứng thư số của cán bộ để gọi thay cho cơ quan khác
+officer-daily-limit = giấy phép { $policy } cho mỗi cán bộ tra cứu { $limit } người một ngày, và yêu cầu này sẽ vượt mức đó (hôm nay còn: { $left }); hạn mức được tính lại từ 0 giờ, giờ Việt Nam
+uncovered-officer = giấy phép cho mục đích này đòi hỏi chứng thư số riêng của cán bộ; chỉ khai tên cán bộ là chưa đủ
+uncovered-case = chưa nêu số hồ sơ, là điều giấy phép cho mục đích này đòi hỏi
+denied-because-officer = khi không dùng chứng thư số riêng của cán bộ như giấy phép đòi hỏi
+denied-because-case = khi chưa nêu số hồ sơ như giấy phép đòi hỏi: hãy nhập số hồ sơ (dancu: --case)
+word-officer_proven = cán bộ đã xác thực
+word-officer_name = họ tên cán bộ
+word-require_officer = đòi hỏi cán bộ đã xác thực
+word-require_case = đòi hỏi số hồ sơ
+word-people_per_officer_day = số người mỗi cán bộ mỗi ngày
