@@ -39,7 +39,7 @@ pub fn newest(place: &str) -> Option<u64> {
 
 /// The backup location: a directory, or an object store set in the environment, as by `scripts/try-backup`.
 fn place(folder: &Path) -> String {
-    if let Ok(store) = std::env::var("DANCU_BACKUP_TO") {
+    if let Ok(store) = std::env::var("DANCU_TEST_STORE") {
         // s3s-fs rejects object names longer than 161 characters.
         let name = folder.file_name().unwrap().to_str().unwrap();
         return format!("{store}/{}", name.trim_start_matches(".tmp"));

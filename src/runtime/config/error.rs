@@ -1,4 +1,4 @@
-//! Errors in a node's configuration file.
+//! Errors in a node's configuration.
 
 use std::path::{Path, PathBuf};
 
@@ -25,10 +25,10 @@ pub enum ConfigError {
         /// The error, with the key.
         problem: String,
     },
-    /// All keys are present, but a value is invalid or contradicts another one.
+    /// A setting is missing, is invalid or contradicts another one, or an environment variable is misspelled.
     #[error("{}: {problem}", .file.display())]
     Invalid {
-        /// The file read.
+        /// The file read, or the words "the environment".
         file: PathBuf,
         /// The error, with the key and the remedy.
         problem: Problem,

@@ -1,6 +1,6 @@
-//! The configuration of a node: one TOML file, read once at startup.
+//! The configuration of a node: a TOML file, environment variables, or both.
 //!
-//! `NodeConfig::load` reads and validates the file.
+//! `NodeConfig::load` reads the file, applies the [`Environment`], and validates the result.
 //!
 //! The doc comment of each field is the single source for the description of that setting. The [`sample`] module renders these
 //! comments into the sample files `cluster/*.toml`, and a test checks that those files are up to date. The names of settings end
@@ -10,6 +10,7 @@
 //! Deliberately absent: the cluster's membership and the node's id. The cluster stores and replicates both, and a node receives
 //! them through `dancu cluster init` or `dancu cluster add`. A configuration file therefore cannot contradict the cluster.
 
+mod environment;
 mod error;
 pub mod sample;
 #[cfg(test)]
@@ -21,6 +22,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+pub use environment::Environment;
 pub use error::{ConfigError, Problem};
 pub use validate::is_node_name;
 
@@ -122,7 +124,8 @@ documented! {
         pub known_peers: Option<String>,
         /// Directory with the certificates for mutual TLS 1.3 between clients and this node: authority.pem (the CA),
         /// holder.pem, holder.key and, if certificates were revoked, revoked.pem. `dancu certs issue node` creates it
-        /// under "clients". Changed files take effect within seconds. Required, unless plaintext is true.
+        /// under "clients". The names that cert-manager uses (ca.crt, tls.crt and tls.key) work too. Changed files take
+        /// effect within seconds. Required, unless plaintext is true.
         #[serde(default)]
         pub client_tls: Option<PathBuf>,
         /// Also admit TLS 1.2 on the client port, for systems that lack TLS 1.3, such as Windows 10 and Windows Server 2019.
@@ -242,16 +245,23 @@ sections! {
 
     /// Encryption at rest. Without a key, files are stored unencrypted.
     encryption: EncryptionConfig {
-        /// File with this node's master key: 64 hexadecimal digits, as printed by `openssl rand -hex 32`. It must be
-        /// readable only by its owner, and must not be on the disk that it protects. The master key encrypts the data
-        /// keys, which encrypt the files in the data directory. If the master key is lost, the node must be
-        /// wiped and added to the cluster again. Default: none.
+        /// File with this node's master key: 32 bytes as 64 hexadecimal digits (`openssl rand -hex 32`) or in base64.
+        /// Only its owner and its group may read it, and it must not be on the disk that it protects. The master key
+        /// encrypts the data keys, which encrypt the files in the data directory. If the master key is lost, the node
+        /// must be wiped and added to the cluster again. Default: none.
         key_file: Option<PathBuf> = None,
         /// Name of an environment variable that holds the master key, as an alternative to key_file. Default: none.
         key_env: Option<String> = None,
+        /// Command that prints the master key, as an alternative to key_file: a list of the program and its arguments,
+        /// which run without a shell. Use it to fetch the key from a KMS or HSM. Default: none.
+        key_command: Option<Vec<String>> = None,
         /// File with the previous master key. To rotate the master key, start the node once with both keys. It then
         /// rewrites its files with a new data key in the background. Default: none.
         previous_key_file: Option<PathBuf> = None,
+        /// Command that prints the previous master key, as an alternative to previous_key_file. Default: none.
+        previous_key_command: Option<Vec<String>> = None,
+        /// Timeout for key_command and previous_key_command, in milliseconds. Default: 30000.
+        key_command_timeout_ms: u64 = 30_000 => 100..=600_000,
         /// Age at which the data key is rotated at the next start, in days. The node then rewrites its files in the
         /// background and deletes the old key. Default: 90.
         data_key_days: u64 = 90 => 1..=36_500,
@@ -395,17 +405,15 @@ impl NodeConfig {
         }
     }
 
-    /// Reads and validates a configuration file.
+    /// Reads a configuration file, applies this process's [`Environment`], and validates the result.
     ///
     /// # Errors
     /// A [`ConfigError`] that states the file, the invalid line or key, and the remedy.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let text = std::fs::read_to_string(path)
-            .map_err(|source| ConfigError::Read { file: path.to_path_buf(), source })?;
-        Self::parse(path, &text)
+        Environment::current().load(Some(path))
     }
 
-    /// Parses and validates the contents of a configuration file. `path` is used only in error messages.
+    /// Parses and validates the contents of a configuration file, ignoring the environment. `path` is used only in errors.
     ///
     /// # Errors
     /// As [`NodeConfig::load`].

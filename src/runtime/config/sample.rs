@@ -12,6 +12,7 @@ use super::{EncryptionConfig, Fields, NodeConfig, Role, sections};
 const DOMAIN: &str = "dancu.example";
 const INTRO: &str = "\
 # Every key of a dancu node's configuration, with its meaning, unit and default.
+# Environment variables override this file: DANCU_NAME sets name, and DANCU_LOG_LEVEL sets level in [log].
 # Keys that are commented out show their default. Generated from src/runtime/config/mod.rs.
 ";
 
@@ -98,8 +99,8 @@ pub(super) fn table(settings: &impl serde::Serialize) -> Table {
     Table::try_from(settings).expect("settings are plain structs of numbers and text")
 }
 
-/// A node on its own machine.
-fn node(name: &str, role: Role) -> NodeConfig {
+/// The configuration of a node on its own machine, with the paths that the package uses.
+pub fn node(name: &str, role: Role) -> NodeConfig {
     let any = |port| std::net::SocketAddr::from(([0, 0, 0, 0], port));
     NodeConfig {
         client_listen: any(7001),

@@ -72,6 +72,9 @@ fn config_invalid_values_are_refused() {
     refused(&with("[audit]\ncheckpoint_interval_ms = 1"), &["audit.checkpoint_interval_ms"]);
     refused(&with("[encryption]\nkey_file = \"a\"\nkey_env = \"B\""), &["encryption.key_env", "one of them"]);
     refused(&with("[encryption]\nprevious_key_file = \"a\""), &["encryption.previous_key_file"]);
+    refused(&with("[encryption]\nkey_env = \"A\"\nkey_command = [\"b\"]"), &["key_command", "key_env"]);
+    refused(&with("[encryption]\nprevious_key_command = [\"a\"]"), &["encryption.previous_key_command"]);
+    refused(&with("[encryption]\nkey_command = []"), &["encryption.key_command", "no program"]);
     refused(&with("[encryption]\ndata_key_days = 0"), &["encryption.data_key_days"]);
     refused(&with("[backup]\nto = \"a\""), &["backup.key", "dancu backup key"]);
     refused(&with("[backup]\nlog_every_ms = 1"), &["backup.log_every_ms"]);
@@ -83,6 +86,7 @@ fn config_invalid_values_are_refused() {
     refused(&MINIMAL.replace("127.0.0.1:7002", "0.0.0.0:7002"), &["peer_advertise", "peer_listen"]);
     refused(&MINIMAL.replace("127.0.0.1:7001", "[::]:7001"), &["client_advertise"]);
     refused(&MINIMAL.replace("central-1", "Central 1"), &["name"]);
+    refused(&MINIMAL.replace("central-1", "${HOSTNAME}"), &["not expanded", "DANCU_NAME"]);
 }
 
 #[test]

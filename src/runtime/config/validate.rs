@@ -117,17 +117,40 @@ impl RaftConfig {
 
 impl EncryptionConfig {
     fn validate(&self) -> Result<(), Problem> {
-        if self.key_file.is_some() && self.key_env.is_some() {
-            return Err(Problem::new(
-                "encryption.key_env",
-                "is given beside encryption.key_file: name one of them",
-            ));
+        let current = at_most_one(&[
+            ("encryption.key_file", self.key_file.is_some()),
+            ("encryption.key_env", self.key_env.is_some()),
+            ("encryption.key_command", self.key_command.is_some()),
+        ])?;
+        let previous = at_most_one(&[
+            ("encryption.previous_key_file", self.previous_key_file.is_some()),
+            ("encryption.previous_key_command", self.previous_key_command.is_some()),
+        ])?;
+        if let (None, Some(key)) = (current, previous) {
+            return Err(Problem::new(key, "is set without a current key: set encryption.key_file too"));
         }
-        if self.previous_key_file.is_some() && self.key_file.is_none() && self.key_env.is_none() {
-            let what = "is given without a key of today: name that as encryption.key_file";
-            return Err(Problem::new("encryption.previous_key_file", what));
+        let commands = [
+            ("encryption.key_command", &self.key_command),
+            ("encryption.previous_key_command", &self.previous_key_command),
+        ];
+        let has_no_program = |words: &Vec<String>| words.first().is_none_or(String::is_empty);
+        match commands.into_iter().find(|(_, words)| words.as_ref().is_some_and(has_no_program)) {
+            Some((key, _)) => {
+                Err(Problem::new(key, r#"has no program: write it as ["program", "argument"]"#))
+            }
+            None => Ok(()),
         }
-        Ok(())
+    }
+}
+
+/// Returns the key that is set, among keys that exclude each other.
+fn at_most_one(keys: &[(&'static str, bool)]) -> Result<Option<&'static str>, Problem> {
+    let mut set = keys.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| *key);
+    match (set.next(), set.next()) {
+        (Some(first), Some(second)) => {
+            Err(Problem::new(second, format!("is set together with {first}: set only one of them")))
+        }
+        (first, _) => Ok(first),
     }
 }
 
@@ -200,6 +223,12 @@ pub fn is_node_name(name: &str) -> bool {
 fn check_name(name: &str) -> Result<(), Problem> {
     if is_node_name(name) {
         return Ok(());
+    }
+    if name.contains('$') {
+        return Err(Problem::new(
+            "name",
+            "contains '$', but variables are not expanded: set DANCU_NAME to the name",
+        ));
     }
     Err(Problem::new("name", "must be 1 to 63 of a-z, 0-9, '-' and '.', first and last a letter or digit"))
 }
