@@ -16,3 +16,4 @@ pub mod metrics;
 pub mod reads;
 pub mod telemetry;
 pub mod tls;
+pub mod trace;

@@ -23,6 +23,7 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::block_in_place;
 
+use crate::trace::{self, Stage};
 use crate::{activity, machine};
 
 /// The maximum number of threads in the read pool. They start on demand.
@@ -125,6 +126,7 @@ pub fn on_pool<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> 
     };
     POOL.submit(Box::new(job), usize::MAX);
     Either::Right(async {
+        let _stage = trace::enter(Stage::Disk);
         told.await.expect("the pool runs every job").unwrap_or_else(|panic| resume_unwind(panic))
     })
 }

@@ -3,6 +3,8 @@
 //! Log lines go to standard error as text or JSON, and include the fields of the enclosing `tracing` spans. A client's request id
 //! therefore appears on every line about that request, on every node. The log level ERROR means that an operator must act.
 //!
+//! The level can change while the process runs ([`set_level`]).
+//!
 //! Blocked logging must not stop a node (etcd issue 22214), so a dedicated thread writes the lines. If the process that reads
 //! standard error stalls, up to 16,384 lines are queued. Further lines are dropped and counted.
 //!
@@ -17,12 +19,17 @@ use std::thread;
 use std::time::Duration;
 
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::Registry;
-use tracing_subscriber::{Layer, fmt};
+use tracing_subscriber::{Layer, fmt, reload};
 
 use crate::config::{LogConfig, LogFormat, Problem};
+use crate::diagnostics::Recorder;
+
+/// The target of the lines that report a change of the log's settings. They are written at every level, because they explain why
+/// other lines appear or are missing.
+pub const RELOAD_TARGET: &str = "dancu::reload";
 
 /// Capacity of the queue for the writing thread, in lines; further ones are dropped.
 const MAX_QUEUED_LINES: usize = 16_384;
@@ -31,25 +38,62 @@ const MAX_QUEUED_LINES: usize = 16_384;
 static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
 /// Counts dropped lines.
 static DROPPED: OnceLock<ErrorCounter> = OnceLock::new();
+/// The level of the process's log.
+static LEVEL: OnceLock<Level> = OnceLock::new();
+
+/// The level of a log, which can be replaced.
+struct Level {
+    filter: reload::Handle<Targets, Registry>,
+    /// The setting `log.level` from which the filter was built.
+    text: Mutex<String>,
+}
+
+impl Level {
+    fn set(&self, log: &LogConfig) -> Result<(), Problem> {
+        let filter = filter(log)?;
+        let mut text = self.text.lock();
+        // This fails only if the subscriber was dropped, and then nothing is logged at any level.
+        drop(self.filter.reload(filter));
+        text.clone_from(&log.level);
+        Ok(())
+    }
+}
+
+fn filter(log: &LogConfig) -> Result<Targets, Problem> {
+    Ok(log.filter()?.with_target(RELOAD_TARGET, LevelFilter::INFO))
+}
 
 /// Sets up the log and the panic hook of the process. Called once by `main`; a second call changes nothing.
 ///
 /// # Errors
 /// A [`Problem`] if the level is invalid.
 pub fn init(log: &LogConfig) -> Result<(), Problem> {
-    let filter = log.filter()?;
     let colours = io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
     let builder = NonBlockingBuilder::default().lossy(true).buffered_lines_limit(MAX_QUEUED_LINES);
     let (lines, writer) = builder.thread_name("log").finish(io::stderr());
     let dropped = lines.error_counter();
-    let subscriber = Registry::default().with(layer(log.format, filter, colours, lines));
+    let (subscriber, level) = subscriber(log, colours, lines, Recorder::global())?;
     // This fails only if a subscriber is already installed, which then stays.
     if tracing::subscriber::set_global_default(subscriber).is_ok() {
         let _ = DROPPED.set(dropped);
+        let _ = LEVEL.set(level);
         *WRITER.lock() = Some(writer);
     }
     abort_on_panic();
     Ok(())
+}
+
+/// Applies `log.level` to the running log. Does nothing before [`init`].
+///
+/// # Errors
+/// A [`Problem`] if the level is invalid. The previous level then stays in effect.
+pub fn set_level(log: &LogConfig) -> Result<(), Problem> {
+    LEVEL.get().map_or(Ok(()), |level| level.set(log))
+}
+
+/// The setting `log.level` that is in effect; `None` before [`init`].
+pub fn level() -> Option<String> {
+    LEVEL.get().map(|level| level.text.lock().clone())
 }
 
 /// How long process exit waits for the remaining log lines to be written.
@@ -95,30 +139,34 @@ fn describe(info: &PanicHookInfo<'_>) -> String {
     )
 }
 
-fn layer<W>(
-    format: LogFormat,
-    filter: Targets,
+/// Builds a log that writes to `writer` and to `recorder`.
+fn subscriber<W>(
+    log: &LogConfig,
     colours: bool,
     writer: W,
-) -> Box<dyn Layer<Registry> + Send + Sync>
+    recorder: Recorder,
+) -> Result<(impl tracing::Subscriber + Send + Sync + use<W>, Level), Problem>
 where
     W: for<'a> fmt::MakeWriter<'a> + Send + Sync + 'static,
 {
-    let layer = fmt::layer().with_writer(writer);
-    match format {
-        LogFormat::Text => layer.with_ansi(colours).with_filter(filter).boxed(),
-        LogFormat::Json => layer.json().flatten_event(true).with_filter(filter).boxed(),
-    }
+    let (filter, handle) = reload::Layer::new(filter(log)?);
+    let lines = fmt::layer::<Registry>().with_writer(writer);
+    let lines = match log.format {
+        LogFormat::Text => lines.with_ansi(colours).boxed(),
+        LogFormat::Json => lines.json().flatten_event(true).boxed(),
+    };
+    let subscriber = Registry::default().with(lines.and_then(recorder).with_filter(filter));
+    Ok((subscriber, Level { filter: handle, text: Mutex::new(log.level.clone()) }))
 }
 
 #[cfg(test)]
-mod tests {
-    use parking_lot::Mutex;
+pub(crate) mod tests {
     use std::sync::Arc;
+
+    use tracing::subscriber::DefaultGuard;
 
     use super::*;
 
-    /// Captures the log output.
     #[derive(Clone, Default)]
     struct Page(Arc<Mutex<Vec<u8>>>);
 
@@ -133,17 +181,57 @@ mod tests {
         }
     }
 
+    /// Captures what the current thread logs.
+    pub struct Capture {
+        page: Page,
+        level: Level,
+        _default: DefaultGuard,
+    }
+
+    impl Capture {
+        pub fn start(format: LogFormat, level: &str) -> Self {
+            let (page, log) = (Page::default(), LogConfig { format, ..with_level(level) });
+            let writer = page.clone();
+            let (subscriber, level) =
+                subscriber(&log, false, move || writer.clone(), Recorder::default()).unwrap();
+            Self { page, level, _default: tracing::subscriber::set_default(subscriber) }
+        }
+
+        /// The lines since the last call.
+        pub fn take(&self) -> String {
+            String::from_utf8(std::mem::take(&mut *self.page.0.lock())).unwrap()
+        }
+    }
+
+    fn with_level(level: &str) -> LogConfig {
+        LogConfig { level: level.to_owned(), ..LogConfig::default() }
+    }
+
+    fn log_some() {
+        let _span = tracing::info_span!("request", request_id = "r-7").entered();
+        tracing::info!(node = 3, "applied");
+        tracing::debug!("details");
+    }
+
     fn logged(format: LogFormat, level: &str) -> String {
-        let page = Page::default();
-        let writer = page.clone();
-        let filter = LogConfig { level: level.to_string(), format }.filter().unwrap();
-        let subscriber = Registry::default().with(layer(format, filter, false, move || writer.clone()));
-        tracing::subscriber::with_default(subscriber, || {
-            let _span = tracing::info_span!("request", request_id = "r-7").entered();
-            tracing::info!(node = 3, "applied");
-            tracing::debug!("details");
-        });
-        String::from_utf8(page.0.lock().clone()).unwrap()
+        let log = Capture::start(format, level);
+        log_some();
+        log.take()
+    }
+
+    #[test]
+    fn level_changes_at_run_time_unless_it_is_invalid() {
+        let log = Capture::start(LogFormat::Text, "info");
+        for (level, in_effect, lines) in
+            [("info", "info", 1), ("debug", "debug", 2), ("loud", "debug", 2), ("off", "off", 0)]
+        {
+            assert_eq!(log.level.set(&with_level(level)).is_ok(), level == in_effect);
+            assert_eq!(*log.level.text.lock(), in_effect);
+            log_some();
+            assert_eq!(log.take().lines().count(), lines, "{level}");
+            tracing::info!(target: RELOAD_TARGET, "reloaded");
+            assert!(log.take().contains("reloaded"), "{level}");
+        }
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub async fn stop_signal() -> Result<(), Failure> {
     either().await;
     tokio::spawn(async move {
         either().await;
-        eprintln!("dancu: stopped at once by a second signal; acknowledged writes are on disk");
+        crate::errln!("dancu: stopped at once by a second signal; acknowledged writes are on disk");
         #[expect(clippy::exit, reason = "a second signal means to stop without waiting")]
         std::process::exit(130);
     });
