@@ -285,6 +285,9 @@ metrics! {
     /// Last time at which the voters confirmed that everything is archived, in seconds since 1970; 0 if this node writes no
     /// backup.
     backup_newest_seconds ("backup_newest_seconds"): Gauge = Gauge::default();
+    /// Last time at which the backup had all audit records that the central nodes had, in seconds since 1970; 0 if this node
+    /// writes no backup.
+    backup_audit_newest_seconds ("backup_audit_newest_seconds"): Gauge = Gauge::default();
     /// Times that log entries were purged before they were archived. No point in time within such a gap can be restored.
     backup_gaps_total ("backup_gaps"): Counter = Counter::default();
     /// Failed attempts to archive the log. They are retried.

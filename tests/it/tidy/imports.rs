@@ -9,7 +9,7 @@ const MAY_USE: [(&str, &[&str]); 10] = [
     ("lib", &[]),
     ("service", &["raft", "receipt", "audit"]),
     ("raft", &["backup", "receipt", "audit", "storage"]),
-    ("backup", &["storage"]),
+    ("backup", &["audit", "storage"]),
     ("receipt", &["audit", "storage"]),
     ("audit", &["storage"]),
     ("storage", &[]),
