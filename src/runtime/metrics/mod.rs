@@ -28,6 +28,7 @@ pub use self::agencies::{AgencyLabels, count_for_agency};
 pub use self::calls::{CallKind, CallTotals};
 pub use self::process::cpu_seconds;
 use crate::activity::DiskActivity;
+use crate::trace::SlowLog;
 
 /// A non-negative value that goes up and down.
 pub type Gauge = gauge::Gauge<u64, AtomicU64>;
@@ -103,6 +104,13 @@ pub struct StallLabels {
     pub cause: &'static str,
 }
 
+/// A stage of a call, such as "read_barrier" or "commit": see [`crate::trace::Stage`].
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct StageLabels {
+    /// Its name.
+    pub stage: &'static str,
+}
+
 /// The long-running background tasks that report their progress.
 pub const BACKGROUND: [&str; 3] = ["backup", "snapshot", "statistics"];
 
@@ -118,6 +126,8 @@ macro_rules! metrics {
             pub calls: CallTotals,
             /// The disk operations in progress, for `stalled_seconds`.
             pub disk: DiskActivity,
+            /// The log of the calls that `slow_calls_total` counts.
+            pub slow_log: SlowLog,
             $($(#[doc = $doc])+ pub $field: $type,)+
         }
 
@@ -135,7 +145,8 @@ macro_rules! metrics {
                     registry.register($name, help, $field.clone());
                 )+
                 registry.register_collector(Box::new(process::Process));
-                Self { registry, calls: CallTotals::new(), disk: DiskActivity::default(), $($field,)+ }
+                let (disk, slow_log) = (DiskActivity::default(), SlowLog::default());
+                Self { registry, calls: CallTotals::new(), disk, slow_log, $($field,)+ }
             }
         }
     };
@@ -251,6 +262,8 @@ metrics! {
     grpc_requests_total ("grpc_requests"): Family<CallLabels, Counter> = Family::default();
     /// Latency of client API calls in seconds, by method. The response is then sent once its audit records are on disk.
     grpc_seconds ("grpc_seconds"): SecondsByMethod = Family::new_with_constructor(seconds as fn() -> Histogram);
+    /// Calls and forwarded writes that took log.slow_call_ms or half of their timeout, by the stage that took longest.
+    slow_calls_total ("slow_calls"): Family<StageLabels, Counter> = Family::default();
 
     /// People whom this node returned or verified, by agency. A person counts once per request.
     agency_people_read_total ("agency_people_read"): Family<AgencyLabels, Counter> = Family::default();
@@ -282,6 +295,8 @@ metrics! {
     /// Records of each other node's audit log that are stored on this node.
     audit_carried ("audit_carried_position"): Family<NodeLabels, Gauge> = Family::default();
 
+    /// Members that this node knows to write a backup, including members that are down. Voters know all of them.
+    backup_nodes ("backup_nodes"): Gauge = Gauge::default();
     /// Last time at which the voters confirmed that everything is archived, in seconds since 1970; 0 if this node writes no
     /// backup.
     backup_newest_seconds ("backup_newest_seconds"): Gauge = Gauge::default();
