@@ -244,11 +244,12 @@ metrics! {
 
     /// Expiry of this node's certificate at a listener, in seconds since 1970. Absent without TLS.
     certificate_expires_seconds ("certificate_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
-    /// Expiry of the CA that issued this node's certificate at a listener, in seconds since 1970. No certificate outlives
-    /// its CA.
+    /// Earliest expiry among the CAs in the chain of this node's certificate at a listener, in seconds since 1970.
     authority_expires_seconds ("authority_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
     /// CAs that a listener trusts; 2 during a CA rotation.
     authorities ("authorities"): Family<ListenerLabels, Gauge> = Family::default();
+    /// When the first of a listener's revocation lists is due for its next update, in seconds since 1970. Absent without a list.
+    revocation_list_expires_seconds ("revocation_list_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
     /// Failed TLS handshakes, by listener. The other end had no trusted certificate or was too slow.
     handshakes_refused_total ("handshakes_refused"): Family<ListenerLabels, Counter> = Family::default();
 
