@@ -339,6 +339,9 @@ sections! {
         level: String = "info".to_owned(),
         /// The log format: "text" for human-readable lines, or "json" for one object per line. Default: "text".
         format: LogFormat = LogFormat::Text,
+        /// Calls that take at least this long, or half of their timeout, are logged with the time of each stage, in
+        /// milliseconds. 0 disables this log. SIGHUP reloads this setting and the level. Default: 1000.
+        slow_call_ms: u64 = 1000 => 0..=3_600_000,
     }
 }
 
