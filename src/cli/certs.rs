@@ -1,23 +1,26 @@
-//! `dancu certs`: manages the CAs of a cluster, and issues, renews and revokes the certificates of nodes, agencies and operators.
+//! `dancu certs`: manages the CAs of a cluster, and issues, renews and revokes the certificates of nodes, agencies, officers
+//! and operators.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use dancu_domain::text::with_apostrophes;
 use dancu_runtime::config::is_node_name;
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::authority::{self, Authority, Listed, list};
-use dancu_runtime::tls::{Principal, Right, TrustDomain, date, left};
+use dancu_runtime::tls::{Officer, Principal, Right, TrustDomain, date, left};
 use dancu_ui::Failure;
 use dancu_ui::options::value_name;
 use dancu_ui::output::{Output, table};
 use serde_json::{Value, json};
+use unicode_normalization::UnicodeNormalization as _;
 
 /// The two trust domains, each with its own CA: one for peer connections and one for client connections.
 const TRUST_DOMAINS: [TrustDomain; 2] = [TrustDomain::Peers, TrustDomain::Clients];
 
 /// Default validity of a certificate in days: one year, plus a month to renew it.
-const CERTIFICATE_DAYS: u32 = 397;
+pub(crate) const CERTIFICATE_DAYS: u32 = 397;
 
 /// Default validity of a CA certificate in days.
 const CA_DAYS: u32 = 3650;
@@ -43,7 +46,7 @@ pub enum Command {
         #[arg(long = "operator", value_name = "NAME")]
         operators: Vec<String>,
     },
-    /// Issue the certificates of a node, an agency or an operator
+    /// Issue the certificates of a node, an agency, an officer or an operator
     Issue {
         #[command(flatten)]
         place: AuthorityFolder,
@@ -66,7 +69,7 @@ pub enum Command {
     },
     /// List the certificates in a directory, with their expiry
     List {
-        /// Directory of the CAs, or of one subject (a node, an agency or an operator)
+        /// Directory of the CAs, or of one subject (a node, an agency, an officer or an operator)
         #[arg(long, default_value = "dancu-certs")]
         folder: PathBuf,
     },
@@ -95,8 +98,11 @@ pub enum Command {
         /// Kind of subject
         #[arg(value_enum)]
         kind: Kind,
-        /// Name or id of the subject
+        /// Name or id of the subject; for an officer, the staff ID
         name: String,
+        /// The agency of the officer
+        #[arg(long, value_name = "AGENCY", required_if_eq("kind", "officer"))]
+        of: Option<String>,
     },
 }
 
@@ -116,6 +122,19 @@ pub enum Issue {
         /// Its id, as used in requests
         id: String,
         /// Its certificate signing request (PKCS #10, PEM), so that the private key stays with the agency
+        #[arg(long, value_name = "FILE")]
+        csr: Option<PathBuf>,
+    },
+    /// One officer of an agency: has the agency's permissions, and proves who makes each call
+    Officer {
+        /// Id of the agency
+        agency: String,
+        /// The officer's staff ID, unique within the agency, for example 123-456
+        staff_id: String,
+        /// The officer's full name, for example "Trần Thị Bình"
+        #[arg(long)]
+        name: Option<String>,
+        /// The officer's certificate signing request (PKCS #10, PEM), so that the private key stays with the officer
         #[arg(long, value_name = "FILE")]
         csr: Option<PathBuf>,
     },
@@ -147,6 +166,8 @@ pub enum Kind {
     Node,
     /// An agency
     Agency,
+    /// One officer of an agency
+    Officer,
     /// An operator
     Operator,
 }
@@ -203,7 +224,9 @@ pub fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
         Command::ReplaceAuthority { place, step, authority_days, days } => {
             replace(&place.folder, step, (authority_days, days), output)
         }
-        Command::Revoke { place, kind, name } => revoke(&place.folder, kind, &name, output),
+        Command::Revoke { place, kind, name, of } => {
+            revoke(&place.folder, kind, &name, of.as_deref(), output)
+        }
     }
 }
 
@@ -213,6 +236,9 @@ impl Issue {
         match self {
             Self::Node { name, .. } => named(Kind::Node, name),
             Self::Agency { id, .. } => named(Kind::Agency, id),
+            Self::Officer { agency, staff_id, name, .. } => {
+                officer(agency, staff_id, name.as_deref().unwrap_or_default())
+            }
             Self::Operator { name, role } => {
                 named(Kind::Operator, name)?;
                 let right = match role {
@@ -232,7 +258,7 @@ fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure
     let authority = Authority::open(folder, TrustDomain::Clients)?;
     let hosts = match to {
         Issue::Node { host, .. } => host,
-        Issue::Agency { csr: Some(request), .. } => {
+        Issue::Agency { csr: Some(request), .. } | Issue::Officer { csr: Some(request), .. } => {
             let folder = authority.sign_request(&holder, &request, days)?;
             let text = format!(
                 "{} is for {holder}: its --tls folder, once its private key is there as holder.key",
@@ -283,8 +309,18 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
         .result(|| json!({ "renewed": renewed, "end_with_authority": bound, "authorities_end": ends }), text)
 }
 
-fn revoke(folder: &Path, kind: Kind, name: &str, output: &Output) -> Result<ExitCode, Failure> {
-    let holder = named(kind, name)?;
+fn revoke(
+    folder: &Path,
+    kind: Kind,
+    name: &str,
+    of: Option<&str>,
+    output: &Output,
+) -> Result<ExitCode, Failure> {
+    let holder = match (kind, of) {
+        (Kind::Officer, Some(agency)) => officer(agency, name, "")?,
+        (_, Some(_)) => return Err(Failure::Input("--of applies only to an officer".to_owned())),
+        (_, None) => named(kind, name)?,
+    };
     let circles: &[TrustDomain] =
         if let Kind::Node = kind { &TRUST_DOMAINS } else { &[TrustDomain::Clients] };
     for circle in circles {
@@ -293,11 +329,17 @@ fn revoke(folder: &Path, kind: Kind, name: &str, output: &Output) -> Result<Exit
     let lists: Vec<PathBuf> =
         circles.iter().map(|circle| folder.join(circle.name()).join("revoked.pem")).collect();
     let text = || {
+        let officers = match kind {
+            Kind::Agency => {
+                ". Its officers' certificates stay valid; `dancu policy suspend` blocks the whole agency"
+            }
+            _ => "",
+        };
         let kind = value_name(&kind);
         let shown = lists.iter().map(|list| list.display().to_string()).collect::<Vec<_>>().join(" and ");
         format!(
             "the certificate of {kind} {name} is taken back. Copy {shown} into the folders of each node: they read it within seconds, and \
-             end its connections"
+             end its connections{officers}"
         )
     };
     output.result(|| -> Value { json!({ "revoked": name, "lists": lists }) }, text)
@@ -308,6 +350,7 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
     let holder = match kind {
         Kind::Node => Principal::node(name),
         Kind::Agency => Principal::agency(name),
+        Kind::Officer => return Err(Failure::Input("an officer needs --of AGENCY".to_owned())),
         Kind::Operator => Principal::operator(name, Right::Administer),
     };
     let bad = |rule: &str| {
@@ -322,6 +365,27 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
         }
         _ => Ok(holder),
     }
+}
+
+/// Validates an officer. Accepts text as people type or paste it: in any Unicode form, and with extra spaces.
+fn officer(agency: &str, staff_id: &str, name: &str) -> Result<Principal, Failure> {
+    named(Kind::Agency, agency)?;
+    let tidy = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect::<String>();
+    let officer = Officer::new(agency, &tidy(staff_id), &with_apostrophes(tidy(name).into()));
+    if !officer.has_valid_id() {
+        return Err(Failure::Input(format!(
+            "\"{staff_id}\" is not a valid staff ID: use 1 to {} letters, digits, spaces, '.', '-', '_' and '/'. The \
+             officer's full name goes into --name",
+            Officer::ID_CHARS
+        )));
+    }
+    if !officer.has_valid_name() {
+        return Err(Failure::Input(format!(
+            "\"{name}\" is not a valid name for an officer: use at most {} letters, digits, spaces, '.', '-' and apostrophes",
+            Officer::NAME_CHARS
+        )));
+    }
+    Ok(Principal::Officer(officer))
 }
 
 /// Lists the certificates.
@@ -407,4 +471,27 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
         format!("{told}{next}")
     };
     output.result(|| json!({ "renewed": renewed, "next": next }), text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn officer_is_accepted_as_people_type_it() {
+        let expected = Principal::Officer(Officer::new("G01", "HĐ/17", "H'Hen Niê"));
+        assert_eq!(officer("G01", " HĐ/17 ", " H’Hen  Nie\u{302}").ok(), Some(expected));
+    }
+
+    #[test]
+    fn invalid_officer_is_rejected_with_the_cause() {
+        for (agency, staff_id, name, cause) in [
+            ("G 01", "7", "", "agency or operator"),
+            ("G01", "Nguyễn Thị Thanh Hương", "", "--name"),
+            ("G01", "7", "Bình (trưởng phòng)", "valid name for an officer"),
+        ] {
+            let Err(Failure::Input(message)) = officer(agency, staff_id, name) else { panic!("{cause}") };
+            assert!(message.contains(cause), "{message}");
+        }
+    }
 }

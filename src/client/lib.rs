@@ -148,7 +148,7 @@ pub use receipt::receipt_text;
 pub use verify_stream::VerifySession;
 
 use dancu_proto::registry::{LegalBasis, RequestContext};
-use dancu_runtime::tls::{Principal, Tls, TlsError};
+use dancu_runtime::tls::{Officer, Principal, Tls, TlsError};
 use endpoints::Endpoints;
 use lineage::KnownCluster;
 
@@ -178,12 +178,21 @@ impl Certificates {
         self.agency.is_none() && self.operator.is_none() && self.auditor.is_none()
     }
 
-    /// The agency id in the certificate that registry calls present, if that is an agency certificate.
+    /// The agency id in the certificate that registry calls present, if that is an agency's or an officer's certificate.
     pub fn agency_id(&self) -> Option<&str> {
-        match self.agency.as_ref().or(self.operator.as_ref()).or(self.auditor.as_ref())?.holder() {
-            Principal::Agency(id) => Some(id),
+        self.for_registry()?.agency_id()
+    }
+
+    /// The officer in the certificate that registry calls present, if that is an officer's certificate.
+    pub fn officer(&self) -> Option<&Officer> {
+        match self.for_registry()? {
+            Principal::Officer(officer) => Some(officer),
             _ => None,
         }
+    }
+
+    fn for_registry(&self) -> Option<&Principal> {
+        Some(self.agency.as_ref().or(self.operator.as_ref()).or(self.auditor.as_ref())?.holder())
     }
 }
 
@@ -205,7 +214,7 @@ pub struct ClientOptions {
     pub certificates: Certificates,
     /// The calling agency, which must match the certificate. Required for writes. Default: empty.
     pub agency_id: String,
-    /// The officer on whose behalf the calls are made. Default: empty.
+    /// The officer on whose behalf the calls are made. With an officer's certificate, leave it empty. Default: empty.
     pub officer_id: String,
     /// The purpose of the calls. Default: not stated.
     pub purpose: String,
@@ -215,6 +224,8 @@ pub struct ClientOptions {
     pub consent_id: String,
     /// The administrative procedure. Default: empty.
     pub procedure_code: String,
+    /// The number of the case or file to which the calls belong. Default: empty.
+    pub case_id: String,
 }
 
 impl Default for ClientOptions {
@@ -232,6 +243,7 @@ impl Default for ClientOptions {
             legal_basis: LegalBasis::Unspecified,
             consent_id: String::new(),
             procedure_code: String::new(),
+            case_id: String::new(),
         }
     }
 }
@@ -282,6 +294,7 @@ impl Client {
             legal_basis: self.options.legal_basis.into(),
             consent_id: self.options.consent_id.clone(),
             procedure_code: self.options.procedure_code.clone(),
+            case_id: self.options.case_id.clone(),
             ..RequestContext::default()
         }
     }

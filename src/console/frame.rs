@@ -11,7 +11,7 @@ use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use dancu_ui::cluster::Finding;
-use dancu_ui::language::{self, Language, Text, tr};
+use dancu_ui::language::{self, Language, Text, localize, tr};
 use maud::{DOCTYPE, Markup, html};
 
 use super::{Console, Role, m};
@@ -110,6 +110,9 @@ impl Console {
                         @for page in &self.menu {
                             a href=(page.path) aria-current=[(Some(*page) == tab).then_some("page")] { (tr(page.name)) }
                         }
+                    }
+                    @if let Some(officer) = self.client.options().certificates.officer() {
+                        span.officer { (localize(m::FrameSignedIn { officer, agency: &officer.agency })) }
                     }
                     a.language href={ "/language/" (other) "?back=" (reader.path) } lang=(other) { (other_name) }
                 }

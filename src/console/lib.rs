@@ -38,7 +38,7 @@ use dancu_runtime::http::serve_routes;
 use dancu_runtime::tls::{Principal, Right};
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
-use dancu_ui::language::tr;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::Output;
 use dancu_ui::signal::stop_signal;
 use parking_lot::Mutex;
@@ -103,7 +103,7 @@ impl Console {
 enum Role {
     /// Any certificate.
     Any,
-    /// An agency certificate.
+    /// An agency's or an officer's certificate.
     Agency,
     /// An operator certificate.
     Operator,
@@ -128,7 +128,7 @@ impl Roles {
         };
         let audits = |holder: &Principal| matches!(holder, Principal::Operator { right: Right::Audit, .. });
         Self {
-            agency: holds(|holder| matches!(holder, Principal::Agency(_))),
+            agency: holds(|holder| holder.agency_id().is_some()),
             operator: holds(
                 |holder| matches!(holder, Principal::Operator { right, .. } if *right != Right::Audit),
             ),
@@ -163,6 +163,10 @@ impl Roles {
 /// If the port is in use or a certificate cannot be used.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let client = args.connect.client()?;
+    let options = client.options();
+    if let Some(officer) = options.certificates.officer().filter(|it| !it.agrees_with(&options.officer_id)) {
+        return Err(Failure::Input(localize(m::TerminalOtherOfficer { officer })));
+    }
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).await;
     let listener = listener.map_err(|error| {
         Failure::Input(format!("cannot listen on port {}: {error}; choose another --port", args.port))

@@ -12,6 +12,8 @@ use dancu_proto::registry::{
     Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PersonKey, ReadOptions, UnitEdition,
 };
 
+use unicode_normalization::UnicodeNormalization as _;
+
 use super::json::word;
 use super::language::{self, Message, is_vietnamese, localize, tr};
 use super::{Failure, time, words};
@@ -74,6 +76,15 @@ pub struct Connect {
         help = tr(m::HELP_IN_PROCEDURE)
     )]
     in_procedure: String,
+    #[arg(
+        long,
+        env = "DANCU_CASE",
+        value_name = "NUMBER",
+        default_value = "",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_CASE)
+    )]
+    case: String,
     #[arg(
         long,
         value_name = "ID",
@@ -190,6 +201,7 @@ impl Connect {
             legal_basis: self.basis.unwrap_or_default(),
             consent_id: self.consent.clone(),
             procedure_code: self.in_procedure.clone(),
+            case_id: self.case.trim().nfc().collect(),
             ..ClientOptions::default()
         })
     }

@@ -27,7 +27,7 @@ use serde_json::{Map, Value, json};
 use crate::json::word;
 use crate::language::{Text, localize, tr};
 use crate::output::table;
-use crate::{json, m, time, words};
+use crate::{json, m, officer, time, words};
 
 pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
     let version = |v: &PersonVersion| {
@@ -37,6 +37,9 @@ pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
             "written_at": time::utc(v.written_at_ms),
             "agency_id": by.agency_id,
             "officer_id": by.officer_id,
+            "officer_proven": by.officer_proven,
+            "officer_name": by.officer_name,
+            "case_id": by.case_id,
             "request_id": by.request_id,
             "purpose": by.purpose,
             "confirmed": confirmed(v),
@@ -61,7 +64,7 @@ pub struct Line {
     pub written_at_ms: u64,
     /// The agency that wrote it.
     pub agency: String,
-    /// The officer on whose behalf the agency wrote it.
+    /// The officer on whose behalf the agency wrote it, marked as proven or stated.
     pub officer: String,
     /// What changed, and by which event.
     pub change: String,
@@ -143,8 +146,8 @@ fn line(
     Line {
         revision: version.person.as_ref().map_or(0, |person| person.record_revision),
         written_at_ms: version.written_at_ms,
+        officer: officer::label(&by),
         agency: by.agency_id,
-        officer: by.officer_id,
         change: change.collect::<Vec<_>>().join(". "),
     }
 }

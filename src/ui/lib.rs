@@ -14,6 +14,7 @@ pub mod figures;
 pub mod history;
 pub mod json;
 pub mod language;
+pub mod officer;
 pub mod options;
 pub mod output;
 pub mod policy;

@@ -92,9 +92,9 @@ async fn diff_and_apply(
     })?;
     let changes = changes(&current, &rows);
     if !only_check {
-        let living = requiring_living(&request.policies);
+        let expected = restrictions(&request.policies);
         send(client, request).await?;
-        confirm_living(client, &living).await?;
+        confirm_restrictions(client, &expected).await?;
     }
     let (put, changed) = (rows.len(), changes.len());
     let json = |(what, how): &(String, String)| json!({ "what": what, "change": how });
@@ -125,8 +125,8 @@ async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), Clie
     let is_unknown = |error: &ClientError| {
         error.code() == tonic::Code::Unimplemented || error.reason() == ErrorReason::ClusterState
     };
-    // Such a cluster can neither delete a policy nor require a living person, so these requests would be applied only in part.
-    let is_divisible = request.deleted_policies.is_empty() && requiring_living(&request.policies).is_empty();
+    // Such a cluster can neither delete a policy nor store a restriction, so these requests would be applied only in part.
+    let is_divisible = request.deleted_policies.is_empty() && restrictions(&request.policies).is_empty();
     match outcome {
         Err(error) if is_unknown(&error) && is_divisible => {}
         outcome => return outcome.map(drop),
@@ -143,21 +143,30 @@ async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), Clie
     Ok(())
 }
 
-/// The names of the policies that set `require_living`.
-fn requiring_living(policies: &[AccessPolicy]) -> Vec<String> {
-    policies.iter().filter(|policy| policy.require_living).map(|policy| policy.name.clone()).collect()
+/// The restrictions that need cluster version 4, each as the name of a policy and of its setting.
+fn restrictions(policies: &[AccessPolicy]) -> Vec<(String, &'static str)> {
+    let of = |policy: &AccessPolicy| {
+        [
+            (policy.require_living, "require_living"),
+            (policy.require_officer, "require_officer"),
+            (policy.require_case, "require_case"),
+            (policy.people_per_officer_day > 0, "people_per_officer_day"),
+        ]
+        .map(|(is_set, setting)| is_set.then(|| (policy.name.clone(), setting)))
+    };
+    policies.iter().flat_map(of).flatten().collect()
 }
 
-/// Checks that the cluster stored `require_living` for these policies. A node of release 0.3.0 drops the setting without an error.
-async fn confirm_living(client: &Client, names: &[String]) -> Result<(), Failure> {
-    if names.is_empty() {
+/// Checks that the cluster stored these restrictions. A node of release 0.3.0 drops them without an error.
+async fn confirm_restrictions(client: &Client, expected: &[(String, &'static str)]) -> Result<(), Failure> {
+    if expected.is_empty() {
         return Ok(());
     }
-    let stored = requiring_living(&client.read_policies().await?.policies);
-    let Some(name) = names.iter().find(|name| !stored.contains(name)) else { return Ok(()) };
+    let stored = restrictions(&client.read_policies().await?.policies);
+    let Some((name, setting)) = expected.iter().find(|it| !stored.contains(it)) else { return Ok(()) };
     Err(Failure::Input(format!(
-        "the changes were applied, but policy {name} was stored without require_living, so a dead person still passes its \
-         verifications. Upgrade all nodes, wait for cluster version 4, and apply the file again"
+        "the changes were applied, but policy {name} was stored without {setting}, so that restriction is not in \
+         force. Upgrade all nodes, wait for cluster version 4, and apply the file again"
     )))
 }
 
@@ -199,6 +208,7 @@ fn describe(row: &Row) -> Option<(String, Value)> {
         Row::Consent(_)
         | Row::Guesses(_)
         | Row::Calls(_)
+        | Row::OfficerReads(_)
         | Row::Feed(_)
         | Row::Recovery(_)
         | Row::TokenKey(_) => None,
@@ -228,10 +238,18 @@ mod tests {
     #[test]
     fn sample_bank_and_shop_require_a_living_person() {
         let policies: Vec<AccessPolicy> = sample().policies().cloned().collect();
-        assert_eq!(
-            requiring_living(&policies),
-            ["customer-agrees", "know-customers-again", "know-your-customer"]
-        );
+        let living = restrictions(&policies).into_iter().filter(|(_, setting)| *setting == "require_living");
+        let living: Vec<String> = living.map(|(name, _)| name).collect();
+        assert_eq!(living, ["customer-agrees", "know-customers-again", "know-your-customer"]);
+    }
+
+    #[test]
+    fn every_setting_for_officers_is_confirmed_after_it_is_applied() {
+        let file = "[[policy]]\nname = 'p'\nlaw = 'l'\npurposes = ['*']\nlegal_bases = ['law']\n\
+                    require_officer = true\nrequire_case = true\npeople_per_officer_day = 9";
+        let (_, policies, _) = toml::from_str::<File>(file).unwrap().parts().unwrap();
+        let settings: Vec<_> = restrictions(&policies).into_iter().map(|(_, setting)| setting).collect();
+        assert_eq!(settings, ["require_officer", "require_case", "people_per_officer_day"]);
     }
 
     #[test]

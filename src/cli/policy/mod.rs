@@ -91,7 +91,7 @@ pub struct Lift {
     because: String,
 }
 
-/// The call to explain. Its purpose, basis, procedure and consent are connection options.
+/// The call to explain. Its purpose, basis, procedure, case and consent are connection options.
 #[derive(clap::Args)]
 pub struct Explain {
     #[command(flatten)]
@@ -99,6 +99,9 @@ pub struct Explain {
     /// Explain a call of this agency, with an operator's certificate [default: the agency of the certificate]
     #[arg(long, value_name = "AGENCY")]
     of: Option<String>,
+    /// Explain a call with an officer's own certificate [default: only if this command presents one]
+    #[arg(long)]
+    proven_officer: bool,
     /// Fields to read, separated by commas
     #[arg(long, value_delimiter = ',', value_name = "FIELDS")]
     read: Vec<String>,
@@ -177,7 +180,12 @@ async fn explain(asked: Explain, output: &Output) -> Result<ExitCode, Failure> {
     let client = asked.connect.client()?;
     let agency_id = asked.of.clone().unwrap_or_else(|| client.context().agency_id);
     let request = ExplainRequest {
-        context: Some(RequestContext { agency_id, request_id: String::new(), ..client.context() }),
+        context: Some(RequestContext {
+            agency_id,
+            request_id: String::new(),
+            officer_proven: asked.proven_officer,
+            ..client.context()
+        }),
         read: fields(&asked.read, "--read", true)?,
         verify: permissions(&asked.verify, "--verify", true)?,
         write: fields(&asked.write, "--write", true)?,

@@ -181,7 +181,7 @@ fn access_row(access: &AccessRecord, names: &Names) -> Markup {
         tr {
             td.time { (words.time) }
             td { (words.who) }
-            td { @if let Some(context) = &access.context { (context.officer_id) } }
+            td { @if let Some(context) = &access.context { (dancu_ui::officer::label(context)) } }
             td { (purpose) div.quiet.small { (grounds.join(" · ")) } }
             td .bad[access.code != 0] {
                 (words.what)
@@ -403,9 +403,11 @@ mod tests {
 
     #[test]
     fn officer_is_shown_for_served_and_refused_accesses() {
-        for (officer, code, expected) in
-            [("Bình", 0, "<td>Bình</td>"), ("Hoa", 7, "<td>Hoa</td>"), ("<i>", 0, "<td>&lt;i&gt;</td>")]
-        {
+        for (officer, code, expected) in [
+            ("Bình", 0, "<td>Bình (stated)</td>"),
+            ("Hoa", 7, "<td>Hoa (stated)</td>"),
+            ("<i>", 0, "<td>&lt;i&gt; (stated)</td>"),
+        ] {
             let context = RequestContext { officer_id: officer.to_owned(), ..RequestContext::default() };
             let access = AccessRecord { context: Some(context), code, ..access(1) };
             let shown = access_table(&[access], &Names::built_in()).into_string();

@@ -74,3 +74,144 @@ impl DailyLimit {
         Ok((needed > 0).then_some(row))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use dancu_proto::registry::{Agency, ExplainRequest, PersonField};
+    use dancu_proto::store::PolicyRow;
+    use dancu_proto::store::policy_row::Row;
+
+    use super::*;
+    use crate::policy::{Policies, check, explain};
+
+    /// 2026-01-01T00:00:00+07:00.
+    const MIDNIGHT_MS: u64 = 1_767_200_400_000;
+    const DAY_MS: u64 = 86_400_000;
+
+    fn policy(name: &str, field: PersonField) -> AccessPolicy {
+        AccessPolicy {
+            name: name.into(),
+            law: "a law".into(),
+            purposes: vec!["*".into()],
+            legal_bases: vec![0],
+            read: vec![field.into()],
+            ..AccessPolicy::default()
+        }
+    }
+
+    fn strict() -> AccessPolicy {
+        policy("strict", PersonField::PermanentResidence)
+    }
+
+    fn agency_with(policies: &[AccessPolicy]) -> Policies {
+        let names = policies.iter().map(|policy| policy.name.clone()).collect();
+        let agency = Row::Agency(Agency { agency_id: "A".into(), policies: names, ..Agency::default() });
+        let rows = policies.iter().cloned().map(Row::Policy).chain([agency]);
+        rows.fold(Policies::default(), |all, row| all.with(&PolicyRow { row: Some(row) }))
+    }
+
+    fn context(officer_proven: bool, case_id: &str) -> RequestContext {
+        RequestContext {
+            officer_id: "7".into(),
+            officer_proven,
+            case_id: case_id.into(),
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn lax_policy_does_not_open_the_fields_of_a_strict_one() {
+        for (strict, lacking, field, hint) in [
+            (
+                AccessPolicy { require_officer: true, ..strict() },
+                context(false, "1"),
+                "officer_id",
+                "certificate",
+            ),
+            (
+                AccessPolicy { people_per_officer_day: 9, ..strict() },
+                context(false, "1"),
+                "officer_id",
+                "certificate",
+            ),
+            (AccessPolicy { require_case: true, ..strict() }, context(true, ""), "case_id", "case number"),
+        ] {
+            let strict = AccessPolicy { require_living: true, ..strict };
+            let alone = agency_with(std::slice::from_ref(&strict)).covering("A", &lacking, 1).unwrap_err();
+            assert_eq!(
+                (alone.reason(), alone.field),
+                (ErrorReason::PurposeNotLicensed, format!("context.{field}"))
+            );
+
+            let both = agency_with(&[policy("lax", PersonField::BirthName), strict]);
+            let licence = both.covering("A", &lacking, 1).unwrap();
+            assert!(licence.may_read(&[PersonField::BirthName], "").is_ok() && licence.requires_living());
+            let denied = licence.may_read(&[PersonField::PermanentResidence], "").unwrap_err();
+            assert!(denied.detail.contains(hint), "{denied:?}");
+
+            let read = vec![PersonField::PermanentResidence.into()];
+            for (context, permitted) in [(lacking, false), (context(true, "1"), true)] {
+                let request =
+                    ExplainRequest { context: Some(context), read: read.clone(), ..Default::default() };
+                assert_eq!(explain(&both, "A", &request, |_| None, 1).permitted, permitted);
+            }
+        }
+    }
+
+    #[test]
+    fn every_covering_policy_keeps_its_limit() {
+        let limited = |name, people| AccessPolicy {
+            people_per_officer_day: people,
+            ..policy(name, PersonField::Gender)
+        };
+        let all = agency_with(&[limited("few", 2), limited("all", 0), limited("many", 900)]);
+        let licence = all.covering("A", &context(true, ""), 1).unwrap();
+        let limits: Vec<_> =
+            licence.daily_limits().iter().map(|it| (it.policy.as_str(), it.people)).collect();
+        assert_eq!(limits, [("few", 2), ("many", 900)]);
+        assert!(check::policy(&limited("most", MAX_PEOPLE_PER_DAY)).is_ok());
+        assert!(check::policy(&limited("more", MAX_PEOPLE_PER_DAY + 1)).is_err());
+    }
+
+    #[test]
+    fn count_restarts_at_midnight_in_viet_nam() {
+        let limit = DailyLimit { policy: "p".into(), people: 1 };
+        let row = limit.count(None, &[1], MIDNIGHT_MS - DAY_MS).unwrap();
+        assert_eq!(limit.count(row.clone(), &[2], MIDNIGHT_MS - 1).unwrap_err().until_ms, MIDNIGHT_MS);
+        let next = limit.count(row, &[2], MIDNIGHT_MS).unwrap();
+        assert_eq!(next, Some(OfficerReadsRow { until_ms: MIDNIGHT_MS + DAY_MS, people: vec![2] }));
+    }
+
+    #[test]
+    fn lowered_limit_still_admits_the_people_already_read() {
+        let row = DailyLimit { policy: "p".into(), people: 3 }.count(None, &[1, 2, 3], 1).unwrap();
+        let lowered = DailyLimit { policy: "p".into(), people: 1 };
+        assert_eq!(lowered.count(row.clone(), &[3, 1], 1), Ok(None));
+        assert!(lowered.count(row, &[3, 4], 1).is_err());
+    }
+
+    /// Tries sequences of three requests about any subset of four people, on the same day or on the next.
+    #[test]
+    fn request_is_admitted_exactly_if_the_people_of_the_day_fit() {
+        for (most, sequence) in (1..=3).flat_map(|most| (0..1_u64 << 15).step_by(7).map(move |it| (most, it)))
+        {
+            let limit = DailyLimit { policy: "p".into(), people: most };
+            let (mut row, mut now_ms, mut today) = (None, MIDNIGHT_MS, BTreeSet::new());
+            for step in [sequence, sequence >> 5, sequence >> 10] {
+                if step & 16 != 0 {
+                    now_ms += DAY_MS;
+                    today.clear();
+                }
+                let people: Vec<u64> = (0..4).filter(|bit| (step >> bit) & 1 != 0).collect();
+                let all: BTreeSet<u64> = today.iter().chain(&people).copied().collect();
+                let counted = limit.count(row.clone(), &people, now_ms);
+                assert_eq!(counted.is_ok(), all.len() <= most as usize, "{most} {sequence:b}");
+                if let Ok(after) = counted {
+                    (row, today) = (after.or(row), all);
+                }
+            }
+        }
+    }
+}

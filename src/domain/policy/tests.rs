@@ -24,10 +24,7 @@ fn bank() -> AccessPolicy {
         verify: vec![verify(A::FullName, S::Folded), verify(A::Age, S::Unspecified)],
         write: vec![F::PhoneNumbers.into()],
         operations: vec![O::Patch.into()],
-        sensitive: false,
-        withheld_days: 0,
-        papers: Vec::new(),
-        require_living: false,
+        ..AccessPolicy::default()
     }
 }
 

@@ -11,12 +11,34 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The audit record of one access. Each step of the request adds to it, and clones share the same record.
 #[derive(Clone, Default)]
-pub(super) struct AccessRecordBuilder(Arc<Mutex<AccessRecord>>);
+pub(super) struct AccessRecordBuilder(Arc<Parts>);
+
+#[derive(Default)]
+struct Parts {
+    record: Mutex<AccessRecord>,
+    /// The people in the record whose existence the response hides from the caller.
+    unseen: Mutex<BTreeSet<u64>>,
+}
 
 impl AccessRecordBuilder {
     /// Locks the record and returns it as built so far.
     pub fn record(&self) -> MutexGuard<'_, AccessRecord> {
-        self.0.lock()
+        self.0.record.lock()
+    }
+
+    /// Notes that the caller may not see a person, although the record may list the attempt.
+    pub fn mark_unseen(&self, uid: u64) {
+        self.0.unseen.lock().insert(uid);
+    }
+
+    /// The distinct people in the record whom the caller may see, in ascending order.
+    pub fn seen_people(&self) -> Vec<u64> {
+        let mut people: Vec<u64> = self.record().persons.iter().map(|person| person.uid).collect();
+        let unseen = self.0.unseen.lock();
+        people.retain(|uid| !unseen.contains(uid));
+        people.sort_unstable();
+        people.dedup();
+        people
     }
 
     /// Records the revision and freshness of the view.

@@ -2,7 +2,7 @@
 //! read.
 //!
 //! - An **agency** (a client organization) may call the methods that read or write people's records. It may do so only on its own
-//!   behalf and within its permissions (see `domain::policy`).
+//!   behalf and within its permissions (see `domain::policy`). An officer's certificate has the role of its agency.
 //! - An **operator** has one of three roles. An *administrator* may manage the cluster, the access policies and the change feeds.
 //!   An *observer* may only view them. An *auditor* may only read the audit trail.
 //! - **Every client** may call health checks, reflection, statistics, and a few methods that return no person records, such as
@@ -106,7 +106,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
     ("Policy", RequiredRole::All, &["Explain"]),
     ("Statistics", RequiredRole::All, &["CountPopulation", "CountEvents"]),
     ("AdminUnits", RequiredRole::All, &["GetUnit", "ConvertUnit"]),
-    ("ClusterAdmin", RequiredRole::Operators, &["Status", "Digest", "ReadRecovery"]),
+    ("ClusterAdmin", RequiredRole::Operators, &["Status", "Digest", "ReadRecovery", "ReadDiagnostics"]),
     (
         "ClusterAdmin",
         RequiredRole::Administrators,
@@ -175,7 +175,8 @@ impl Caller {
             Principal::Operator { right: Right::Audit, .. } => {
                 matches!(role, RequiredRole::All | RequiredRole::Auditors)
             }
-            Principal::Node(_) => false,
+            // A connection replaces an officer by the officer's agency.
+            Principal::Node(_) | Principal::Officer(_) => false,
         };
         if may {
             return Ok(());

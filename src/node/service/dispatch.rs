@@ -2,19 +2,22 @@
 //! correlation id, metrics, translation of tonic's errors into this API's, and detection of unread responses (`connections.rs`).
 //!
 //! The correlation id identifies a call in the log. It is the caller's `dancu-correlation-id` header if there is one, otherwise
-//! the request id, otherwise a random id. A caller's id is used only if it is short and printable, so that callers cannot inject
-//! lines into the log. The method name in a span or metric always comes from the API definition, never from the client.
+//! the request id, otherwise a random id. The caller's tracing headers are logged and echoed if they are valid, and each call has
+//! a trace for the log of slow calls (`dancu_runtime::trace`). The method name in a span or metric always comes from the API
+//! definition, never from the client.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
 use std::future::Future;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, LazyLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use dancu_proto::DESCRIPTORS;
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use dancu_runtime::metrics::{CallKind, Metrics};
+use dancu_runtime::tls::{Officer, Principal};
+use dancu_runtime::trace::{self, Ids, Trace};
 use futures::future::BoxFuture;
 use hyper::header::CONTENT_TYPE;
 use hyper::{HeaderMap, Request, Response, Version};
@@ -34,10 +37,6 @@ use super::output_commit::OutputCommit;
 use super::{connect, gateway, status};
 use crate::receipt::{KEYS_PATH, KeySet};
 
-/// The metadata key of a caller's correlation id, at most 64 characters of printable ASCII.
-const CORRELATION: &str = "dancu-correlation-id";
-/// The maximum length of a correlation id.
-const MAX_CORRELATION: usize = 64;
 /// The method name used for calls to methods that are not part of the API.
 pub(super) const OTHER: &str = "other";
 /// The duration of a stream is meaningless, so metrics count the parts of streaming methods. For imports these are the chunks.
@@ -152,7 +151,10 @@ const MAX_STREAMING_CALLS: usize = 256;
 /// Per-connection state: the caller, and the bookkeeping for its requests and responses.
 #[derive(Clone)]
 pub(super) struct ConnectionContext {
+    /// The caller. For an officer's certificate, this is the officer's agency, so that every rule for agencies applies.
     pub caller: Caller,
+    /// The officer in the certificate, if it is an officer's. See `officer.rs`.
+    pub officer: Option<Officer>,
     /// The gateway that makes this call on behalf of `caller`. Such a call has its own copy of the context (`gateway.rs`).
     pub gateway: Option<Arc<str>>,
     /// The caller's name in audit records.
@@ -167,14 +169,23 @@ pub(super) struct ConnectionContext {
     pub incomplete_bytes: Arc<AtomicUsize>,
     /// One permit per streaming call.
     pub streams: Arc<Semaphore>,
+    /// The tracing headers of a streaming call, which has its own copy of the context ([`begin_stream`]).
+    pub stream_ids: Ids,
 }
 
 impl ConnectionContext {
     /// The context of a new connection.
     pub fn new(caller: Caller, unread: Arc<UnreadResponses>) -> Self {
         let streams = Arc::new(Semaphore::new(MAX_STREAMING_CALLS));
+        let (caller, officer) = match caller {
+            Caller::Known(Principal::Officer(officer)) => {
+                (Caller::Known(Principal::Agency(officer.agency.clone())), Some(officer))
+            }
+            other => (other, None),
+        };
         Self {
             name: caller.name(),
+            officer,
             gateway: None,
             is_http_2: false,
             caller,
@@ -182,6 +193,7 @@ impl ConnectionContext {
             output_commit: Arc::default(),
             incomplete_bytes: Arc::default(),
             streams,
+            stream_ids: Ids::default(),
         }
     }
 }
@@ -230,14 +242,16 @@ pub(super) struct RequestInfo {
 
 /// Creates the span of a call. For calls about people the span has level debug, like all lines logged within it except reports
 /// of bugs, because creating the span and formatting its fields costs 5% of a verification.
-fn span_of(method: Option<&'static Method>) -> Span {
+fn span_of(method: Option<&'static Method>, ids: &Ids) -> Span {
     /// Creates the span at the given level.
     macro_rules! span {
         ($level:ident) => {
             tracing::$level!(
                 "call",
                 method = method.map_or(OTHER, |known| known.name.as_str()),
-                correlation_id = Empty,
+                correlation_id = ids.correlation_id(),
+                x_request_id = ids.x_request_id(),
+                traceparent = ids.traceparent(),
                 request_id = Empty,
                 agency_id = Empty
             )
@@ -251,8 +265,9 @@ fn span_of(method: Option<&'static Method>) -> Span {
     }
 }
 
-/// Adds the ids of a validated request to the current span.
+/// Adds the ids of a validated request to the current trace and span.
 pub(super) fn identify(context: &RequestContext, agency_id: &str, correlated: bool) {
+    trace::identify(&context.request_id, agency_id);
     let span = Span::current();
     if span.is_disabled() {
         return;
@@ -298,7 +313,14 @@ impl Dispatcher {
             self.call(connection, request).await
         } else {
             // Boxed, so that gRPC calls reserve no memory for it.
-            Box::pin(connect::answer(self, connection, request)).await
+            Box::pin(async move {
+                // Many errors, such as an unknown path, are returned without a gRPC call that would echo the headers.
+                let ids = Ids::from_headers(request.headers());
+                let mut response = connect::answer(self, connection, request).await;
+                ids.write_to(response.headers_mut());
+                response
+            })
+            .await
         };
         response.map(|body| TrackedBody::new(body, connection.unread.clone()))
     }
@@ -321,21 +343,22 @@ impl Dispatcher {
     ) -> Response<Body> {
         let known = METHODS.get(request.uri().path());
         let method = known.map_or(OTHER, |known| known.name.as_str());
-        let span = span_of(known);
-        let correlation = correlation(request.headers());
-        if let Some(correlation) = correlation {
-            span.record("correlation_id", correlation);
-        }
-        let correlated = correlation.is_some();
-        let mut record = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW)).then(|| {
-            CallTimer::start(&self.metrics, method, known.map_or(CallKind::Other, |known| known.kind))
+        let ids = Ids::from_headers(request.headers());
+        let (span, correlated) = (span_of(known, &ids), ids.correlation_id().is_some());
+        let trace = Trace::start(self.metrics.clone(), method, ids.clone());
+        let kind = known.map_or(CallKind::Other, |known| known.kind);
+        let timer = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW)).then(|| CallTimer {
+            trace: &trace,
+            method,
+            kind,
+            code: Code::Cancelled,
         });
         // Admission comes before the message is read and decoded, because rejecting a call must be cheap under overload.
         let response = match self.admit(known, connection, request.headers()) {
             Ok(connection) => {
                 let info = RequestInfo { connection: connection.clone(), method, correlated };
                 request.extensions_mut().insert(info);
-                let response = self.serve(request).instrument(span.clone()).await;
+                let response = trace.scope(self.serve(request).instrument(span.clone())).await;
                 self.audit_agency_mismatch(known, &connection, response.headers());
                 response
             }
@@ -343,10 +366,12 @@ impl Dispatcher {
         };
         let mut response = translate_transport_error(response, self.max_message_bytes);
         self.gatekeeper.add_response_headers(known.and_then(|known| known.role), response.headers_mut());
-        if let Some(record) = &mut record {
-            record.code = code_of(response.headers());
-            let (code, elapsed) = (name(record.code), record.started.elapsed());
-            span.in_scope(|| tracing::debug!(code, ?elapsed, "answered"));
+        ids.write_to(response.headers_mut());
+        let code = code_of(response.headers());
+        let elapsed = trace.finish(name(code));
+        if let Some(mut timer) = timer {
+            timer.code = code;
+            span.in_scope(|| tracing::debug!(code = name(code), ?elapsed, "answered"));
         }
         response
     }
@@ -425,7 +450,7 @@ pub(super) fn begin_stream(
     let connection = info(extensions)?.connection;
     let place = connection.streams.clone().try_acquire_owned();
     let place = place.map_err(|_| status::overloaded(Duration::from_secs(1)))?;
-    Ok((connection, place))
+    Ok((Arc::new(ConnectionContext { stream_ids: trace::ids(), ..(*connection).clone() }), place))
 }
 
 /// True for a gRPC request. The content types of gRPC-Web begin in the same way, but that is another protocol.
@@ -434,28 +459,16 @@ pub(super) fn is_grpc(headers: &HeaderMap) -> bool {
     rest.is_some_and(|rest| !rest.starts_with(b"-"))
 }
 
-/// The caller's correlation id, if valid.
-fn correlation(headers: &HeaderMap) -> Option<&str> {
-    let text = headers.get(CORRELATION)?.to_str().ok()?;
-    let printable = text.bytes().all(|byte| byte.is_ascii_graphic());
-    (printable && (1..=MAX_CORRELATION).contains(&text.len())).then_some(text)
-}
-
 /// Records a call in the metrics when dropped. The call counts as canceled if the caller disconnected before it had a status.
-pub(super) struct CallTimer {
-    metrics: Arc<Metrics>,
+pub(super) struct CallTimer<'a> {
+    trace: &'a Trace,
     method: &'static str,
     kind: CallKind,
-    started: Instant,
     /// The final status code.
     code: Code,
 }
 
-impl CallTimer {
-    fn start(metrics: &Arc<Metrics>, method: &'static str, kind: CallKind) -> Self {
-        Self { metrics: metrics.clone(), method, kind, started: Instant::now(), code: Code::Cancelled }
-    }
-
+impl CallTimer<'_> {
     /// Serves one part of a stream of this method, and counts it with its outcome.
     ///
     /// # Errors
@@ -471,16 +484,21 @@ impl CallTimer {
             // Feeds send a message every second, also without changes.
             _ => CallKind::Other,
         };
-        let mut record = Self::start(metrics, method, kind);
-        let done = work.await;
-        record.code = done.as_ref().map_or_else(Status::code, |_| Code::Ok);
+        let trace = Trace::start(metrics.clone(), method, Ids::default());
+        if method == FOLLOW {
+            trace.exempt();
+        }
+        let mut timer = CallTimer { trace: &trace, method, kind, code: Code::Cancelled };
+        let done = trace.scope(work).await;
+        timer.code = done.as_ref().map_or_else(Status::code, |_| Code::Ok);
         done
     }
 }
 
-impl Drop for CallTimer {
+impl Drop for CallTimer<'_> {
     fn drop(&mut self) {
-        self.metrics.observe_call(self.method, self.kind, name(self.code), self.started.elapsed());
+        let code = name(self.code);
+        self.trace.metrics().observe_call(self.method, self.kind, code, self.trace.finish(code));
     }
 }
 
@@ -546,15 +564,5 @@ mod tests {
         ] {
             assert_eq!(Method::new(name, false).kind, kind, "{name}");
         }
-    }
-
-    #[test]
-    fn correlation_id_is_short_and_printable() {
-        let with = |text: &str| HeaderMap::from_iter([(CORRELATION.parse().unwrap(), text.parse().unwrap())]);
-        assert_eq!(correlation(&with("case-7")), Some("case-7"));
-        assert_eq!(correlation(&with("")), None);
-        assert_eq!(correlation(&with("two words")), None);
-        assert_eq!(correlation(&with(&"x".repeat(65))), None);
-        assert_eq!(correlation(&HeaderMap::new()), None);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A gateway has an agency certificate of its own, and names the agency that it calls for in the header `dancu-agency`. The call is
 //! then treated as that agency's in every respect, and its audit record names both. The agency's policy entry must list the gateway.
+//! The node never sees the certificate of the gateway's client, so the officer of such a call is always merely stated.
 //!
 //! The agency is named in each request, never for a connection, so a pooled connection cannot lend one agency the rights of another.
 
@@ -28,7 +29,7 @@ const VIA: &str = " via gateway ";
 /// until [`check`] accepts it.
 ///
 /// # Errors
-/// `FIELD_INVALID` unless the header is one agency id, and `AGENCY_MISMATCH` if the caller is an operator.
+/// `FIELD_INVALID` unless the header is one agency id, and `AGENCY_MISMATCH` if the caller is an operator or an officer.
 pub(super) fn claimed(
     connection: &ConnectionContext,
     headers: &HeaderMap,
@@ -41,6 +42,9 @@ pub(super) fn claimed(
     }
     match holder {
         own if *own == agency => Ok(None),
+        _ if connection.officer.is_some() => {
+            Err(status::denied(ErrorReason::AgencyMismatch, api::OFFICER_IS_NO_GATEWAY))
+        }
         Principal::Agency(gateway) => Ok(Some(Arc::new(ConnectionContext {
             name: format!("{agency}{VIA}{gateway}"),
             caller: Caller::Known(agency),

@@ -5,8 +5,9 @@
 //! 2. The `Lookup` checks that the caller has the permissions that the method needs.
 //! 3. The method reads people through a [`LicensedView`], which is a view of the registry that enforces those permissions. The
 //!    people found, the fields read and any verification results are collected in an `AccessRecordBuilder`.
-//! 4. `Audit::record` logs all of this together with the outcome, which is either OK or the reason for the rejection.
-//! 5. The response is held back until the audit record is durable.
+//! 4. The people count toward the daily limits of the calling officer, if there are any (see `officer.rs`).
+//! 5. `Audit::record` logs all of this together with the outcome, which is either OK or the reason for the rejection.
+//! 6. The response is held back until the audit record is durable.
 //!
 //! There is no other way to read people, so a method cannot skip authorization or auditing by mistake. The requested people are
 //! recorded even if the method rejects the request.
@@ -23,12 +24,14 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use dancu_domain::policy::Licence;
+use dancu_domain::policy::officers::DailyLimit;
 use dancu_domain::{feed, validate};
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Consistency, ErrorReason, Feed, LegalBasis, ReadOptions, Rejection, RequestContext,
 };
+use dancu_runtime::metrics::count_for_agency;
 use dancu_runtime::tls::Principal;
 use parking_lot::Mutex;
 use tokio::time::timeout;
@@ -54,6 +57,8 @@ pub(super) struct Lookup {
     pub access_record: AccessRecordBuilder,
     /// The validated context of the caller.
     asker: OnceLock<RequestContext>,
+    /// The limits of the policies that cover the call.
+    daily_limits: OnceLock<Vec<DailyLimit>>,
     /// Makes the next sync of the audit log wait for this lookup's record.
     announced: Mutex<Option<TaskTrackerToken>>,
 }
@@ -113,15 +118,26 @@ impl Shared {
         let announced = announced.map_err(|_| status::audit_unavailable())?;
         // A batch takes too long for the next sync of the audit log to wait for its record.
         let announced = Mutex::new(announced.filter(|_| !BATCHES.contains(&method)));
-        let lookup =
-            Lookup { call, access_record: AccessRecordBuilder::default(), asker: OnceLock::new(), announced };
+        let lookup = Lookup {
+            call,
+            access_record: AccessRecordBuilder::default(),
+            asker: OnceLock::new(),
+            daily_limits: OnceLock::new(),
+            announced,
+        };
         let answer = serve(&lookup, request).await;
+        // A failed request counts too, and the limit hides its error, which may depend on the people's records.
+        let answer = lookup.count_people(answer.is_ok()).await.and(answer);
         // Get the audit log again after serving, because a node that joined a cluster in the meantime may have read data. A node
         // without a cluster reads nothing and has no log.
         let Some(audit) = self.node.audit() else { return answer.map(|answer| (answer, None)) };
         let mut record = std::mem::take(&mut *lookup.access_record.record());
         method.clone_into(&mut record.method);
         record.caller.clone_from(&lookup.connection.name);
+        if lookup.connection.officer.is_some() {
+            // The request may have been rejected before it was identified.
+            lookup.connection.attribute(record.context.get_or_insert_default());
+        }
         if let Err(refused) = &answer {
             super::write_audit::refuse(&mut record, refused);
             // The caller received no result.
@@ -157,6 +173,25 @@ impl Deref for Lookup {
 }
 
 impl Lookup {
+    /// Counts the people that the call has read toward the officer's daily limits and, if they are served, in the agency's metric.
+    async fn count_people(&self, is_served: bool) -> Result<(), Status> {
+        let Caller::Known(Principal::Agency(agency)) = self.caller() else { return Ok(()) };
+        let people = self.access_record.seen_people();
+        if people.is_empty() {
+            return Ok(());
+        }
+        if let Some(limits) = self.daily_limits.get().filter(|limits| !limits.is_empty()) {
+            // The next sync of the audit log must not wait for a Raft commit.
+            self.announced.lock().take();
+            // Boxed, because few lookups have a limit.
+            Box::pin(self.count_reads(limits, &people)).await?;
+        }
+        if is_served {
+            count_for_agency(&self.shared.metrics.agency_people_read_total, agency, people.len() as u64);
+        }
+        Ok(())
+    }
+
     /// Waits for a disk read. If it is slow, the audit log stops waiting for this lookup, so that other responses are not delayed.
     ///
     /// # Errors
@@ -173,13 +208,15 @@ impl Lookup {
     /// Validates the context of a read, which may be absent, and adds it to the span and the audit record.
     ///
     /// # Errors
-    /// `TOO_LARGE` or `FIELD_INVALID` for a field that is too long or not printable; as [`Call::identify`].
+    /// `TOO_LARGE` or `FIELD_INVALID` for a field that is too long or not printable; as [`Call::identify`] and
+    /// [`Shared::identify_officer`].
     pub fn identify_reader(&self, context: Option<&RequestContext>) -> Result<(), Status> {
         let absent = RequestContext::default();
         validate::context_for_read(context.unwrap_or(&absent))?;
         let mut context = context.unwrap_or(&absent).clone();
         let identified = self.call.identify(&context);
-        let refused = match identified {
+        let officer = self.shared.identify_officer(&self.connection, &mut context);
+        let refused = match identified.and_then(|agency| officer.map(|()| agency)) {
             Ok(agency) => {
                 context.agency_id = agency;
                 // `identify_reader` runs once per call.
@@ -220,6 +257,7 @@ impl Lookup {
         let reading = self.call.reading(mode).await?;
         let view =
             LicensedView::of(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
+        self.daily_limits.get_or_init(|| view.licence().daily_limits().to_vec());
         need(view.licence())?;
         self.call.charge_quota(view.licence().agency(), 1).await?;
         Ok(view)
@@ -237,9 +275,10 @@ impl Lookup {
         name: &str,
         asked: Option<&RequestContext>,
     ) -> Result<(Feed, LicensedView), Status> {
-        let asked = asked.cloned().unwrap_or_default();
+        let mut asked = asked.cloned().unwrap_or_default();
         validate::context_for_read(&asked)?;
         self.call.identify(&asked)?;
+        self.shared.identify_officer(&self.connection, &mut asked)?;
         if name.is_empty() {
             return Err(status::invalid("feed", api::FEED_LOOKUP_NAME_REQUIRED));
         }
@@ -256,6 +295,7 @@ impl Lookup {
         let asker = self.needs_licence().then_some(&context);
         let view =
             LicensedView::of_feed(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
+        self.daily_limits.get_or_init(|| view.licence().daily_limits().to_vec());
         Ok((feed, view))
     }
 }

@@ -62,6 +62,7 @@ mod lag;
 mod lineage;
 mod lookup;
 mod meta;
+mod officer;
 mod output_commit;
 mod read;
 mod refusal;

@@ -11,9 +11,12 @@ use dancu_proto::registry::{
 use dancu_proto::store::WriteSet;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
+use dancu_runtime::metrics::count_for_agency;
+use dancu_runtime::tls::Principal;
 use tonic::Status;
 
 use super::call::Call;
+use super::caller::Caller;
 use super::status;
 
 /// Applies a single write, which `make` builds from the request.
@@ -83,21 +86,32 @@ pub async fn decided(
     context: RequestContext,
     op: Op,
 ) -> Result<(Vec<WriteOutcome>, u64), Status> {
-    match call.write(Some(context), op).await? {
-        (Reply::Write(outcome), revision) => Ok((vec![outcome], revision)),
-        (Reply::WriteSet(set), revision) => Ok((set.outcomes, revision)),
-        _ => Err(status::internal_bug("the reply to a write has the wrong kind")),
+    let is_check = matches!(op, Op::CheckWrite(_));
+    let (outcomes, revision) = match call.write(Some(context), op).await? {
+        (Reply::Write(outcome), revision) => (vec![outcome], revision),
+        (Reply::WriteSet(set), revision) => (set.outcomes, revision),
+        _ => return Err(status::internal_bug("the reply to a write has the wrong kind")),
+    };
+    if let Caller::Known(Principal::Agency(agency)) = call.caller()
+        && !is_check
+    {
+        let written = outcomes.iter().filter(|it| matches!(it.outcome, Some(Outcome::Written(_)))).count();
+        if written > 0 {
+            count_for_agency(&call.shared.metrics.agency_writes_total, agency, written as u64);
+        }
     }
+    Ok((outcomes, revision))
 }
 
 /// Validates the context of a write, checks it against the caller, and adds it to the span. Call this before examining the rest
 /// of the request, so that an unauthorized caller learns nothing else.
 ///
 /// # Errors
-/// The validation error; as [`Call::identify`].
+/// The validation error; as [`Call::identify`] and [`super::Shared::identify_officer`].
 pub fn validated_context(call: &Call, context: Option<RequestContext>) -> Result<RequestContext, Status> {
-    let context = context.unwrap_or_default();
+    let mut context = context.unwrap_or_default();
     validate::context_for_write(&context)?;
     call.identify(&context)?;
+    call.shared.identify_officer(&call.connection, &mut context)?;
     Ok(context)
 }

@@ -31,6 +31,11 @@ impl Officer {
         Self { agency: agency.into(), id: id.into(), name: name.into() }
     }
 
+    /// True if a request that states this officer agrees with the certificate: it states the staff ID, the name or nothing.
+    pub fn agrees_with(&self, stated: &str) -> bool {
+        ["", &*self.id, &*self.name].contains(&stated)
+    }
+
     /// True if the staff ID has 1 to 20 letters, digits, inner spaces, '.', '-', '_' and '/'.
     pub fn has_valid_id(&self) -> bool {
         !self.id.is_empty() && is_text(&self.id, Self::ID_CHARS, |c| matches!(c, '_' | '/'))

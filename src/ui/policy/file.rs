@@ -59,6 +59,9 @@ impl File {
                 sensitive: p.sensitive,
                 withheld_days: p.withheld_days,
                 require_living: p.require_living,
+                require_officer: p.require_officer,
+                require_case: p.require_case,
+                people_per_officer_day: p.people_per_officer_day,
             })
         });
         let agencies = self.agency.into_iter().map(|a| Agency {
@@ -115,6 +118,12 @@ struct FilePolicy {
     papers: Vec<String>,
     #[serde(default)]
     require_living: bool,
+    #[serde(default)]
+    require_officer: bool,
+    #[serde(default)]
+    require_case: bool,
+    #[serde(default)]
+    people_per_officer_day: u32,
 }
 
 #[derive(Deserialize)]
@@ -151,11 +160,8 @@ pub fn everything(name: &str, law: &str) -> AccessPolicy {
         verify: permissions(&all, "", true).expect(known),
         write: fields(&all, "", true).expect(known),
         operations: operations(&all, "").expect(known),
-        procedures: Vec::new(),
         sensitive: true,
-        withheld_days: 0,
-        papers: Vec::new(),
-        require_living: false,
+        ..AccessPolicy::default()
     }
 }
 

@@ -72,7 +72,7 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
         let shown = policy_json(policy);
         let mut cells = vec![policy.name.clone(), policy.purposes.join(", ")];
         cells.extend(["legal_bases", "read", "verify", "operations"].map(|part| list(&shown[part])));
-        cells.push(words::requirement(policy));
+        cells.push(words::restrictions(policy));
         cells
     };
     let agencies = table(

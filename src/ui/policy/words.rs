@@ -1,6 +1,6 @@
 //! Describes an agency's permissions in human-readable form, for `dancu policy show` and the console.
 
-use dancu_domain::policy::budget;
+use dancu_domain::policy::{budget, officers};
 use dancu_domain::units;
 use dancu_proto::registry::{
     AccessPolicy, Agency, LegalBasis, MatchStrength, Operation, PersonField, UnitEdition, VerifyPermission,
@@ -51,6 +51,8 @@ pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
         (m::POLICY_LABEL_PURPOSES, purposes(&policy.purposes)),
         (m::POLICY_LABEL_LEGAL_BASES, bases(policy)),
         (m::POLICY_LABEL_PROCEDURES, list(policy.procedures.iter().map(|code| names.procedure(code)), "; ")),
+        (m::POLICY_LABEL_CALLS_NEED, conditions(policy)),
+        (m::POLICY_LABEL_OFFICER_LIMIT, daily_limit(policy)),
         (m::POLICY_LABEL_READ, some_fields(&policy.read)),
         (m::POLICY_LABEL_VERIFY, attributes(&policy.verify)),
         (m::POLICY_LABEL_REQUIRES, requirement(policy)),
@@ -66,8 +68,28 @@ pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
 }
 
 /// Describes what a verification requires besides matching claims. Empty if there is nothing.
-pub(super) fn requirement(policy: &AccessPolicy) -> String {
+fn requirement(policy: &AccessPolicy) -> String {
     if policy.require_living { localize(m::POLICY_LIVING_PERSON) } else { String::new() }
+}
+
+/// Describes what a call must have for the policy to cover it, besides its purpose, legal basis and procedure.
+fn conditions(policy: &AccessPolicy) -> String {
+    let officer = officers::requires_officer(policy).then_some(m::POLICY_NEEDS_OFFICER);
+    let case = policy.require_case.then_some(m::POLICY_NEEDS_CASE);
+    list(officer.into_iter().chain(case).map(localize), ", ")
+}
+
+fn daily_limit(policy: &AccessPolicy) -> String {
+    match policy.people_per_officer_day {
+        0 => String::new(),
+        count => localize(m::PolicyPeoplePerDay { count }),
+    }
+}
+
+/// Describes all restrictions of a policy in one line.
+pub(super) fn restrictions(policy: &AccessPolicy) -> String {
+    let all = [requirement(policy), conditions(policy), daily_limit(policy)];
+    list(all.into_iter().filter(|text| !text.is_empty()), "; ")
 }
 
 /// Translates the labels, and omits lines whose text is empty.
@@ -188,6 +210,15 @@ mod tests {
         for label in ["for the", "legal", "may"] {
             assert!(!vietnamese.contains(label), "{vietnamese}");
         }
+    }
+
+    #[test]
+    fn limit_is_shown_with_the_certificate_that_it_implies() {
+        let strict = AccessPolicy { require_case: true, people_per_officer_day: 40, ..everything("a", "b") };
+        let expected = "calls need: an officer's own certificate, a case number\none officer may read: 40 people a day\n";
+        assert!(shown(&strict).contains(expected), "{}", shown(&strict));
+        assert_eq!(restrictions(&strict), "an officer's own certificate, a case number; 40 people a day");
+        assert_eq!(restrictions(&everything("a", "b")), "");
     }
 
     #[test]

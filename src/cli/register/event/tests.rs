@@ -239,7 +239,7 @@ const EXCLUSIONS: [&[&str]; 4] =
     [&["unregistered", "stays-out"], &["other", "stays-out"], &["unregistered", "role"], &["other", "role"]];
 
 /// Options that have no form field, because the console sets them itself.
-const SET_BY_CONSOLE: [&str; 15] = [
+const SET_BY_CONSOLE: [&str; 16] = [
     "check",
     "request_id",
     "confirm",
@@ -251,6 +251,7 @@ const SET_BY_CONSOLE: [&str; 15] = [
     "purpose",
     "basis",
     "in_procedure",
+    "case",
     "consent",
     "tls",
     "operator_tls",

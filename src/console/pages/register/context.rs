@@ -1,9 +1,9 @@
 //! The request context, which tells the registry who makes a call and why. It consists of the officer (the clerk's id), the
-//! purpose, the legal basis, the administrative procedure that the call is for, and the person's consent.
+//! purpose, the legal basis, the administrative procedure that the call is for, the case number, and the person's consent.
 //!
 //! The options of `dancu console` set the defaults. The user can change the values, and hidden form fields carry them from page
 //! to page. The officer is the exception: the console keeps it in memory, so that returning to an earlier page never attributes a
-//! call to an earlier officer.
+//! call to an earlier officer. If the console runs with an officer's certificate, that officer is used, and no form can change it.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use dancu_client::{Client, ClientError, ClientOptions};
 use dancu_domain::validate::MAX_STALENESS_MS;
 use dancu_forms::{Field, Input, Mistake};
 use dancu_proto::registry::{Consistency, LegalBasis, PersonKey, ReadOptions, ResponseMeta};
+use dancu_runtime::tls::Officer;
 use dancu_ui::json::{Words as _, named, word};
 use dancu_ui::language::{Text, localize, tr};
 use maud::{Markup, html};
@@ -33,16 +34,16 @@ use crate::{Console, m};
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The names of the context's form fields.
-const NAMES: [&str; 5] = [OFFICER, ".purpose", ".basis", ".procedure", ".consent"];
+const NAMES: [&str; 6] = [OFFICER, ".purpose", ".basis", ".procedure", ".case", ".consent"];
 
 /// The corresponding fields of `RequestContext`.
-const PATHS: [&str; 5] = ["officer_id", "purpose", "legal_basis", "procedure_code", "consent_id"];
+const PATHS: [&str; 6] = ["officer_id", "purpose", "legal_basis", "procedure_code", "case_id", "consent_id"];
 
 /// The name of the officer's form field.
 const OFFICER: &str = ".officer";
 
 /// The registry's limit on the length of an officer id, in characters.
-const OFFICER_CHARS: usize = 20;
+const OFFICER_CHARS: usize = Officer::ID_CHARS;
 
 /// The officer that the user entered last. One value suffices, because a console has one user.
 #[derive(Default)]
@@ -67,36 +68,51 @@ impl LastOfficer {
     pub fn complete(&self, entries: &FormData, client: &Client) -> Context {
         let mut context = Context::of(entries, client);
         let officer = self.0.lock();
-        if !entries.has(OFFICER) && !officer.is_empty() {
-            context.0[0].clone_from(&officer);
+        if context.certified.is_none() && !entries.has(OFFICER) && !officer.is_empty() {
+            context.values[0].clone_from(&officer);
         }
         context
     }
 }
 
-/// The values of the context's form fields, in the order of [`NAMES`].
+/// The context of a page's calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Context([String; 5]);
+pub struct Context {
+    /// The values of the form fields, in the order of [`NAMES`].
+    values: [String; 6],
+    /// The officer in the console's certificate.
+    certified: Option<Officer>,
+}
 
 impl Context {
     /// Takes each value from the submitted form, or else from the console's options.
     pub fn of(entries: &FormData, client: &Client) -> Self {
         let options = client.options();
         let basis = word(options.legal_basis).to_owned();
-        let stated =
-            [&options.officer_id, &options.purpose, &basis, &options.procedure_code, &options.consent_id];
+        let stated = [
+            &options.officer_id,
+            &options.purpose,
+            &basis,
+            &options.procedure_code,
+            &options.case_id,
+            &options.consent_id,
+        ];
         let mut context = stated.map(String::clone);
         for (name, value) in NAMES.iter().zip(&mut context) {
             if entries.has(name) {
                 entries.get(name).clone_into(value);
             }
         }
-        Self(context)
+        let certified = options.certificates.officer().cloned();
+        if let Some(officer) = &certified {
+            context[0] = officer.id.to_string();
+        }
+        Self { values: context, certified }
     }
 
     /// The client for calls in this context.
     pub fn client(&self, client: &Client) -> Client {
-        let [officer_id, purpose, basis, procedure_code, consent_id] = self.0.clone();
+        let [officer_id, purpose, basis, procedure_code, case_id, consent_id] = self.values.clone();
         let legal_basis = named(&basis).unwrap_or_default();
         let options = client.options().clone();
         client.with_options(ClientOptions {
@@ -104,6 +120,7 @@ impl Context {
             purpose,
             legal_basis,
             procedure_code,
+            case_id,
             consent_id,
             ..options
         })
@@ -136,21 +153,21 @@ impl Context {
 
     /// Hidden form fields that carry the context to the next page.
     pub fn hidden(&self) -> Markup {
-        html! { @for (name, value) in NAMES.iter().zip(&self.0).skip(1) { (hidden(name, value)) } }
+        html! { @for (name, value) in NAMES.iter().zip(&self.values).skip(1) { (hidden(name, value)) } }
     }
 
     /// The officer's name or number.
-    pub fn officer(&self) -> &str {
-        &self.0[0]
+    pub fn officer(&self) -> String {
+        self.certified.as_ref().map_or_else(|| self.values[0].clone(), ToString::to_string)
     }
 
     /// The validation error for the officer, if any. Every call about a person requires an officer.
     pub fn officer_error(&self) -> Option<Mistake> {
-        let text = match self.officer().chars().count() {
+        let text = match self.values[0].chars().count() {
             0 => localize(m::CONTEXT_OFFICER_MISSING),
             1..=OFFICER_CHARS => return None,
             length => {
-                let example = abbreviated(self.officer());
+                let example = abbreviated(&self.values[0]);
                 localize(m::ContextOfficerTooLong { length, max: OFFICER_CHARS, example })
             }
         };
@@ -158,7 +175,7 @@ impl Context {
     }
 
     /// The definitions of the context's form fields.
-    pub fn form_fields() -> [Field; 5] {
+    pub fn form_fields() -> [Field; 6] {
         let bases = std::iter::once("").chain(LegalBasis::WORDS.iter().copied()).map(str::to_owned);
         let text = |name, label, help| field::own(name, tr(label), tr(help), Input::Text);
         [
@@ -166,7 +183,8 @@ impl Context {
             text(NAMES[1], m::COLUMN_PURPOSE, m::CONTEXT_PURPOSE_HELP),
             field::own(NAMES[2], tr(m::CONTEXT_LEGAL_BASIS), "", Input::Choice(bases.collect())),
             text(NAMES[3], m::COLUMN_PROCEDURE, m::CONTEXT_PROCEDURE_HELP),
-            text(NAMES[4], m::CONTEXT_CONSENT, m::CONTEXT_CONSENT_HELP),
+            text(NAMES[4], m::CONTEXT_CASE, m::CONTEXT_CASE_HELP),
+            text(NAMES[5], m::CONTEXT_CONSENT, m::CONTEXT_CONSENT_HELP),
         ]
     }
 
@@ -175,10 +193,14 @@ impl Context {
         let [officer, others @ ..] = Self::form_fields();
         let has_error = mistakes.iter().any(|mistake| NAMES[1..].contains(&mistake.field.as_str()));
         html! {
-            (field::shown(&officer, 0, self.officer(), mistakes))
+            @if let Some(certified) = &self.certified {
+                p { (officer.label) ": " strong { (certified.to_string()) } " " span.quiet { "(" (tr(m::CONTEXT_OFFICER_CERTIFIED)) ")" } }
+            } @else {
+                (field::shown(&officer, 0, &self.values[0], mistakes))
+            }
             details open[is_open || has_error] {
                 summary { (tr(m::CONTEXT_DETAILS)) }
-                @for (other, value) in others.iter().zip(&self.0[1..]) { (field::shown(other, 0, value, mistakes)) }
+                @for (other, value) in others.iter().zip(&self.values[1..]) { (field::shown(other, 0, value, mistakes)) }
             }
         }
     }

@@ -49,6 +49,10 @@ pub struct Desk {
 
 impl Desk {
     pub fn new() -> Self {
+        Self::with_options(&[])
+    }
+
+    fn with_options(options: &[&str]) -> Self {
         #[derive(Parser)]
         struct Line {
             #[command(flatten)]
@@ -56,7 +60,9 @@ impl Desk {
         }
         let node = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = node.local_addr().unwrap();
-        let Line { connect } = Line::parse_from(["console", "-e", &address.to_string(), "--timeout", "0.1"]);
+        let endpoint = address.to_string();
+        let Line { connect } =
+            Line::parse_from([&["console", "-e", &endpoint, "--timeout", "0.1"], options].concat());
         let client = connect.client().unwrap();
         let watch = Watch::start(&connect, &client, false);
         let console = Arc::new(Console::new(address, client, watch, String::new()));
@@ -149,6 +155,29 @@ async fn field_that_was_not_read_is_not_shown_as_empty() {
     let page = record::body(&context(), &record, &People::new(), None).into_string();
     assert_eq!(page.matches("Not shown").count(), GROUPS.len() + 1, "{page}");
     assert!(page.contains("ethnicity") && !page.contains("nothing is recorded"), "{page}");
+}
+
+#[tokio::test]
+async fn officer_of_the_certificate_is_shown_and_no_form_replaces_it() {
+    use dancu_runtime::tls::authority::Authority;
+    use dancu_runtime::tls::{Officer, Principal, TrustDomain};
+
+    let folder = tempfile::tempdir().unwrap();
+    let holder = Principal::Officer(Officer::new("G01", "123-456", "Nguyễn Thị Thanh Hương"));
+    let authority = Authority::init(folder.path(), TrustDomain::Clients, 2).unwrap();
+    let issued = authority.issue(&holder, &[], 1).unwrap();
+    let desk = Desk::with_options(&["--tls", issued.to_str().unwrap()]);
+    let Console { client, last_officer, roles, .. } = &*desk.console;
+    assert!(roles.agency && client.options().certificates.agency_id() == Some("G01"));
+    for form in [".officer=Mai&.case=HS-7", ".officer=&.case=HS-7", ".case=HS-7"] {
+        let context = last_officer.context(&FormData::read(form.as_bytes()), client);
+        let sent = context.client(client).context();
+        assert_eq!((sent.officer_id.as_str(), sent.case_id.as_str()), ("123-456", "HS-7"), "{form}");
+        assert!(context.officer_error().is_none(), "{form}");
+    }
+    let (_, page) = desk.get("/register").await;
+    assert!(page.contains("Signed in: 123-456 Nguyễn Thị Thanh Hương, G01"), "{page}");
+    assert!(!page.contains("name=\".officer\"") && page.contains("name=\".case\""), "{page}");
 }
 
 #[tokio::test]

@@ -149,3 +149,26 @@ fn empty_period_or_a_period_with_a_person_is_rejected() {
     }
     assert_eq!(lift_at(register, 1000, None, None), Err("key".into()));
 }
+
+#[test]
+fn officer_has_one_count_per_policy_and_a_rejected_request_counts_nobody() {
+    let mut register = register(&[], &[], agency());
+    register.counters.level = HIGHEST;
+    for (name, people_per_officer_day) in [("few", 1), ("many", 3)] {
+        register.run(put(Item::Policy(AccessPolicy {
+            name: name.into(),
+            people_per_officer_day,
+            ..policy(&[], &[])
+        })));
+    }
+    let mut count = |policies: &[&str], people: &[u64]| {
+        let policies = policies.iter().map(|name| (*name).to_owned()).collect();
+        let reads = dancu_proto::store::CountReads { policies, people: people.to_vec() };
+        matches!(register.run(Op::CountReads(reads)).reply, Some(Answer::ReadsCounted(_)))
+    };
+    assert!(count(&["many"], &[1, 2, 3]));
+    assert!(!count(&["few"], &[1, 2]), "people read under another policy are not free");
+    assert!(!count(&["few", "many"], &[4]));
+    assert!(count(&["few", "many"], &[2]), "the rejected requests left the count of `few` empty");
+    assert!(!count(&["few"], &[1]) && count(&["few"], &[2]));
+}

@@ -67,7 +67,7 @@ async fn in_force(call: &Call, _: ReadPoliciesRequest) -> Result<ReadPoliciesRes
     })
 }
 
-async fn explained(call: &Call, request: ExplainRequest) -> Result<ExplainResponse, Status> {
+async fn explained(call: &Call, mut request: ExplainRequest) -> Result<ExplainResponse, Status> {
     let context = request.context.clone().unwrap_or_default();
     validate::context_for_read(&context)?;
     let caller = call.caller();
@@ -78,6 +78,9 @@ async fn explained(call: &Call, request: ExplainRequest) -> Result<ExplainRespon
     };
     if agency.is_empty() {
         return Err(status::invalid("context.agency_id", api::EXPLAIN_AGENCY_REQUIRED));
+    }
+    if call.connection.officer.is_some() {
+        request.context.get_or_insert_default().officer_proven = true;
     }
     let view = call.policies().await?;
     let consent = match context.legal_basis() {

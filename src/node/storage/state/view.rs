@@ -26,8 +26,8 @@ use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Policies, PolicyKey};
 use dancu_proto::registry::{ConsentRecord, Person};
 use dancu_proto::store::{
-    AuditLogRow, GuessRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow,
-    policy_row,
+    AuditLogRow, GuessRow, HolderRow, NodeRow, OfficerReadsRow, PersonRow, PersonalIdRow, PolicyRow,
+    ReceiptKeysRow, policy_row,
 };
 use dancu_runtime::reads;
 use rocksdb::{DBRawIterator, ReadOptions};
@@ -150,6 +150,18 @@ impl StateView {
         let row: Option<PolicyRow> = self.generation.row(&key)?;
         Ok(row.and_then(|row| match row.row {
             Some(policy_row::Row::Guesses(guesses)) => Some(guesses),
+            _ => None,
+        }))
+    }
+
+    /// The people whom an officer has read under a policy.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn officer_reads(&self, key: &PolicyKey) -> Result<Option<OfficerReadsRow>, StorageError> {
+        let row: Option<PolicyRow> = self.generation.row(&policy_key(key))?;
+        Ok(row.and_then(|row| match row.row {
+            Some(policy_row::Row::OfficerReads(reads)) => Some(reads),
             _ => None,
         }))
     }

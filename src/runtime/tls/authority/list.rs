@@ -38,12 +38,12 @@ pub fn list(root: &Path) -> Result<Vec<Listed>> {
     }
     let mut listed = Vec::new();
     for folder in folders {
-        let path = folder.join(AUTHORITY);
+        let path = files::locate(&folder, AUTHORITY);
         for authority in CertificateDer::pem_slice_iter(read(&path)?.as_bytes()) {
             let ends = files::ends(&authority.map_err(unusable(&path))?).map_err(unusable(&path))?;
             listed.push(Listed { holder: None, folder: folder.clone(), ends, revoked: false });
         }
-        let own = folder.join(CERTIFICATE).exists().then(|| folder.clone());
+        let own = files::locate(&folder, CERTIFICATE).exists().then(|| folder.clone());
         for folder in own.into_iter().chain(holders(&folder)?) {
             listed.push(of_holder(folder)?);
         }
@@ -52,7 +52,7 @@ pub fn list(root: &Path) -> Result<Vec<Listed>> {
 }
 
 fn of_holder(folder: PathBuf) -> Result<Listed> {
-    let path = folder.join(CERTIFICATE);
+    let path = files::locate(&folder, CERTIFICATE);
     let der = certificate(&path)?;
     let holder = Principal::of(&der).map_err(unusable(&path))?;
     let ends = files::ends(&der).map_err(unusable(&path))?;

@@ -24,6 +24,7 @@
 //! |---|---|
 //! | this file | creates CAs, and issues and renews certificates |
 //! | `signer` | signs with a CA's key, and defines the contents of certificates |
+//! | `request` | creates and signs the signing requests of nodes |
 //! | `revoke` | maintains revocation lists |
 //! | `replace` | rotates a CA without downtime |
 //! | `list` | lists certificates and their expiry times |
@@ -31,6 +32,7 @@
 
 mod list;
 mod replace;
+mod request;
 mod revoke;
 mod signer;
 mod store;
@@ -51,6 +53,7 @@ use super::principal::hosts;
 use super::{Principal, TrustDomain};
 pub use list::{Listed, list};
 pub use replace::Step;
+pub use request::KeyRequest;
 use signer::Signer;
 use store::{Visibility, at, certificate, entries, read, unusable, write};
 

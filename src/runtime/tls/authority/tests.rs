@@ -249,3 +249,25 @@ fn invalid_request_is_refused_with_the_reason() {
         assert!(refused.contains(why), "{refused}");
     }
 }
+
+#[test]
+fn officer_is_renewed_and_revoked_alone() {
+    use crate::tls::Officer;
+
+    let root = tempfile::tempdir().unwrap();
+    let authority = Authority::init(root.path(), TrustDomain::Clients, 100).unwrap();
+    let officer = |agency, id, name| Principal::Officer(Officer::new(agency, id, name));
+    let revoked = officer("G1", "HĐ/7", "Trần Thị Bình");
+    let others =
+        [Principal::agency("G1"), officer("G1", "HĐ/70", "Trần Thị Bình"), officer("G2", "HĐ/7", "")];
+    for holder in others.iter().chain([&revoked]) {
+        authority.issue(holder, &[], 1).unwrap();
+    }
+    let renewed = authority.renew(2, 30).unwrap().holders;
+    assert!(renewed.len() == 4 && renewed.contains(&revoked), "{renewed:?}");
+    authority.revoke(&officer("G1", "HĐ/7", "")).unwrap();
+    let listed = list(root.path()).unwrap();
+    assert_eq!(listed.len(), 5);
+    let listed: Vec<_> = listed.into_iter().filter(|it| it.revoked).map(|it| it.holder).collect();
+    assert_eq!(listed, [Some(revoked)]);
+}

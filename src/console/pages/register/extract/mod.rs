@@ -285,7 +285,7 @@ async fn issue(
         title: kind.title,
         office: request.page.visit.entries.get("office").to_owned(),
         agency: request.client().options().agency_id.clone(),
-        officer: request.context.officer().to_owned(),
+        officer: request.context.officer(),
         issued_ms: attested.map_or_else(now_ms, |attested| attested.time_ms),
         withheld: wanted.filter(|field| kind.name != HOUSEHOLD && withheld.contains(field)).collect(),
         sections,

@@ -24,7 +24,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
-use crate::service::caller::Caller;
 use crate::service::dispatch::{CallTimer, ConnectionContext, IMPORT};
 use crate::service::{Shared, status, write};
 
@@ -81,7 +80,7 @@ impl Reader {
     async fn chunk(&mut self) -> Result<Option<Chunk>, Status> {
         let Some(request) = self.shared.next_part(&mut self.chunks).await? else { return Ok(None) };
         if self.import.is_none() {
-            let context = import_context(&self.connection.caller, request.context);
+            let context = import_context(&self.shared, &self.connection, request.context);
             // The dispatcher does not see errors inside a stream, so this one is audited here.
             self.import = Some(context.inspect_err(|why| {
                 if status::reason_of(why) == Some(ErrorReason::AgencyMismatch) {
@@ -113,10 +112,15 @@ impl Reader {
 }
 
 /// The context of an import, from its first message.
-fn import_context(caller: &Caller, context: Option<RequestContext>) -> Result<RequestContext, Status> {
-    let context = context.unwrap_or_default();
+fn import_context(
+    shared: &Shared,
+    connection: &ConnectionContext,
+    context: Option<RequestContext>,
+) -> Result<RequestContext, Status> {
+    let mut context = context.unwrap_or_default();
     validate::context_for_import(&context)?;
-    caller.agency(&context)?;
+    connection.caller.agency(&context)?;
+    shared.identify_officer(connection, &mut context)?;
     Ok(context)
 }
 

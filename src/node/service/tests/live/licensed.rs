@@ -5,6 +5,7 @@ mod answers;
 mod check_write;
 mod gateway;
 mod messages;
+mod officers;
 mod past;
 mod questions;
 mod search;
@@ -74,14 +75,19 @@ impl Server {
     }
 
     async fn licensed_as(&self, agency: &'static str) -> Licensed {
+        self.licensed_with(Principal::agency(agency)).await
+    }
+
+    /// Serves a connection on which the caller is treated as the subject of this certificate.
+    async fn licensed_with(&self, holder: Principal) -> Licensed {
         let stopping = CancellationToken::new();
         let shared =
             Shared::new(self.node.clone(), &LimitsConfig::default(), self.metrics.clone(), &stopping);
         let calls = Arc::new(endpoints::all(&shared).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
-        let incoming = TcpIncoming::from(listener).with_nodelay(Some(true)).map(|io| {
-            let caller = Caller::Known(Principal::agency(agency));
+        let incoming = TcpIncoming::from(listener).with_nodelay(Some(true)).map(move |io| {
+            let caller = Caller::Known(holder.clone());
             (io.unwrap(), ConnectionContext::new(caller, Arc::default()))
         });
         tokio::spawn(transport::serve(incoming, calls, stopping.clone()));
