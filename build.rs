@@ -35,15 +35,17 @@ const NESTED_ONEOF: &str = "dancu.registry.v1.Extension.value";
 const BY_HAND: &[&str] = &["dancu.registry.v1.PartialDate"];
 const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
-/// Messages that were released with `Eq` and `Hash`. prost no longer derives these, because `LocalizableMessage` has a list.
+/// Messages that were released with `Eq` and `Hash`. prost no longer derives these, because each now contains a list of messages.
 const HASHABLE: &[&str] = &[
-    "AttributeVerdict",
-    "CheckUinStructureResponse",
-    "ImportReject",
-    "LocalizableMessage",
-    "Rejection",
-    "StreamError",
-    "WriteOutcome",
+    "registry.v1.AttributeVerdict",
+    "registry.v1.CheckUinStructureResponse",
+    "registry.v1.ImportReject",
+    "registry.v1.LocalizableMessage",
+    "registry.v1.LogCoverage",
+    "registry.v1.Rejection",
+    "registry.v1.StreamError",
+    "registry.v1.WriteOutcome",
+    "store.v1.Fork",
 ];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -86,7 +88,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // A rejection is the error of most results, so it must stay small.
     config.boxed(".dancu.registry.v1.Rejection.localizable");
     for name in HASHABLE {
-        config.type_attribute(format!(".dancu.registry.v1.{name}"), "#[derive(Eq, Hash)]");
+        config.type_attribute(format!(".dancu.{name}"), "#[derive(Eq, Hash)]");
     }
     tonic_prost_build::configure().codec_path("crate::Codec").compile_fds_with_config(descriptors, config)?;
     Ok(())
@@ -206,6 +208,7 @@ fn person_accessors(pool: &DescriptorPool) -> String {
     };
     let copied = arms(|name| format!("self.{name}.clone_from(&from.{name})"));
     let exchanged = arms(|name| format!("std::mem::swap(&mut self.{name}, &mut with.{name})"));
+    let compared = arms(|name| format!("self.{name} != other.{name}"));
     format!(
         "impl registry::Person {{
             /// Copies the field with this number from another record.
@@ -216,6 +219,11 @@ fn person_accessors(pool: &DescriptorPool) -> String {
             /// Exchanges the field with this number with another record.
             pub fn swap_field(&mut self, number: u32, with: &mut Self) {{
                 match number {{ {exchanged} _ => {{}} }}
+            }}
+
+            /// True if the field with this number has another value in the other record.
+            pub fn differs_in_field(&self, number: u32, other: &Self) -> bool {{
+                match number {{ {compared} _ => false }}
             }}
         }}\n"
     )
