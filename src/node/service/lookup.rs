@@ -31,7 +31,6 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Consistency, ErrorReason, Feed, LegalBasis, ReadOptions, Rejection, RequestContext,
 };
-use dancu_runtime::metrics::count_for_agency;
 use dancu_runtime::tls::Principal;
 use parking_lot::Mutex;
 use tokio::time::timeout;
@@ -187,7 +186,7 @@ impl Lookup {
             Box::pin(self.count_reads(limits, &people)).await?;
         }
         if is_served {
-            count_for_agency(&self.shared.metrics.agency_people_read_total, agency, people.len() as u64);
+            self.shared.metrics.agency_people_read_total.add(agency, people.len() as u64);
         }
         Ok(())
     }

@@ -20,7 +20,6 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{Command, CountReads};
 use dancu_runtime::machine::now_ms;
-use dancu_runtime::metrics::count_for_agency;
 use tonic::Status;
 
 use super::call::Call;
@@ -99,7 +98,7 @@ impl Call {
         if rejection.reason() != ErrorReason::Quota {
             return Err(rejection.into());
         }
-        count_for_agency(&self.shared.metrics.agency_officer_limit_rejections_total, &agency, 1);
+        self.shared.metrics.agency_officer_limit_rejections_total.add(&agency, 1);
         let wait = Duration::from_millis(rejection.until_ms.saturating_sub(now_ms()).max(1));
         Err(answer(&rejection).retry_after(wait).status())
     }

@@ -11,7 +11,6 @@ use dancu_proto::registry::{
 use dancu_proto::store::WriteSet;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
-use dancu_runtime::metrics::count_for_agency;
 use dancu_runtime::tls::Principal;
 use tonic::Status;
 
@@ -97,7 +96,7 @@ pub async fn decided(
     {
         let written = outcomes.iter().filter(|it| matches!(it.outcome, Some(Outcome::Written(_)))).count();
         if written > 0 {
-            count_for_agency(&call.shared.metrics.agency_writes_total, agency, written as u64);
+            call.shared.metrics.agency_writes_total.add(agency, written as u64);
         }
     }
     Ok((outcomes, revision))
@@ -111,7 +110,7 @@ pub async fn decided(
 pub fn validated_context(call: &Call, context: Option<RequestContext>) -> Result<RequestContext, Status> {
     let mut context = context.unwrap_or_default();
     validate::context_for_write(&context)?;
-    call.identify(&context)?;
-    call.shared.identify_officer(&call.connection, &mut context)?;
+    let identified = call.identify(&context).and_then(|_| call.shared.identify_officer(&call.connection, &mut context));
+    identified.inspect_err(|why| call.shared.record_mismatch(call.method, &call.connection, &context, why))?;
     Ok(context)
 }

@@ -24,7 +24,7 @@ use prometheus_client::metrics::gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-pub use self::agencies::{AgencyLabels, count_for_agency};
+pub use self::agencies::AgencyCounters;
 pub use self::calls::{CallKind, CallTotals};
 pub use self::process::cpu_seconds;
 use crate::activity::DiskActivity;
@@ -267,11 +267,11 @@ metrics! {
     slow_calls_total ("slow_calls"): Family<StageLabels, Counter> = Family::default();
 
     /// People whom this node returned or verified, by agency. A person counts once per request.
-    agency_people_read_total ("agency_people_read"): Family<AgencyLabels, Counter> = Family::default();
+    agency_people_read_total ("agency_people_read"): AgencyCounters = AgencyCounters::default();
     /// Writes that this node acknowledged, by agency. Each write of a batch or an import counts.
-    agency_writes_total ("agency_writes"): Family<AgencyLabels, Counter> = Family::default();
+    agency_writes_total ("agency_writes"): AgencyCounters = AgencyCounters::default();
     /// Requests that this node rejected because of an officer's daily limit, by agency.
-    agency_officer_limit_rejections_total ("agency_officer_limit_rejections"): Family<AgencyLabels, Counter> = Family::default();
+    agency_officer_limit_rejections_total ("agency_officer_limit_rejections"): AgencyCounters = AgencyCounters::default();
 
     /// Revisions by which the last message to a consumer lagged the registry, by feed. Absent if the feed has no consumer
     /// at this node.
