@@ -111,6 +111,35 @@ fn manual_examples_work_as_printed() {
     assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
+/// The page that a reader follows first, in the shell and with the cluster that the other pages then use.
+const TUTORIAL: &str = "docs/getting-started.md";
+
+#[test]
+fn manual_pages_work_after_the_tutorial_and_leave_its_certificates_in_place() {
+    let mut pages = pages::all();
+    let tutorial = pages.remove(pages.iter().position(|page| page.path == TUTORIAL).unwrap());
+    let created =
+        tutorial.text.split("\"personal_id\": \"").skip(1).filter_map(|rest| rest.split('"').next());
+    let created: Vec<&str> = created.collect();
+    assert!(!created.is_empty(), "the tutorial creates nobody");
+    for page in pages {
+        for command in runnable(&page.text) {
+            assert!(
+                !created.iter().any(|id| command.contains(id)),
+                "{}: the tutorial's person: {command}",
+                page.path
+            );
+            // An exported variable would still be set when the reader turns to the next page.
+            let uses_dev = page.text.contains("dancu-dev");
+            assert!(
+                !(uses_dev && command.starts_with("export DANCU_")),
+                "{}: use options: {command}",
+                page.path
+            );
+        }
+    }
+}
+
 #[test]
 fn manual_example_with_an_unexpected_exit_code_is_found() {
     let directory = tempfile::tempdir().unwrap();
