@@ -1,6 +1,7 @@
 //! Tests the server with a real node: a single voter with its own data directory, called over TCP by the generated clients.
 
 mod audit;
+mod backup_nodes;
 mod check_write;
 mod connect;
 mod connections;
@@ -10,12 +11,15 @@ mod licensed;
 mod members;
 mod moved;
 mod probes;
+mod slow_calls;
 mod standing;
 mod statistics;
 mod stopping;
 mod units;
 mod verification;
 mod write_audit;
+mod write_log;
+mod write_log_failover;
 
 use std::future::Future;
 use std::sync::Arc;
