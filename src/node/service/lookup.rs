@@ -136,6 +136,7 @@ impl Shared {
         if lookup.connection.officer.is_some() {
             // The request may have been rejected before it was identified.
             lookup.connection.attribute(record.context.get_or_insert_default());
+            record.certificate.clone_from(&lookup.connection.certificate);
         }
         if let Err(refused) = &answer {
             super::write_audit::refuse(&mut record, refused);

@@ -189,7 +189,11 @@ pub(crate) async fn serve_on<I: Connection>(
                 let io = accepted.ok()?;
                 let Shown { holder, connection: unread } = io.connect_info();
                 let context = ConnectionContext::new(Caller::Known(holder), unread);
-                let context = ConnectionContext { is_http_2: io.is_http_2(), ..context };
+                let context = ConnectionContext {
+                    is_http_2: io.is_http_2(),
+                    certificate: io.serial_number(),
+                    ..context
+                };
                 Some((io, context))
             });
             Box::pin(transport::serve(known, calls, stopping.clone()))
