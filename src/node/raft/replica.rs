@@ -10,6 +10,7 @@ use dancu_runtime::config::{NodeConfig, RaftConfig};
 use dancu_runtime::machine;
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::Tls;
+use dancu_runtime::trace::{self, Stage};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
 use tokio::time::Instant;
@@ -305,6 +306,7 @@ impl Replica {
                     (unknown, divergence) => timeout_error(divergence.or(unknown)),
                 });
             }
+            let _stage = trace::enter(Stage::LeaderWait);
             leader::changed(&self.raft, RETRY_DELAY).await;
         }
     }
@@ -317,6 +319,7 @@ impl Replica {
             }
             let member = leader::member(&self.raft, id).ok_or(ProposeError::NotLeader(None))?;
             self.metrics.forwards_total.inc();
+            let _stage = trace::enter(Stage::Forwarding);
             let left = deadline.saturating_duration_since(Instant::now());
             // The call's own timeout fires slightly after `deadline`, too late to tell the client what it means for the write.
             let forwarded = self.calls.forward(&member, command.clone(), left);

@@ -17,6 +17,7 @@ use dancu_proto::registry::{
 };
 use dancu_proto::status::Answer;
 use dancu_runtime::tls::Principal;
+use dancu_runtime::trace::{self, Stage};
 use dancu_runtime::{background, machine};
 use futures::FutureExt;
 use prost::Message;
@@ -75,6 +76,7 @@ impl Shared {
             false => Some(self.gate.clone().try_acquire_owned().map_err(|_| self.refusal())?),
         };
         let share = self.agency_limits.try_acquire(&connection.caller).ok_or_else(|| self.refusal())?;
+        trace::admitted(deadline);
         Ok(Call {
             shared: self.clone(),
             deadline,
@@ -149,6 +151,7 @@ impl Shared {
         connection: Arc<ConnectionContext>,
         method: &'static str,
     ) -> Result<Call, Status> {
+        trace::set_ids(&connection.stream_ids);
         super::gateway::check(&self.node, &connection)?;
         let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
         let places = async {
@@ -158,6 +161,7 @@ impl Shared {
             Ok((share, Ok(permit))) => {
                 // The deadline starts after the wait.
                 let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
+                trace::admitted(deadline);
                 Ok(Call {
                     _share: share,
                     shared: self.clone(),
@@ -201,6 +205,7 @@ impl Call {
     /// Waits until this node has applied all earlier writes. Returns false if that takes longer than the default deadline.
     pub(super) async fn has_caught_up(&self) -> bool {
         let deadline = Instant::now() + Duration::from_millis(self.shared.limits.default_deadline_ms);
+        let _stage = trace::enter(Stage::ReadBarrier);
         self.shared.node.read(ReadMode::Linearizable, deadline).await.is_ok()
     }
 
@@ -228,6 +233,7 @@ impl Call {
     /// # Errors
     /// See [`crate::raft::Error`].
     pub(super) async fn reading(&self, mode: ReadMode) -> Result<Reading, Status> {
+        let _stage = trace::enter(Stage::ReadBarrier);
         // `read` enforces the deadline itself, so a second timer is unnecessary.
         Ok(self.shared.node.read(mode, self.deadline).await?)
     }
@@ -306,11 +312,13 @@ impl Call {
     ) -> Result<T, Status> {
         let Shared { batches, batch_delay, .. } = &*self.shared;
         let place = batch_delay.ticket(1, self.shared.max_lag()).ok_or_else(|| self.shared.refusal())?;
+        let queued = trace::enter(Stage::Queue);
         let permit = match timeout_at(self.deadline, batches.clone().acquire_owned()).await {
             Ok(Ok(permit)) => permit,
             Ok(Err(_)) => return Err(status::stopping()),
             Err(_) => return Err(status::deadline_exceeded()),
         };
+        drop(queued);
         // The thread keeps these permits even after the caller disconnects.
         let delay = batch_delay.clone();
         let done = machine::blocking(move || {

@@ -14,7 +14,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use dancu_proto::DESCRIPTORS;
-use dancu_proto::registry::{ErrorReason, RequestContext};
+use dancu_proto::registry::RequestContext;
 use dancu_runtime::metrics::{CallKind, Metrics};
 use dancu_runtime::tls::{Officer, Principal};
 use dancu_runtime::trace::{self, Ids, Trace};
@@ -159,6 +159,8 @@ pub(super) struct ConnectionContext {
     pub gateway: Option<Arc<str>>,
     /// The caller's name in audit records.
     pub name: String,
+    /// The serial number of the client certificate, in hexadecimal. Empty without TLS.
+    pub certificate: String,
     /// True if the TLS handshake negotiated HTTP/2. Otherwise the version is detected from the first bytes.
     pub is_http_2: bool,
     /// Responses that the client has not read yet.
@@ -185,6 +187,7 @@ impl ConnectionContext {
         };
         Self {
             name: caller.name(),
+            certificate: String::new(),
             officer,
             gateway: None,
             is_http_2: false,
@@ -356,11 +359,9 @@ impl Dispatcher {
         // Admission comes before the message is read and decoded, because rejecting a call must be cheap under overload.
         let response = match self.admit(known, connection, request.headers()) {
             Ok(connection) => {
-                let info = RequestInfo { connection: connection.clone(), method, correlated };
+                let info = RequestInfo { connection, method, correlated };
                 request.extensions_mut().insert(info);
-                let response = trace.scope(self.serve(request).instrument(span.clone())).await;
-                self.audit_agency_mismatch(known, &connection, response.headers());
-                response
+                trace.scope(self.serve(request).instrument(span.clone())).await
             }
             Err(refusal) => refusal.into_http(),
         };
@@ -408,24 +409,6 @@ impl Dispatcher {
         self.gatekeeper.serves(whom, headers)?;
         self.gatekeeper.check_capacity(&method.name, &caller.caller)?;
         Ok(caller)
-    }
-
-    /// Audits a write that was attempted in another agency's name. Later rejections are audited with the outcome of the call: see
-    /// `lookup.rs` and `write_audit.rs`.
-    fn audit_agency_mismatch(
-        &self,
-        method: Option<&'static Method>,
-        connection: &ConnectionContext,
-        headers: &HeaderMap,
-    ) {
-        let Some(method) = method.filter(|method| method.role == Some(RequiredRole::Writers)) else { return };
-        if code_of(headers) != Code::PermissionDenied {
-            return;
-        }
-        let why = Status::from_header_map(headers);
-        if let Some(why) = why.filter(|why| status::reason_of(why) == Some(ErrorReason::AgencyMismatch)) {
-            self.gatekeeper.refused(&method.name, connection, &why);
-        }
     }
 }
 

@@ -10,15 +10,26 @@
 //! If the audit log fails, the connection closes without sending what it has buffered. The client retries and gets an error that
 //! states the cause. The node may later reopen the audit log. A connection that existed before the reopening may still hold
 //! responses whose audit records were lost, so it closes when it is given its next response.
+//!
+//! The connection also holds the traces of the calls whose responses it holds, so that the log of slow calls includes the wait.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use dancu_runtime::cork::{Gate, Opening};
+use dancu_runtime::trace::{self, Trace};
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::audit::Recorded;
 use crate::audit::log::Log;
+
+/// The maximum number of traces that a connection holds between two writes to its socket. Further calls are reported without
+/// their wait for the audit log.
+const MAX_TRACES: usize = 2048;
+
+type Traces = Vec<Arc<Trace>>;
 
 /// Tracks the audit records that the responses on one connection are waiting for.
 #[derive(Default)]
@@ -28,6 +39,8 @@ pub(super) struct OutputCommit {
     records: AtomicU64,
     /// Set when the record of a response went to a reopened log instead of to `log`.
     log_was_reopened: AtomicBool,
+    /// The calls whose records were added since the gate was last asked to open.
+    traces: Arc<Mutex<Traces>>,
 }
 
 impl OutputCommit {
@@ -37,6 +50,10 @@ impl OutputCommit {
             self.records.fetch_max(recorded.position + 1, Ordering::Release);
         } else {
             self.log_was_reopened.store(true, Ordering::Release);
+        }
+        let mut traces = self.traces.lock();
+        if traces.len() < MAX_TRACES {
+            traces.extend(trace::current());
         }
     }
 }
@@ -48,7 +65,31 @@ impl Gate for OutputCommit {
             let why = "the audit log was reopened after this connection began: reconnect";
             return Some(Box::pin(async move { Err(io::Error::other(why)) }));
         }
+        // Taken first, so that `records` covers all of them.
+        let covered = std::mem::take(&mut *self.traces.lock());
         let durable = log.durable(self.records.load(Ordering::Acquire))?;
-        Some(Box::pin(async move { durable.await.map_err(io::Error::other) }))
+        let wait = AuditWait { began: Instant::now(), covered, later: self.traces.clone() };
+        Some(Box::pin(async move {
+            let _wait = wait;
+            durable.await.map_err(io::Error::other)
+        }))
+    }
+}
+
+/// A connection's wait for the audit log. When it ends, or the connection closes, its time is added to the calls that it delayed.
+struct AuditWait {
+    began: Instant,
+    /// The calls whose records it waits for.
+    covered: Traces,
+    /// The calls whose responses were buffered in the meantime.
+    later: Arc<Mutex<Traces>>,
+}
+
+impl Drop for AuditWait {
+    fn drop(&mut self) {
+        let now = Instant::now();
+        for trace in self.covered.iter().chain(self.later.lock().iter()) {
+            trace.waited_for_audit(self.began, now);
+        }
     }
 }

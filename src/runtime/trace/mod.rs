@@ -76,12 +76,14 @@ impl Stage {
 /// The timeline of one call.
 pub struct Trace {
     metrics: Arc<Metrics>,
-    method: &'static str,
-    ids: Ids,
     timeline: Mutex<Timeline>,
 }
 
 struct Timeline {
+    method: &'static str,
+    ids: Ids,
+    /// True if the call is never reported.
+    is_exempt: bool,
     /// The current stage; `None` once the call has its outcome.
     stage: Option<Stage>,
     /// The end of the time that `spent` accounts for.
@@ -113,6 +115,9 @@ impl Trace {
     /// Starts the trace of a call, in the stage [`Stage::Admission`]. The call counts as canceled until [`Trace::finish`].
     pub fn start(metrics: Arc<Metrics>, method: &'static str, ids: Ids) -> Arc<Self> {
         let timeline = Timeline {
+            method,
+            ids,
+            is_exempt: false,
             stage: Some(Stage::Admission),
             since: Instant::now(),
             spent: Default::default(),
@@ -121,12 +126,17 @@ impl Trace {
             request_id: String::new(),
             agency_id: String::new(),
         };
-        Arc::new(Self { metrics, method, ids, timeline: Mutex::new(timeline) })
+        Arc::new(Self { metrics, timeline: Mutex::new(timeline) })
     }
 
     /// The metrics of the node that serves the call.
     pub fn metrics(&self) -> &Metrics {
         &self.metrics
+    }
+
+    /// Keeps the call out of the log, because it is background work that is meant to be slow under load.
+    pub fn exempt(&self) {
+        self.timeline.lock().is_exempt = true;
     }
 
     /// Runs `work` as a part of this call.
@@ -146,6 +156,9 @@ impl Trace {
     /// delayed this call.
     pub fn waited_for_audit(&self, from: Instant, until: Instant) {
         let mut timeline = self.timeline.lock();
+        if timeline.stage.is_some() {
+            return;
+        }
         let waited = until.saturating_duration_since(from.max(timeline.since));
         timeline.spent[Stage::AuditSync as usize] += waited;
         timeline.since = timeline.since.max(until);
@@ -156,7 +169,7 @@ impl Drop for Trace {
     fn drop(&mut self) {
         let timeline = self.timeline.get_mut();
         timeline.switch(None);
-        slow_log::report(&self.metrics, self.method, &self.ids, timeline);
+        slow_log::report(&self.metrics, timeline);
     }
 }
 
@@ -164,14 +177,24 @@ fn with_current<T>(act: impl FnOnce(&Arc<Trace>) -> T) -> Option<T> {
     CURRENT.try_with(|current| current.as_ref().map(act)).ok().flatten()
 }
 
+/// The trace of the current call. The call is not reported while the result exists.
+pub fn current() -> Option<Arc<Trace>> {
+    with_current(Arc::clone)
+}
+
 /// Makes `work` a part of the current call, although another task will run it.
 pub fn inherit<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    CURRENT.scope(with_current(Arc::clone), work)
+    CURRENT.scope(current(), work)
 }
 
 /// The tracing headers of the current call.
 pub fn ids() -> Ids {
-    with_current(|trace| trace.ids.clone()).unwrap_or_default()
+    with_current(|trace| trace.timeline.lock().ids.clone()).unwrap_or_default()
+}
+
+/// Sets the tracing headers of the current call, for a message that has those of its stream.
+pub fn set_ids(ids: &Ids) {
+    with_current(|trace| trace.timeline.lock().ids.clone_from(ids));
 }
 
 /// Ends the admission of the current call, which must be complete by `deadline`.

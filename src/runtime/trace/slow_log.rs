@@ -6,7 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{Ids, Stage, Timeline};
+use super::{Stage, Timeline};
 use crate::config::LogConfig;
 use crate::metrics::{Metrics, StageLabels};
 
@@ -74,9 +74,9 @@ impl RateLimit {
 }
 
 /// Counts and logs a call that has ended, if it was slow. Stages that took less than a millisecond are left out.
-pub(super) fn report(metrics: &Metrics, method: &'static str, ids: &Ids, timeline: &Timeline) {
+pub(super) fn report(metrics: &Metrics, timeline: &Timeline) {
     let (slow_log, total) = (&metrics.slow_log, timeline.total());
-    if !slow_log.is_slow(total, timeline.timeout) {
+    if timeline.is_exempt || !slow_log.is_slow(total, timeline.timeout) {
         return;
     }
     let spent = |stage: Stage| timeline.spent[stage as usize];
@@ -88,7 +88,7 @@ pub(super) fn report(metrics: &Metrics, method: &'static str, ids: &Ids, timelin
     // Without a parent, because the last holder of the trace may run in the span of another call.
     tracing::warn!(
         parent: None,
-        method,
+        method = timeline.method,
         code = timeline.code,
         total_ms = whole_ms(total),
         slowest,
@@ -104,9 +104,9 @@ pub(super) fn report(metrics: &Metrics, method: &'static str, ids: &Ids, timelin
         work_ms = ms(Stage::Work),
         agency_id = Some(timeline.agency_id.as_str()).filter(|id| !id.is_empty()),
         request_id = Some(timeline.request_id.as_str()).filter(|id| !id.is_empty()),
-        correlation_id = ids.correlation_id(),
-        x_request_id = ids.x_request_id(),
-        traceparent = ids.traceparent(),
+        correlation_id = timeline.ids.correlation_id(),
+        x_request_id = timeline.ids.x_request_id(),
+        traceparent = timeline.ids.traceparent(),
         suppressed = Some(suppressed).filter(|count| *count > 0),
         "slow call"
     );

@@ -99,6 +99,13 @@ async fn call_is_slow_from_the_threshold_or_from_half_of_its_timeout() {
         call(&metrics, timeout_ms, wait(Stage::Disk, took_ms)).await;
         assert_eq!(lines(&log).len(), usize::from(is_slow), "{threshold_ms} {timeout_ms} {took_ms}");
     }
+    metrics.slow_log.set_threshold_ms(1000);
+    let background = async {
+        current().unwrap().exempt();
+        wait(Stage::Disk, 2000).await;
+    };
+    call(&metrics, 5000, background).await;
+    assert_eq!(log.take(), "");
 }
 
 #[tokio::test(start_paused = true)]
@@ -121,6 +128,7 @@ async fn only_audit_waits_after_the_response_count() {
     let (log, metrics) = (Capture::start(LogFormat::Json, "info"), Arc::default());
     let (before, trace) = (Instant::now(), Trace::start(metrics, "Test/Call", Ids::default()));
     sleep(ms(600)).await;
+    trace.waited_for_audit(before, Instant::now());
     assert_eq!(trace.finish("OK"), ms(600));
     trace.waited_for_audit(before, before + ms(900));
     trace.waited_for_audit(before + ms(5000), before + ms(5400));

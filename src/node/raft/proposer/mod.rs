@@ -31,6 +31,7 @@ use dancu_proto::store::{Command, Reply};
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::load_shed::{QueueDelay, Ticket};
 use dancu_runtime::metrics::Metrics;
+use dancu_runtime::trace::{self, Progress, Stage};
 use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
@@ -57,6 +58,8 @@ struct QueuedCommand {
     reply: oneshot::Sender<Result<Reply, ProposeError>>,
     /// The command's position in the queue and its share of `write_queue_bytes`; `None` for the cluster's internal commands.
     place: Option<(Ticket, OwnedSemaphorePermit)>,
+    /// The stage of the call that waits for the reply.
+    progress: Progress,
 }
 
 impl QueuedCommand {
@@ -113,7 +116,7 @@ impl Proposer {
         let command = Command { op: op.into(), ..Command::default() };
         let bytes = command.encoded_len();
         self.queue
-            .send(QueuedCommand { command, bytes, reply, place: None })
+            .send(QueuedCommand { command, bytes, reply, place: None, progress: Progress::default() })
             .await
             .map_err(|_| stopping())?;
         answer.await.unwrap_or_else(|_| Err(unanswered()))
@@ -132,12 +135,15 @@ impl Proposer {
         let ticket =
             self.delay.ticket(writes_of(&command), self.max_wait).ok_or_else(|| self.overloaded())?;
         if self.prefetcher.is_worthwhile() {
+            let _stage = trace::enter(Stage::Disk);
             // Boxed, because it would otherwise enlarge the future of every write.
             let prefetch =
                 Box::pin(tokio::time::timeout_at(deadline, self.prefetcher.prefetch(&command, bytes)));
             prefetch.await.map_err(|_| self.overloaded())?;
         }
-        let waiting = QueuedCommand { command, bytes, reply, place: Some((ticket, share)) };
+        let stage = trace::enter(Stage::Queue);
+        let waiting =
+            QueuedCommand { command, bytes, reply, place: Some((ticket, share)), progress: stage.progress() };
         self.queue.try_send(waiting).map_err(|refused| match refused {
             mpsc::error::TrySendError::Full(_) => self.overloaded(),
             mpsc::error::TrySendError::Closed(_) => stopping(),

@@ -12,6 +12,7 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::{Batch, Command, LogId, Reply};
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::load_shed::QueueDelay;
+use dancu_runtime::trace::Stage;
 use openraft::errors::{ClientWriteError, Fatal};
 use openraft::impls::ProgressResponder;
 use prost::Message;
@@ -109,6 +110,7 @@ impl InFlightEntry {
             }
             Ok(_) => {
                 self.is_over.store(true, Ordering::Release);
+                advance(&self.waiting, Stage::Commit, Stage::Queue);
                 // Sending fails when the node has stopped; the callers then get that error.
                 self.waiting.into_iter().for_each(|it| drop(self.again.send(it)));
             }
@@ -169,7 +171,9 @@ impl Worker {
         let commands = waiting.iter_mut().map(|it| with_entropy(std::mem::take(&mut it.command))).collect();
         let stopping = self.stopping.clone();
         let appended = async {
+            advance(&waiting, Stage::Queue, Stage::Decide);
             let made = self.make(commands).await?;
+            advance(&waiting, Stage::Decide, Stage::Commit);
             let writing = self.append(made.proposal, made.id.as_ref()).await?;
             Ok((writing, made.decided, made.is_over))
         };
@@ -186,6 +190,7 @@ impl Worker {
         if let Some((replies, commands)) = decided {
             waiting.iter_mut().zip(commands).for_each(|(it, command)| it.command = command);
             let without_room = waiting.split_off(replies.len());
+            advance(&without_room, Stage::Commit, Stage::Queue);
             without_room.into_iter().rev().for_each(|it| self.inbox.held.push_front(it));
             known = Some(replies);
         }
@@ -265,14 +270,23 @@ impl Worker {
         let level = if is_empty { self.context.calls.offers.raises_to() } else { 0 };
         let raised_by = if level == 0 { String::new() } else { env!("CARGO_PKG_VERSION").to_owned() };
         let request_window_ms = self.config.request_window_ms;
-        let batch = Batch { proposed_at_ms, request_window_ms, commands, level, raised_by };
+        let mut batch = Batch { proposed_at_ms, request_window_ms, commands, level, raised_by };
         if self.context.state.level() < CHANGES {
+            // Every node hashes these commands for the request table, and an older build would include the sender.
+            batch.commands.iter_mut().for_each(|command| command.sender = None);
             let proposal = Proposal::Batch(batch.encode_to_vec().into());
             return Ok(NewEntry { proposal, id: None, decided: None, is_over: Arc::default() });
         }
         let Ready { decided, commands, is_over } = self.decisions.decide(batch).await?;
         let proposal = Proposal::Changes(decided.changes.into());
         Ok(NewEntry { proposal, id: Some(decided.id), decided: Some((decided.replies, commands)), is_over })
+    }
+}
+
+/// Moves the calls that wait for these commands to another stage.
+fn advance(commands: &[QueuedCommand], from: Stage, to: Stage) {
+    for command in commands {
+        command.progress.advance(from, to);
     }
 }
 

@@ -10,6 +10,7 @@ use dancu_proto::registry::{AccessRecord, RequestContext};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
 use dancu_runtime::tls::Principal;
+use dancu_runtime::trace::{self, Stage};
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -34,7 +35,10 @@ impl Call {
         context: Option<RequestContext>,
         op: Op,
     ) -> Result<(reply::Reply, u64), Status> {
-        let command = Command { context, op: Some(op), ..Command::default() };
+        let mut command = Command { context, op: Some(op), ..Command::default() };
+        if !command.writes().is_empty() {
+            command.sender = Some(self.connection.sender(self.method));
+        }
         let Reply { reply, revision } = with_message_ids(self.hide_uids(self.applied(command).await?));
         match reply {
             Some(reply::Reply::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
@@ -54,12 +58,12 @@ impl Call {
             // Spawned, so that the write is audited even if the caller disconnects.
             let (shared, connection, method) = (self.shared.clone(), self.connection.clone(), self.method);
             let deadline = self.deadline;
-            let writing = tokio::spawn(async move {
+            let writing = tokio::spawn(trace::inherit(async move {
                 let written = until(deadline, shared.node.write(command, deadline)).await;
                 let written = written.and_then(|written| Ok(written?));
                 shared.record_write(method, &connection, audit, AccessRecord::default(), written.as_ref())?;
                 written
-            });
+            }));
             return writing.await.unwrap_or_else(|_| Err(status::stopping()));
         }
         let written = match self.method {
@@ -95,7 +99,7 @@ impl Call {
         };
         // Spawned, because a caller can infer a rejection without waiting for the response.
         let call = self.detached();
-        let telling = tokio::spawn(async move {
+        let telling = tokio::spawn(trace::inherit(async move {
             let seen = AccessRecordBuilder::default();
             let told = call.redacted_reply(asked, &reply, &seen).await;
             let seen = std::mem::take(&mut *seen.record());
@@ -105,7 +109,7 @@ impl Call {
             let outcome = if audit.is_check { told.as_ref() } else { Ok(told.as_ref().unwrap_or(&reply)) };
             call.shared.record_write(call.method, &call.connection, audit, seen, outcome)?;
             told
-        });
+        }));
         telling.await.unwrap_or_else(|_| Err(status::stopping()))
     }
 
@@ -176,6 +180,7 @@ impl Call {
             let deadline = Instant::now() + Duration::from_millis(limits.default_deadline_ms);
             match until(deadline, self.writing(command.clone(), deadline)).await? {
                 Err(Error::Overloaded { retry_after }) if Instant::now() + retry_after < gives_up => {
+                    let _stage = trace::enter(Stage::Queue);
                     sleep(retry_after).await;
                 }
                 outcome => return Ok(outcome?),

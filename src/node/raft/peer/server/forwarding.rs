@@ -5,6 +5,7 @@ use std::time::Duration;
 use dancu_proto::grpc_timeout;
 use dancu_proto::peer::{ForwardRequest, ForwardResponse};
 use dancu_proto::store::Command;
+use dancu_runtime::trace::{self, Ids, Trace};
 use prost::Message;
 use prost::bytes::Bytes;
 use tokio::time::Instant;
@@ -19,24 +20,45 @@ use crate::raft::replica::Replica;
 /// The default and maximum timeout for a forwarded write.
 const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The name of a forwarded write in the log of slow calls.
+const METHOD: &str = "Peer/Forward";
+
 /// Proposes a forwarded command and returns the state machine's reply.
 pub(super) async fn propose(
     replica: &Replica,
     request: Request<ForwardRequest>,
 ) -> Result<Response<ForwardResponse>, Status> {
     let deadline = deadline(request.metadata());
+    let ids = Ids::from_headers(request.metadata().as_ref());
+    let trace = Trace::start(replica.metrics.clone(), METHOD, ids.clone());
     let encoded = request.into_inner().command;
     let command =
         decode_strict(encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?)?;
     let context = command.context.clone().unwrap_or_default();
     // Uses the same field names as the node that received the request, so that one search finds the log lines of both.
-    let span =
-        tracing::debug_span!("forwarded", request_id = context.request_id, agency_id = context.agency_id);
+    let span = tracing::debug_span!(
+        "forwarded",
+        correlation_id = ids.correlation_id(),
+        x_request_id = ids.x_request_id(),
+        traceparent = ids.traceparent(),
+        request_id = context.request_id,
+        agency_id = context.agency_id
+    );
     let proposing = async {
+        trace::admitted(deadline);
+        trace::identify(&context.request_id, &context.agency_id);
         tracing::debug!("a write forwarded by another node");
         replica.propose(command, deadline).await
     };
-    let reply = proposing.instrument(span).await.map_err(|error| refusal(&error))?;
+    let proposed = trace.scope(proposing.instrument(span)).await;
+    // The codes that the forwarding node returns if it does not retry.
+    trace.finish(match &proposed {
+        Ok(_) => "OK",
+        Err(ProposeError::Overloaded) => "RESOURCE_EXHAUSTED",
+        Err(ProposeError::TooNew) => "FAILED_PRECONDITION",
+        Err(_) => "UNAVAILABLE",
+    });
+    let reply = proposed.map_err(|error| refusal(&error))?;
     Ok(Response::new(ForwardResponse { reply: Some(reply) }))
 }
 
