@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use dancu_client::Client;
 use dancu_proto::cluster::{NodeState, NodeStatus, StatusResponse};
 use dancu_runtime::machine::now_ms;
-use dancu_ui::cluster::{Diagnosis, Finding, id};
+use dancu_ui::cluster::{BackupHealth, Diagnosis, Finding, id};
 use dancu_ui::connect::Connect;
 use dancu_ui::language::{Message, localize};
 use futures::future::join_all;
@@ -51,13 +51,18 @@ pub struct ClusterView {
 }
 
 impl ClusterView {
-    /// The most important problem. Nodes that no longer respond count as unhealthy, whatever they reported last.
+    /// The most important problem. Nodes that no longer respond count as unhealthy, whatever they reported last. So does a
+    /// cluster without a backup, because a color has no room for the qualification that `dancu cluster status` prints.
     pub fn diagnosis(&self) -> Diagnosis {
         if self.is_new() {
             return Diagnosis { finding: Finding::Waiting, text: localize(m::OVERVIEW_FIRST_POLL) };
         }
         let answering: &[NodeStatus] = if self.problem.is_some() { &[] } else { &self.nodes };
-        Diagnosis::of(answering)
+        let diagnosis = Diagnosis::at(answering, self.seen_ms);
+        if diagnosis.finding == Finding::Well && BackupHealth::of(answering) == BackupHealth::Absent {
+            return Diagnosis { finding: Finding::Trouble, ..diagnosis };
+        }
+        diagnosis
     }
 
     /// Whether the first poll is still in progress.
@@ -229,7 +234,7 @@ mod tests {
     async fn last_view_is_kept_while_no_node_answers() {
         let (_listener, watch, node) = hanging().await;
         let last = ClusterView { nodes: vec![node], seen_ms: 7, ..ClusterView::default() };
-        assert_eq!(last.diagnosis().finding, Finding::Well);
+        assert_eq!(last.diagnosis().finding, Finding::Trouble, "it has no backup");
         let next = watch.poll(&last).await;
         assert!(next.problem.is_some() && next.nodes == last.nodes && next.seen_ms == 7, "{next:?}");
         assert_eq!(next.diagnosis().finding, Finding::NoWrites);

@@ -54,7 +54,7 @@ async fn cluster_console_shows_every_state_of_the_cluster() {
         eventually(&what, TIMEOUT, is_shown).await;
     };
 
-    shows(["data-state=\"good\"", "This cluster has no backup."]).await;
+    shows(["data-state=\"warning\"", "This cluster has no backup."]).await;
     is_whole(&browser, "well");
 
     let name = format!("<strong>{}</strong>", cluster.fleet.nodes[leader].name());

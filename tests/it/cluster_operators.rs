@@ -36,7 +36,7 @@ async fn cluster_operators_see_problems_and_remedies() {
     let endpoint = cluster.fleet.nodes[leader].client_address();
     let status = |arguments: &[&str]| run([&["cluster", "status", "-e", &endpoint], arguments].concat());
     let (code, out, err) = status(&["--check"]);
-    assert!(code == 0 && out.starts_with("all well: 4 nodes\ncluster "), "{out}{err}");
+    assert!(code == 0 && out.starts_with("all well: 4 nodes, but NO BACKUP"), "{out}{err}");
     let (code, out, err) = run(["cluster", "upgrade", "-e", &endpoint, "--check"]);
     assert!(code == 0, "a new cluster is at the highest level: {out}{err}");
     knows_its_room(&cluster, leader, &endpoint).await;

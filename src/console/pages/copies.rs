@@ -14,7 +14,7 @@ use dancu_client::Client;
 use dancu_proto::cluster::NodeStatus;
 use dancu_proto::registry::{Feed, FeedFollower, ListFeedsResponse};
 use dancu_runtime::machine::now_ms;
-use dancu_ui::cluster::{behind, name};
+use dancu_ui::cluster::{backup, behind, name};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::grouped;
 use dancu_ui::policy::words::provinces;
@@ -143,9 +143,13 @@ fn progress(consumer: &Consumer, now_ms: u64) -> Markup {
 
 fn backups(nodes: &[NodeStatus], now_ms: u64) -> Markup {
     let writing: Vec<_> = nodes.iter().filter_map(|node| Some((name(node), node.backup.as_ref()?))).collect();
+    let stopped: Vec<_> = backup::stopped(nodes).map(name).collect();
     html! {
+        @for name in &stopped {
+            p { span.badge.bad { (tr(m::BACKUPS_STOPPED)) } " " strong { (name) } ": " (tr(m::BACKUPS_STOPPED_WHY)) }
+        }
         @if writing.is_empty() {
-            p { (with_code(tr(m::BACKUPS_NONE))) }
+            @if stopped.is_empty() { p { (with_code(tr(m::BACKUPS_NONE))) } }
         } @else {
             @let headings = html! {
                 (headings("", &[m::BACKUPS_WRITER, m::BACKUPS_LOCATION, m::BACKUPS_NEWEST])) (headings("number", &[m::BACKUPS_GAPS]))

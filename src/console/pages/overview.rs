@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use dancu_proto::cluster::{NodeState, NodeStatus};
 use dancu_runtime::machine::now_ms;
-use dancu_ui::cluster::{advice, id, is_electing, name};
+use dancu_ui::cluster::{BackupHealth, advice, id, is_electing, name};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::grouped;
 use dancu_ui::time::{ago, local};
@@ -56,9 +56,7 @@ fn body(view: &ClusterView, now_ms: u64) -> Markup {
     let is_brief = lost.is_some_and(|since| now_ms.saturating_sub(since) < ELECTION_MS);
     let is_told = view.problem.is_some() || is_brief;
     let all = if is_told || view.is_new() { Vec::new() } else { advice(&view.nodes, now_ms) };
-    // A node that does not respond may be the one that writes the backup.
-    let writes_none = |node: &NodeStatus| node.state() != NodeState::Unspecified && node.backup.is_none();
-    let lacks_backup = !is_told && !view.is_new() && view.nodes.iter().all(writes_none);
+    let lacks_backup = !is_told && BackupHealth::of(&view.nodes) == BackupHealth::Absent;
     html! {
         (stale_warning(view, now_ms))
         @if view.is_new() {
@@ -107,7 +105,6 @@ fn figures(view: &ClusterView, now_ms: u64) -> Markup {
     let answering = nodes.iter().filter(answers).count();
     let voters = nodes.iter().filter(|node| node.voter).count();
     let people = nodes.iter().map(|node| node.persons).max().filter(|people| *people > 0);
-    let newest = nodes.iter().filter_map(|node| node.backup.as_ref()).map(|backup| backup.newest_ms).max();
     html! {
         div.cards.brief {
             (card(
@@ -121,13 +118,20 @@ fn figures(view: &ClusterView, now_ms: u64) -> Markup {
                 &people.map_or_else(|| "–".to_owned(), grouped),
                 if people.is_some() { "" } else { tr(m::OVERVIEW_PEOPLE_NOT_REPORTED) },
             ))
-            (card(
-                tr(m::OVERVIEW_BACKUP),
-                &newest.map_or_else(|| localize(m::VALUE_NONE), |newest| ago(newest, now_ms)),
-                if newest.is_some() { tr(m::OVERVIEW_BACKUP_NEWEST) } else { tr(m::OVERVIEW_BACKUP_MISSING) },
-            ))
+            (backup(nodes, now_ms))
         }
     }
+}
+
+fn backup(nodes: &[NodeStatus], now_ms: u64) -> Markup {
+    let newest = nodes.iter().filter_map(|node| node.backup.as_ref()).map(|backup| backup.newest_ms).max();
+    let (figure, about) = match (BackupHealth::of(nodes), newest) {
+        (BackupHealth::Stopped, _) => (localize(m::BACKUPS_STOPPED), m::BACKUPS_STOPPED_WHY),
+        (_, Some(newest)) => (ago(newest, now_ms), m::OVERVIEW_BACKUP_NEWEST),
+        (BackupHealth::Absent, None) => (localize(m::VALUE_NONE), m::OVERVIEW_BACKUP_MISSING),
+        (_, None) => ("–".to_owned(), m::BACKUPS_UNKNOWN),
+    };
+    card(tr(m::OVERVIEW_BACKUP), &figure, tr(about))
 }
 
 fn leader(view: &ClusterView) -> Markup {
@@ -210,6 +214,7 @@ fn events(history: &History) -> Markup {
 mod tests {
     use std::time::{Duration, Instant};
 
+    use dancu_ui::cluster::Finding;
     use dancu_ui::language::{Language, Message, within};
 
     use super::*;
@@ -257,10 +262,22 @@ mod tests {
         assert!(
             shown.contains("no backup") && !shown.contains("all well") && !shown.contains("finding good")
         );
+        assert_eq!(view.diagnosis().finding, Finding::Trouble, "the frame is not green either");
         view.nodes[9].disk_free_bytes = 0;
         assert!(page(&view, Language::En).contains("no backup"), "another problem does not hide it");
         view.nodes[3].state = NodeState::Unspecified.into();
         assert!(!page(&view, Language::En).contains("no backup"), "the silent node may write one");
+    }
+
+    #[test]
+    fn backup_whose_node_is_down_is_the_first_finding() {
+        let mut view = country();
+        (view.nodes[3].state, view.nodes[3].backup) = (NodeState::Unspecified.into(), None);
+        view.nodes[0].backup_node_ids = vec![4];
+        let shown = page(&view, Language::En);
+        let first = shown.split("class=\"finding").nth(1).unwrap();
+        assert!(first.starts_with(" bad") && first.contains("the backup has stopped"), "{first}");
+        assert!(shown.contains("the node that writes it is down") && !shown.contains("no node writes one"));
     }
 
     #[test]

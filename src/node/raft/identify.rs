@@ -1,9 +1,12 @@
 //! The `Identify` call, in which two members check what they remember of each other in order to detect a data directory that was
 //! cloned or rolled back. `peer_incarnations.rs` explains the rules and stores what is remembered.
+//!
+//! Every member makes this call to every voter, so it also tells the voters which members write a backup.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_domain::level::STANDING;
 use dancu_proto::cluster::Member;
 use dancu_proto::peer::{IdentifyRequest, IdentifyResponse, Remembered};
 use dancu_proto::store::{LogId, Vote};
@@ -112,6 +115,7 @@ impl Replica {
             remembered: Some(self.incarnations.remembered(id)),
             problem: String::new(),
             introduce: introduce && !self.incarnations.is_introduced(id),
+            writes_backup: self.archiving.is_some(),
         };
         let answer = match self.calls.identify(member, request).await {
             // An earlier version without incarnations.
@@ -162,6 +166,13 @@ impl Replica {
         {
             // Without `introduce`, or the two nodes would call each other back forever. The response below carries the result.
             drop(self.identify(&member, false).await);
+        }
+        // A clone of the member may have another configuration.
+        if self.incarnations.is_known_process(from, claimed.caller)
+            && self.state.level() >= STANDING
+            && let Err(error) = self.incarnations.record_backup(from, request.writes_backup).await
+        {
+            self.fault.declare(error.to_string());
         }
         Ok(IdentifyResponse {
             incarnation: self.incarnations.newest(),

@@ -202,6 +202,26 @@ impl PeerIncarnations {
         self.own.known(member).map(|known| known.problem).filter(|problem| !problem.is_empty())
     }
 
+    /// True if the member last reported that it writes a backup.
+    pub fn writes_backup(&self, member: u64) -> bool {
+        self.own.writes_backup(member)
+    }
+
+    /// Stores whether a member writes a backup, if that has changed.
+    ///
+    /// # Errors
+    /// If writing to this node's disk fails.
+    pub async fn record_backup(
+        self: &Arc<Self>,
+        member: u64,
+        writes_backup: bool,
+    ) -> Result<(), StorageError> {
+        if self.writes_backup(member) == writes_backup {
+            return Ok(());
+        }
+        self.write(move |own| own.set_writes_backup(member, writes_backup)).await
+    }
+
     async fn remember(self: &Arc<Self>, member: KnownMember) -> Result<(), StorageError> {
         if self.own.known(member.node_id).as_ref() == Some(&member) {
             return Ok(());
@@ -295,6 +315,18 @@ mod tests {
         }
         let remembered = incarnations.remembered(2);
         assert_eq!((remembered.vote, remembered.acknowledged), (Some(vote(4)), Some(id(7))));
+    }
+
+    #[tokio::test]
+    async fn backup_of_a_member_is_remembered_across_restarts_until_it_reports_none() {
+        let (dir, incarnations) = incarnations();
+        for (member, writes_backup) in [(2, true), (3, true), (4, false), (3, false)] {
+            incarnations.record_backup(member, writes_backup).await.unwrap();
+        }
+        incarnations.left(2, "its disk is full".to_owned()).await.unwrap();
+        drop(incarnations);
+        let restarted = PeerIncarnations::new(Incarnations::open(dir.path(), "5f0c2f9e").unwrap());
+        assert_eq!([2, 3, 4].map(|member| restarted.writes_backup(member)), [true, false, false]);
     }
 
     #[tokio::test]

@@ -36,6 +36,7 @@ impl Node {
             certificates: self.certificates(),
             calls: Some(calls(self.metrics())),
             background: background(self.metrics()),
+            backup_node_ids: self.replica().map(|replica| backup_node_ids(replica)).unwrap_or_default(),
             ..status
         }
     }
@@ -77,6 +78,13 @@ fn background(metrics: &Metrics) -> Vec<BackgroundProgress> {
     let progress =
         |(task, done, size): (&str, _, _)| BackgroundProgress { task: task.to_owned(), done, size };
     metrics.background().into_iter().map(progress).collect()
+}
+
+/// The members that a replica knows to write a backup, whether or not they are running.
+fn backup_node_ids(replica: &Replica) -> Vec<u64> {
+    let others = leader::others(&replica.raft).map(|(member, _)| member.node_id);
+    let own = replica.archiving.is_some().then_some(replica.identity.node_id);
+    others.filter(|id| replica.incarnations.writes_backup(*id)).chain(own).collect()
 }
 
 /// The round-trip times from a replica to the voters that it calls.
@@ -171,6 +179,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
 /// Sets the gauges of this replica.
 pub fn publish(replica: &Replica) {
     let metrics = &replica.metrics;
+    metrics.backup_nodes.set(backup_node_ids(replica).len() as u64);
     let watch = replica.raft.metrics();
     let raft = watch.borrow_watched();
     let last = raft.last_log_index.unwrap_or(0);

@@ -14,6 +14,9 @@
 //! The node keeps all its ids, because a member may have been offline for any length of time and may know only a very old id.
 //! The ids take eight bytes each, or half a megabyte a year. The file is replaced atomically. A directory from an earlier
 //! release has no such file, so the node creates it.
+//!
+//! The file also holds what the node remembers of members that may be down: why they stopped serving, and whether they write a
+//! backup.
 
 use std::path::{Path, PathBuf};
 
@@ -102,6 +105,22 @@ impl Incarnations {
         self.change(|file| {
             file.members.retain(|other| other.node_id != member.node_id);
             file.members.push(member);
+        })
+    }
+
+    /// True if the member last reported that it writes a backup.
+    pub fn writes_backup(&self, node_id: u64) -> bool {
+        self.read(|file| file.backup_node_ids.contains(&node_id))
+    }
+
+    /// Stores whether a member writes a backup; durable on return.
+    ///
+    /// # Errors
+    /// `Io` or `Full`.
+    pub fn set_writes_backup(&self, node_id: u64, writes_backup: bool) -> Result<(), StorageError> {
+        self.change(|file| {
+            file.backup_node_ids.retain(|other| *other != node_id);
+            file.backup_node_ids.extend(writes_backup.then_some(node_id));
         })
     }
 

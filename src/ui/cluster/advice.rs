@@ -5,21 +5,17 @@
 #[cfg(test)]
 mod tests;
 
-use dancu_proto::cluster::NodeStatus;
-use dancu_runtime::tls::{Expiring, TrustDomain};
+use dancu_proto::cluster::{NodeState, NodeStatus};
 
 use super::diagnosis::{Diagnosis, Finding, Trouble, is_electing, name, trouble};
 use super::upgrade::Upgrade;
-use crate::cluster::certificates;
+use crate::cluster::{backup, certificates};
 use crate::language::{Text, localize, tr};
 use crate::m;
-use crate::time::{local, local_date};
+use crate::time::local;
 
-/// A backup counts as interrupted if nothing was archived for this long. The alert rules use the same threshold.
+/// A backup counts as interrupted if nothing was archived for this long.
 const BACKUP_STALE_MS: u64 = 300_000;
-
-/// A certificate that expires within this time needs attention this week. The alert rules use the same threshold.
-const CERTIFICATE_SOON_MS: u64 = 21 * 86_400_000;
 
 /// The command that shows the end of a node's log.
 const SHOW_LOG: &str = "journalctl -u dancu@node -n 50";
@@ -81,7 +77,7 @@ impl Advice {
 pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
     // Without a quorum, no node is ready and the cluster-wide advice lists the voters that are down. Do not repeat either per
     // node.
-    let no_writes = Diagnosis::of(nodes).finding == Finding::NoWrites;
+    let no_writes = Diagnosis::of_service(nodes).finding == Finding::NoWrites;
     let is_covered = |node: &NodeStatus| match trouble(node) {
         Some(Trouble::NotReady) => no_writes,
         Some(Trouble::Silent) => no_writes && node.voter && !is_electing(nodes),
@@ -89,6 +85,9 @@ pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
     };
     let mut all: Vec<Advice> = cluster_advice(nodes).into_iter().collect();
     all.extend(nodes.iter().filter(|node| !is_covered(node)).filter_map(node_advice));
+    all.extend(backup::stopped(nodes).map(|node| {
+        Advice::new(Urgency::Now, tr(m::HEALTH_ADVICE_BACKUP_STOPPED), Place::Node, SHOW_LOG).about(node)
+    }));
     all.extend(nodes.iter().filter_map(|node| backup_advice(node, now_ms)));
     all.extend(nodes.iter().flat_map(|node| certificate_advice(node, now_ms)));
     all.extend(upgrade_advice(nodes));
@@ -114,7 +113,7 @@ fn grouped(all: Vec<Advice>) -> Vec<Advice> {
 
 /// Returns the advice for a problem that affects the whole cluster, if any.
 fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
-    let diagnosis = Diagnosis::of(nodes);
+    let diagnosis = Diagnosis::of_service(nodes);
     let first = nodes.first();
     let (place, commands) = match diagnosis.finding {
         Finding::NoWrites if first.is_none_or(|asked| asked.removed) => {
@@ -187,7 +186,8 @@ fn readd_commands(node: &NodeStatus) -> String {
 }
 
 fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
-    let backup = node.backup.as_ref()?;
+    // A node that is out of service has a backup that has stopped.
+    let backup = node.backup.as_ref().filter(|_| node.state() != NodeState::OutOfService)?;
     let advice = if now_ms.saturating_sub(backup.newest_ms) > BACKUP_STALE_MS {
         let text = localize(m::AdviceBackupStale { time: local(backup.newest_ms) });
         Advice::new(Urgency::Now, text, Place::Node, SHOW_LOG).because(&backup.problem)
@@ -204,26 +204,10 @@ fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
 }
 
 fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
-    let about = move |(circle, what, ends): (TrustDomain, Expiring, u64)| {
-        let date = local_date(ends);
-        let text = match (what, circle) {
-            (Expiring::Certificate, TrustDomain::Clients) => localize(m::AdviceClientCertificate { date }),
-            (Expiring::Certificate, TrustDomain::Peers) => localize(m::AdvicePeerCertificate { date }),
-            (Expiring::Authority, TrustDomain::Clients) => localize(m::AdviceClientAuthority { date }),
-            (Expiring::Authority, TrustDomain::Peers) => localize(m::AdvicePeerAuthority { date }),
-        };
-        let urgency = match (what, ends.saturating_sub(now_ms)) {
-            (_, 0) => Urgency::Now,
-            (Expiring::Certificate, left) if left < CERTIFICATE_SOON_MS => Urgency::Soon,
-            _ => Urgency::Later,
-        };
-        let command = match what {
-            Expiring::Certificate => "dancu certs renew",
-            Expiring::Authority => "dancu certs replace-authority announce",
-        };
-        Advice::new(urgency, text, Place::Operator, command).about(node)
+    let about = move |one: certificates::Warning| {
+        Advice::new(one.urgency, one.text, one.place, one.command).about(node)
     };
-    certificates::due(node, now_ms).map(about)
+    certificates::warnings(node, now_ms).into_iter().map(about)
 }
 
 fn upgrade_advice(nodes: &[NodeStatus]) -> Option<Advice> {

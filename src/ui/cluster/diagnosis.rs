@@ -1,4 +1,5 @@
-//! Diagnoses a cluster from the status of its nodes, and reports the most important problem and its remedy in one line.
+//! Diagnoses a cluster from the status of its nodes, in one line. The line reports the most important problem of the nodes and
+//! its remedy. It also reports a certificate that is about to expire, and a backup that is not current, whatever else is wrong.
 //!
 //! Each diagnosis has a severity (`Finding` in the code), which determines the exit code of `dancu cluster status`:
 //!
@@ -8,14 +9,19 @@
 //! | `Waiting` | The contacted node does not belong to a cluster yet. | 0 |
 //! | `Trouble` | The cluster needs attention, but still accepts writes. | 0, or 1 if `--check` is given |
 //! | `NoWrites` | The cluster cannot accept writes. | 3 |
+//!
+//! A cluster that is not configured to write a backup can be `Well`, because clusters for development have none. Its line says so.
 
 #[cfg(test)]
 mod tests;
 
 use dancu_proto::cluster::{NodeState, NodeStatus, StallCause};
 use dancu_runtime::config::StorageConfig;
-use dancu_runtime::machine::DiskSpace;
+use dancu_runtime::machine::{DiskSpace, now_ms};
 
+use super::advice::Urgency;
+use super::backup::{self, BackupHealth};
+use super::certificates;
 use crate::language::{localize, tr};
 use crate::m;
 
@@ -58,17 +64,56 @@ impl Diagnosis {
         Self { finding, text: text.into() }
     }
 
+    /// Adds a problem that does not affect writes yet.
+    fn and(self, problem: Option<String>) -> Self {
+        match (self.finding, problem) {
+            (_, None) => self,
+            (Finding::Well, Some(problem)) => Self::new(Finding::Trouble, problem),
+            (finding, Some(next)) => {
+                Self::new(finding, localize(m::HealthNextProblem { first: self.text, next }))
+            }
+        }
+    }
+
     /// Diagnoses a single node.
     pub fn of_node(node: &NodeStatus) -> Self {
-        match trouble(node) {
+        let diagnosis = match trouble(node) {
             _ if node.state() == NodeState::Waiting => waiting(node),
             Some(trouble) => Self::new(Finding::Trouble, trouble.text(node)),
             None => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
-        }
+        };
+        diagnosis.and(urgent_certificate(node, now_ms()))
     }
 
     /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
     pub fn of(nodes: &[NodeStatus]) -> Self {
+        Self::at(nodes, now_ms())
+    }
+
+    /// Like [`Diagnosis::of`], at a time in milliseconds since the Unix epoch.
+    pub fn at(nodes: &[NodeStatus], now_ms: u64) -> Self {
+        let service = Self::of_service(nodes);
+        if nodes.first().is_none_or(|asked| asked.removed || asked.state() == NodeState::Waiting) {
+            return service;
+        }
+        let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
+        let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
+        let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
+        let diagnosis = service.and(stopped).and(failing).and(certificate);
+        match (BackupHealth::of(nodes), diagnosis.finding) {
+            (BackupHealth::Absent, Finding::Well) => {
+                Self::new(Finding::Well, localize(m::HealthWellWithoutBackup { count: nodes.len() }))
+            }
+            (BackupHealth::Absent, _) => diagnosis.and(Some(localize(m::HEALTH_BACKUP_ABSENT))),
+            (BackupHealth::Unknown, Finding::Trouble) => {
+                diagnosis.and(Some(localize(m::HEALTH_BACKUP_UNKNOWN)))
+            }
+            _ => diagnosis,
+        }
+    }
+
+    /// Diagnoses whether the nodes serve calls, without regard to backups and expiry dates.
+    pub(super) fn of_service(nodes: &[NodeStatus]) -> Self {
         let Some(asked) = nodes.first() else {
             return Self::new(Finding::NoWrites, tr(m::DIAGNOSIS_NO_ANSWER));
         };
@@ -116,6 +161,18 @@ impl Diagnosis {
     }
 }
 
+/// Lists the names of nodes; `None` if there are none.
+fn names<'a>(nodes: impl Iterator<Item = &'a NodeStatus>) -> Option<String> {
+    let names: Vec<String> = nodes.map(name).collect();
+    (!names.is_empty()).then(|| names.join(tr(m::DIAGNOSIS_NODE_SEPARATOR)))
+}
+
+/// Describes a certificate of the node that has expired or is about to.
+fn urgent_certificate(node: &NodeStatus, now_ms: u64) -> Option<String> {
+    let urgent = certificates::warnings(node, now_ms).into_iter().find(|it| it.urgency == Urgency::Now)?;
+    Some(localize(m::HealthCertificate { node: name(node), problem: urgent.text }))
+}
+
 fn waiting(node: &NodeStatus) -> Diagnosis {
     let peer = node.member.as_ref().map(|member| member.peer_address.clone()).unwrap_or_default();
     let what = localize(m::DiagnosisWaiting { node: name(node), address: peer });
@@ -124,7 +181,8 @@ fn waiting(node: &NodeStatus) -> Diagnosis {
 
 /// Diagnoses a cluster that has a quorum. `spare` is the number of further voters that it can lose.
 fn degraded(nodes: &[NodeStatus], spare: usize, missing: &[String]) -> Diagnosis {
-    let troubled: Vec<_> = nodes.iter().filter_map(|node| Some((node, trouble(node)?))).collect();
+    let troubled = nodes.iter().filter_map(|node| Some((node, trouble(node)?)));
+    let troubled: Vec<_> = troubled.filter(|(_, trouble)| *trouble != Trouble::Backup).collect();
     // Voters first, because writes depend on them.
     let first = troubled.iter().find(|(node, _)| node.voter).or(troubled.first());
     let Some((node, trouble)) = first else {

@@ -1,12 +1,14 @@
 //! Interprets and formats the status of a cluster, for `dancu cluster` and the console.
 
 pub mod advice;
+pub mod backup;
 pub mod certificates;
 pub mod diagnosis;
 pub mod status;
 pub mod upgrade;
 
 pub use advice::{Advice, Place, Urgency, advice};
+pub use backup::BackupHealth;
 pub use diagnosis::{Diagnosis, Finding, id, is_disk_low, is_electing, leader_id, name, trouble};
 pub use status::{lag, node_json, state_word, status_text, under_way};
 pub use upgrade::Upgrade;

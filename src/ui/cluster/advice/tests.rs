@@ -82,11 +82,21 @@ fn certificates_become_urgent() {
             listener: "clients".to_owned(),
             ends_ms: NOW + days_left * day,
             authority_ends_ms: NOW + 1000 * day,
+            ..CertificateStatus::default()
         }];
         summary(&cluster).first().map(|(urgency, ..)| *urgency)
     };
     let expected = [Some(Urgency::Now), Some(Urgency::Soon), Some(Urgency::Later), None];
     assert_eq!([0, 20, 29, 31].map(urgency), expected);
+}
+
+#[test]
+fn backup_whose_node_is_down_is_urgent() {
+    let mut cluster = nodes(&[Leader, Follower, Follower, Gone, Gone]);
+    cluster[1].backup_node_ids = vec![5];
+    let first = advice(&cluster, NOW).remove(0);
+    assert_eq!((first.urgency, first.nodes), (Urgency::Now, vec!["n5".to_owned()]));
+    assert!(first.text.starts_with("the backup has stopped"), "{}", first.text);
 }
 
 #[test]

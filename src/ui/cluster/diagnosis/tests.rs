@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::cluster::Member;
+use dancu_proto::cluster::{BackupStatus, CertificateStatus, Member};
 
 use super::*;
 use crate::language::{Language, within};
@@ -69,7 +69,10 @@ fn each_line_has_a_translation() {
     removed[0].removed = true;
     let mut full = nodes(&[Leader, Follower, Follower], &[]);
     (full[1].disk_size_bytes, full[1].disk_free_bytes) = (100, 9);
+    let mut stopped = nodes(&[Leader], &[Gone]);
+    stopped[0].backup_node_ids = vec![2];
     let clusters = [
+        stopped,
         Vec::new(),
         refused,
         removed,
@@ -88,7 +91,20 @@ fn each_line_has_a_translation() {
         assert_eq!(english.finding, vietnamese.finding);
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<BTreeSet<_>>();
         let common = &words(&english.text) & &words(&vietnamese.text);
-        for word in ["the", "answer:", "answers", "again", "all", "is", "more,", "continue;", "and"] {
+        for word in [
+            "the",
+            "answer:",
+            "answers",
+            "again",
+            "all",
+            "is",
+            "more,",
+            "continue;",
+            "and",
+            "BACKUP:",
+            "BACKUP",
+            "writes",
+        ] {
             assert!(!common.contains(word), "{word:?} in {}", vietnamese.text);
         }
     }
@@ -193,5 +209,87 @@ fn unreachable_leader_leads_while_a_follower_reaches_it() {
         nodes[position].stall =
             Some(dancu_proto::cluster::Stall { cause: StallCause::Leader.into(), ..Default::default() });
         assert_eq!(Diagnosis::of(&nodes).finding, finding);
+    }
+}
+
+fn backup(problem: &str) -> BackupStatus {
+    BackupStatus { problem: problem.to_owned(), ..BackupStatus::default() }
+}
+
+#[test]
+fn backup_whose_node_is_down_is_in_the_line_whatever_else_is_wrong() {
+    let cases: [(&[NodeState], Finding); 3] = [
+        (&[Leader, Follower, Follower], Finding::Trouble),
+        (&[Leader, Follower, Gone], Finding::Trouble),
+        (&[Follower, Follower, Gone, Gone], Finding::NoWrites),
+    ];
+    for (voters, finding) in cases {
+        for down in [Gone, Waiting, OutOfService] {
+            let mut cluster = nodes(voters, &[Gone, down]);
+            let writer = cluster.len() as u64;
+            // The contacted node need not be the one that remembers.
+            cluster[1].backup_node_ids = vec![writer];
+            let diagnosis = Diagnosis::of(&cluster);
+            assert_eq!((diagnosis.finding, BackupHealth::of(&cluster)), (finding, BackupHealth::Stopped));
+            assert!(diagnosis.text.ends_with(&format!(". BACKUP STOPPED on n{writer}")), "{diagnosis:?}");
+        }
+    }
+}
+
+#[test]
+fn another_problem_does_not_hide_a_failing_backup() {
+    let mut cluster = nodes(&[Leader, Follower, Gone], &[Learner]);
+    cluster[3].backup = Some(backup("the disk is full"));
+    for not_ready in ["", "no leader"] {
+        not_ready.clone_into(&mut cluster[3].not_ready);
+        let text = Diagnosis::of(&cluster).text;
+        assert!(
+            text.starts_with("n3 does not answer") && text.contains(". n4 cannot keep the backup"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn cluster_without_a_backup_is_told_so() {
+    let judged = |cluster: &[NodeStatus]| {
+        let Diagnosis { finding, text } = Diagnosis::of(cluster);
+        (finding, BackupHealth::of(cluster).word(), text)
+    };
+    let mut cluster = nodes(&[Leader, Follower, Follower], &[Learner]);
+    // The node has just restarted without its backup, and the voter has not heard of that yet.
+    cluster[0].backup_node_ids = vec![4];
+    let expected = "all well: 4 nodes, but NO BACKUP: set [backup] on one node".to_owned();
+    assert_eq!(judged(&cluster), (Finding::Well, "absent", expected));
+    cluster[3].backup = Some(backup(""));
+    assert_eq!(judged(&cluster), (Finding::Well, "current", "all well: 4 nodes".to_owned()));
+
+    let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+    "no leader".clone_into(&mut cluster[2].not_ready);
+    let expected = "n3 is not ready: see below. NO BACKUP: set [backup] on one node".to_owned();
+    assert_eq!(judged(&cluster), (Finding::Trouble, "absent", expected));
+    let (_, word, text) = judged(&nodes(&[Leader], &[Gone]));
+    assert!(word == "unknown" && text.ends_with(". No running node writes a backup"), "{text}");
+    assert!(!judged(&nodes(&[Waiting], &[])).2.contains("backup"));
+}
+
+#[test]
+fn certificate_that_is_about_to_expire_is_not_well() {
+    const DAY: u64 = 86_400_000;
+    let now = now_ms();
+    for (ends_ms, authority_ends_ms, finding) in [
+        (now + 20 * DAY, now + 1000 * DAY, Finding::Well),
+        (now + DAY, now + 1000 * DAY, Finding::Trouble),
+        (now + 300 * DAY, now + DAY, Finding::Trouble),
+        (now + 300 * DAY, now - DAY, Finding::Trouble),
+    ] {
+        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        let listener = "peers".to_owned();
+        cluster[2].certificates =
+            vec![CertificateStatus { listener, ends_ms, authority_ends_ms, ..CertificateStatus::default() }];
+        for diagnosis in [Diagnosis::at(&cluster, now), Diagnosis::of_node(&cluster[2])] {
+            assert_eq!(diagnosis.finding, finding, "{diagnosis:?}");
+            assert_eq!(diagnosis.text.starts_with("n3: "), finding == Finding::Trouble, "{diagnosis:?}");
+        }
     }
 }

@@ -1,0 +1,13 @@
+## The first line of the cluster status
+
+# Scripts search for the words of diagnosis-cluster-well at the start of this line.
+health-well-without-backup = all well: { $count } nodes, but NO BACKUP: set [backup] on one node
+health-backup-absent = NO BACKUP: set [backup] on one node
+health-backup-unknown = No running node writes a backup
+health-backup-stopped = BACKUP STOPPED on { $nodes }
+health-certificate = { $node }: { $problem }
+health-next-problem = { $first }. { $next }
+
+## Advice
+
+health-advice-backup-stopped = the backup has stopped, because this node writes it and is down: if all disks failed now, the changes since then would be lost. Start or repair the node

@@ -1,0 +1,13 @@
+## The first line of the cluster status
+
+# Scripts search for the words of diagnosis-cluster-well at the start of this line.
+health-well-without-backup = mọi thứ bình thường: { $count } nút, nhưng CHƯA CÓ SAO LƯU: hãy cấu hình [backup] trên một nút
+health-backup-absent = CHƯA CÓ SAO LƯU: hãy cấu hình [backup] trên một nút
+health-backup-unknown = Không nút nào đang chạy thực hiện sao lưu
+health-backup-stopped = SAO LƯU ĐÃ DỪNG trên { $nodes }
+health-certificate = { $node }: { $problem }
+health-next-problem = { $first }. { $next }
+
+## Advice
+
+health-advice-backup-stopped = việc sao lưu đã dừng vì nút này thực hiện sao lưu và đang ngừng hoạt động: nếu mọi ổ đĩa hỏng lúc này, các thay đổi từ đó đến nay sẽ mất. Hãy khởi động hoặc sửa nút này
