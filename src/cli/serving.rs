@@ -4,12 +4,12 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use dancu_node::raft::Node;
+use dancu_node::raft::{Node, StartError};
 use dancu_node::service;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::http::{self, StatusSource};
 use dancu_runtime::metrics::Metrics;
-use dancu_runtime::tls::{Principal, Tls, warn_of_plaintext};
+use dancu_runtime::tls::{Tls, TrustDomain, warn_of_plaintext};
 use dancu_ui::Failure;
 use dancu_ui::cluster::node_json;
 use dancu_ui::language::localize;
@@ -24,6 +24,8 @@ const OTHER_DESCRIPTORS: u64 = 1024;
 
 /// A running node.
 pub struct Serving {
+    /// The configuration as it was loaded.
+    config: NodeConfig,
     node: Arc<Node>,
     stop: CancellationToken,
     clients: JoinHandle<Result<(), service::ServeError>>,
@@ -39,6 +41,7 @@ impl Serving {
     pub async fn start(mut config: NodeConfig) -> Result<Self, Failure> {
         raise_descriptor_limit(config.limits.max_connections);
         forbid_core_dumps();
+        let loaded = config.clone();
         let clients = listen("client_listen", config.client_listen).await?;
         let http = match config.http_listen {
             Some(address) => Some(listen("http_listen", address).await?),
@@ -50,8 +53,9 @@ impl Serving {
         config.http_listen = http.as_ref().map(bound).transpose()?;
         let tls = certificates(&config)?;
         let metrics = Arc::new(Metrics::new());
+        metrics.slow_log.set_threshold_ms(config.log.slow_call_ms);
         let limits = config.limits.clone();
-        let node = Node::start(config, metrics.clone()).await.map_err(Failure::fault)?;
+        let node = Node::start(config, metrics.clone()).await.map_err(start_failure)?;
 
         let stop = CancellationToken::new();
         let service = {
@@ -62,7 +66,11 @@ impl Serving {
             let source = Arc::new(Source(node.clone()));
             tokio::spawn(http::serve(listener, source, metrics, stop.clone().cancelled_owned()))
         });
-        Ok(Self { node, stop, clients: service, http })
+        Ok(Self { config: loaded, node, stop, clients: service, http })
+    }
+
+    pub fn config(&self) -> &NodeConfig {
+        &self.config
     }
 
     pub fn node(&self) -> &Arc<Node> {
@@ -109,14 +117,19 @@ impl Serving {
     }
 }
 
+/// Classifies an error at startup, so that a service manager does not restart a node that is misconfigured.
+pub(crate) fn start_failure(error: StartError) -> Failure {
+    if error.is_misconfiguration() { Failure::input(error) } else { Failure::fault(error) }
+}
+
 /// Loads the certificates for the client listener.
 fn certificates(config: &NodeConfig) -> Result<Option<Arc<Tls>>, Failure> {
     let Some(folder) = &config.client_tls else {
         warn_of_plaintext("clients are served", "ask for anything", "client_tls", config.client_listen);
         return Ok(None);
     };
-    let tls = Tls::load(folder, Some(&Principal::node(&config.name)));
-    let tls = tls.map_err(|error| Failure::Fault(localize(error.message())))?;
+    let tls = Tls::load_listener(folder, &config.name, TrustDomain::Clients);
+    let tls = tls.map_err(|error| Failure::Input(localize(error.message())))?;
     Ok(Some(Arc::new(tls.admitting_tls_1_2(config.client_tls_1_2))))
 }
 
