@@ -54,6 +54,8 @@
 //! | `trimming` | when to take a snapshot, and how much of the log to purge |
 //! | `catching_up` | tracking lagging nodes, for which the log is retained |
 //! | `audit_sync` | checkpoints and copies of the audit logs |
+//! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
+//! | `audit_copies` | the audit logs of former members: passing them to new central nodes, and their lost parts |
 //! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `certificates` | the expiry of this node's certificates |
 //! | `archiving` | writing backups |
@@ -87,6 +89,7 @@ mod admin;
 mod age;
 mod agreement;
 mod archiving;
+mod audit_copies;
 mod audit_sync;
 mod barrier;
 mod catching_up;
@@ -135,6 +138,7 @@ mod timers;
 mod trimming;
 mod types;
 mod voter_change;
+pub(crate) mod write_log;
 
 /// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
 pub use crate::storage::state::{
