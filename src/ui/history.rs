@@ -43,6 +43,7 @@ pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
             "request_id": by.request_id,
             "purpose": by.purpose,
             "confirmed": confirmed(v),
+            "created": v.created,
             "annuls": v.annuls.as_ref().map(|annuls| {
                 let grounds = annuls.grounds.clone().unwrap_or_default();
                 json!({
@@ -140,8 +141,9 @@ fn line(
             localize(m::HistoryConfirmed { warnings: doubts.join(", ") })
         }
     };
-    let change = earlier
-        .map_or_else(|| tr(m::HISTORY_OLDEST).to_owned(), |earlier| change(earlier, version, names, ends));
+    let oldest = if version.created { m::HISTORY_CREATED } else { m::HISTORY_OLDEST };
+    let change =
+        earlier.map_or_else(|| tr(oldest).to_owned(), |earlier| change(earlier, version, names, ends));
     let change = annulled.into_iter().chain([change, confirmed]).filter(|text| !text.is_empty());
     Line {
         revision: version.person.as_ref().map_or(0, |person| person.record_revision),
@@ -428,6 +430,7 @@ mod tests {
         let shown = versions_text(&[new.clone(), old.clone()], None);
         assert_eq!(shown.matches("gender: male → female").count(), 1, "{shown}");
         assert_eq!(shown.matches("the oldest version that is kept").count(), 1, "{shown}");
+        assert!(versions_text(&[PersonVersion { created: true, ..old.clone() }], None).ends_with(" created"));
         assert!(versions_text(std::slice::from_ref(&new), Some(&old)).ends_with("gender: male → female"));
         let confirmed = vec![Doubt::Gender.into(), Doubt::ParentAge.into()];
         let written_by = Some(RequestContext { confirmed, ..RequestContext::default() });

@@ -47,6 +47,7 @@ async fn reads_before_the_retention_are_refused_with_the_first_revision() {
 
     let now = versions(&server, Key::PersonUid(uid), ReadOptions::default()).await.unwrap();
     assert_eq!(now.len(), 1, "the older version is gone");
+    assert!(!now[0].created, "the oldest remaining version did not create the record");
     let written_at_ms = now[0].written_at_ms;
     for options in [as_of(first, 0), as_of(0, written_at_ms - 1)] {
         let refusal = server.read(id(1), options).await.unwrap_err();
@@ -64,6 +65,22 @@ async fn reads_before_the_retention_are_refused_with_the_first_revision() {
     let shown = || server.node.metrics().encode();
     eventually(|| async { shown().lines().any(|line| line == first_kept) }).await;
     assert!(shown().lines().any(|line| line == "dancu_history_compacted_versions_total 1"));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_first_version_is_marked_as_the_creation() {
+    let server = Server::ready_with(LimitsConfig::default(), HistoryConfig::default()).await;
+    let (uid, _) = server.create("r1", person(1)).await.unwrap();
+    let created = async |limit| {
+        let request = ReadPersonHistoryRequest { key: Some(key(id(1))), limit, ..Default::default() };
+        let versions = server.registry().read_person_history(request).await.unwrap().into_inner().versions;
+        versions.iter().map(|version| version.created).collect::<Vec<_>>()
+    };
+    assert_eq!(created(1).await, [true]);
+    rename(&server, "r2", uid, "Thủy").await;
+    assert_eq!(created(2).await, [false, true]);
+    assert_eq!(created(1).await, [false], "the last version of a page");
     server.shutdown().await;
 }
 

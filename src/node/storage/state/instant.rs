@@ -16,7 +16,7 @@ use rocksdb::ReadOptions;
 
 use super::generation::{Generation, RawRow};
 use super::tables::{Row, Table, history_key, id_key, id_of, split_superseded_key};
-use super::view::version_of;
+use super::view::{StateView, version_of};
 use crate::storage::error::StorageError;
 
 /// A revision and the time at which it was written, as found in a table row.
@@ -25,6 +25,14 @@ pub(super) struct RevisionRow {
     pub number: u64,
     pub revision: u64,
     pub at_ms: u64,
+}
+
+impl StateView {
+    /// True if compaction has not deleted the predecessor of any version that was written at this revision. A record's oldest
+    /// version is then the one that created it. Call this after reading the versions, because compaction may run meanwhile.
+    pub fn keeps_versions_before(&self, revision: u64) -> bool {
+        revision > self.generation.first().revision
+    }
 }
 
 impl Generation {

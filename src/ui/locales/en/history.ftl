@@ -7,6 +7,7 @@ history-column-change = change
 
 ## Versions
 
+history-created = created
 history-oldest = the oldest version that is kept
 history-confirmed = confirmed: { $warnings }
 history-source = source: { $source }

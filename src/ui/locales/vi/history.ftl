@@ -7,6 +7,7 @@ history-column-change = thay đổi
 
 ## Versions
 
+history-created = tạo hồ sơ
 history-oldest = phiên bản cũ nhất còn lưu
 history-confirmed = đã xác nhận: { $warnings }
 history-source = nguồn: { $source }
