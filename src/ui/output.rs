@@ -149,6 +149,14 @@ pub fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
     build_table(header, rows, terminal_width()).trim_fmt()
 }
 
+/// The width at which [`wrapped_table`] wraps if standard output is not a terminal.
+const PIPED_WIDTH: u16 = 120;
+
+/// Like [`table`], but also wraps in a pipe, such as to a pager. Use it for cells that hold long lists.
+pub fn wrapped_table(header: &[&str], rows: Vec<Vec<String>>) -> String {
+    build_table(header, rows, terminal_width().or(Some(PIPED_WIDTH))).trim_fmt()
+}
+
 fn build_table(header: &[&str], rows: Vec<Vec<String>>, width: Option<u16>) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_header(header).add_rows(rows);

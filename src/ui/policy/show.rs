@@ -9,7 +9,7 @@ use super::words;
 use crate::audit::Names;
 use crate::language::{localize, tr};
 use crate::m;
-use crate::output::table;
+use crate::output::wrapped_table;
 
 /// The policies of an agency.
 pub fn policies_of<'a>(
@@ -64,18 +64,14 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
             if agency.suspended { format!("suspended: {}", agency.suspended_because) } else { String::new() },
         ]
     };
+    let names = Names::of(all);
+    // One row for each permission of a policy, with the policy's name in the first.
     let policy = |policy: &AccessPolicy| {
-        let list = |value: &Value| {
-            let words: Vec<&str> = value.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-            words.join(", ")
-        };
-        let shown = policy_json(policy);
-        let mut cells = vec![policy.name.clone(), policy.purposes.join(", ")];
-        cells.extend(["legal_bases", "read", "verify", "operations"].map(|part| list(&shown[part])));
-        cells.push(words::restrictions(policy));
-        cells
+        let mut name = policy.name.clone();
+        let row = move |(label, text): words::Line| vec![std::mem::take(&mut name), label, text];
+        words::policy(policy, &names).into_iter().map(row).collect::<Vec<_>>()
     };
-    let agencies = table(
+    let agencies = wrapped_table(
         &[
             tr(m::POLICY_COLUMN_AGENCY),
             tr(m::POLICY_COLUMN_NAME),
@@ -86,18 +82,7 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
         ],
         all.agencies.iter().map(agency).collect(),
     );
-    let policies = table(
-        &[
-            "policy",
-            tr(m::POLICY_COLUMN_PURPOSES),
-            "bases",
-            "reads",
-            "verifies",
-            "does",
-            tr(m::POLICY_COLUMN_REQUIRES),
-        ],
-        all.policies.iter().map(policy).collect(),
-    );
+    let policies = wrapped_table(&["policy", "", ""], all.policies.iter().flat_map(policy).collect());
     let procedures = all.procedures.len();
     format!("{agencies}\n\n{policies}\n\n{procedures} procedures: \"dancu procedures\" lists them")
 }

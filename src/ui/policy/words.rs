@@ -86,12 +86,6 @@ fn daily_limit(policy: &AccessPolicy) -> String {
     }
 }
 
-/// Describes all restrictions of a policy in one line.
-pub(super) fn restrictions(policy: &AccessPolicy) -> String {
-    let all = [requirement(policy), conditions(policy), daily_limit(policy)];
-    list(all.into_iter().filter(|text| !text.is_empty()), "; ")
-}
-
 /// Translates the labels, and omits lines whose text is empty.
 pub fn lines<const N: usize>(all: [(Text, String); N]) -> Vec<Line> {
     let all = all.into_iter().filter(|(_, text)| !text.is_empty());
@@ -177,6 +171,8 @@ fn describe_operation(operation: Operation) -> Option<Text> {
         Operation::Statistics => m::POLICY_OPERATION_STATISTICS,
         Operation::DiscloseAccesses => m::POLICY_OPERATION_DISCLOSE_ACCESSES,
         Operation::Token => m::POLICY_OPERATION_TOKEN,
+        Operation::Protect => m::POLICY_OPERATION_PROTECT,
+        Operation::SeeProtected => m::POLICY_OPERATION_SEE_PROTECTED,
     })
 }
 
@@ -217,8 +213,10 @@ mod tests {
         let strict = AccessPolicy { require_case: true, people_per_officer_day: 40, ..everything("a", "b") };
         let expected = "calls need: an officer's own certificate, a case number\none officer may read: 40 people a day\n";
         assert!(shown(&strict).contains(expected), "{}", shown(&strict));
-        assert_eq!(restrictions(&strict), "an officer's own certificate, a case number; 40 people a day");
-        assert_eq!(restrictions(&everything("a", "b")), "");
+        assert_eq!(conditions(&strict), "an officer's own certificate, a case number");
+        assert_eq!(daily_limit(&strict), "40 people a day");
+        let open = everything("a", "b");
+        assert_eq!([conditions(&open), daily_limit(&open)], ["", ""]);
     }
 
     #[test]

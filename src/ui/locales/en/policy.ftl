@@ -2,8 +2,6 @@
 
 policy-column-agency = agency
 policy-column-name = name
-policy-column-requires = requires
-policy-column-purposes = purposes
 
 ## An agency and its limits
 

@@ -2,8 +2,6 @@
 
 policy-column-agency = cơ quan
 policy-column-name = họ và tên
-policy-column-requires = điều kiện
-policy-column-purposes = mục đích
 
 ## An agency and its limits
 
