@@ -84,12 +84,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         }
         return Ok(ExitCode::SUCCESS);
     }
-    let kind = match (args.exact, figures.counts.is_empty(), figures.ages_on) {
-        (true, _, _) => localize(m::STATS_EXACT),
-        (false, false, _) => localize(m::STATS_PUBLISHED),
-        (false, true, Some(day)) => localize(m::StatsEmptyOnDate { date: day }),
-        (false, true, None) => localize(m::STATS_EMPTY),
-    };
+    let kind = kind_of(&figures, args.exact, meta.revision);
     let json = || {
         let mut json = figures.json(&meta, args.exact);
         if let Some(ms) = registered_before_ms {
@@ -103,6 +98,17 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         || figures.text(),
         || coverage.into_iter().chain([source]).collect::<Vec<_>>().join("\n"),
     )
+}
+
+/// Says whether the figures are exact or published, and why published figures are empty.
+fn kind_of(figures: &Figures, exact: bool, revision: u64) -> String {
+    match (exact, figures.counts.is_empty(), figures.ages_on) {
+        (true, _, _) => localize(m::STATS_EXACT),
+        (false, false, _) => localize(m::STATS_PUBLISHED),
+        (false, true, Some(day)) if revision == 0 => localize(m::StatsBeforeFirstRecord { date: day }),
+        (false, true, Some(day)) => localize(m::StatsEmptyOnDate { date: day }),
+        (false, true, None) => localize(m::STATS_EMPTY),
+    }
 }
 
 fn population(args: &Args) -> CountPopulationRequest {
@@ -251,6 +257,15 @@ mod tests {
         for bad in ["2026-13", "2026-1", "december", "2026-12-32", ""] {
             assert!(parse_as_of(bad).is_err(), "accepted {bad:?}");
         }
+    }
+
+    #[test]
+    fn empty_published_figures_are_explained() {
+        let ages_on = dates::date("2026-12-01").ok();
+        let empty = Figures { columns: Vec::new(), counts: Vec::new(), ages_on };
+        assert!(kind_of(&empty, false, 0).contains("2026-12-01, when the register was still empty"));
+        assert!(kind_of(&empty, false, 7).contains("no group had 10 people on 2026-12-01"));
+        assert_eq!(kind_of(&empty, true, 0), "exact figures");
     }
 
     #[derive(Parser)]

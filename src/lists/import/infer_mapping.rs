@@ -112,6 +112,8 @@ mod tests {
             told.contains("1 REJECTED, not listed (cannot write ") && told.contains("--rejects"),
             "{told}"
         );
+        assert!(told.contains("masked as 99/99/9999, where 9 is any digit"), "{told}");
+        assert!(shown.contains("MASKED AS (9: A DIGIT)") && shown.contains("99/99/9999"), "{shown}");
         let told = tally.remarks();
         assert!(told.contains("To be checked, 1 times, not listed (cannot write "), "{told}");
         std::fs::remove_dir_all(mapping.parent().unwrap()).unwrap();

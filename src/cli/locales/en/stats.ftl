@@ -2,6 +2,7 @@
 
 stats-exact = exact figures
 stats-published = published: rounded, without groups under 10 people
+stats-before-first-record = published figures are those of { $date }, when the register was still empty; agencies with a licence for statistics can use --exact
 stats-empty-on-date = no group had 10 people on { $date }; agencies with a licence for statistics can use --exact
 stats-empty = no group had 10 people at that time; agencies with a licence for statistics can use --exact
 stats-source = { $kind } · revision { $revision } · by { $node }

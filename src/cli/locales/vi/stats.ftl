@@ -2,6 +2,7 @@
 
 stats-exact = số liệu chính xác
 stats-published = số liệu công bố: đã làm tròn, không gồm nhóm dưới 10 người
+stats-before-first-record = số liệu công bố là của ngày { $date }, khi chưa có hồ sơ nào; cơ quan được cấp phép thống kê có thể dùng --exact
 stats-empty-on-date = ngày { $date } không nhóm nào có 10 người; cơ quan được cấp phép thống kê có thể dùng --exact
 stats-empty = khi đó không nhóm nào có 10 người; cơ quan được cấp phép thống kê có thể dùng --exact
 stats-source = { $kind } · phiên bản { $revision } · từ { $node }

@@ -40,7 +40,7 @@ summary-remarks-unlisted = To be checked, { $count } times, not listed ({ $cause
 cause-in-sheet = { $cause } (for example { $sheet })
 # $line is a number or cause-sheet-line.
 cause-on-line = { $cause } (first on line { $line })
-cause-on-line-with-format = { $cause } (first on line { $line }, written as { $format })
+cause-on-line-with-format = { $cause } (first on line { $line }, masked as { $format }, where 9 is any digit and A or a any letters)
 cause-sheet-line = { $line } of sheet { $sheet }
 cause-others = other causes: see the list
 

@@ -40,7 +40,7 @@ summary-remarks-unlisted = Cần kiểm tra, { $count } lần, chưa ghi thành 
 cause-in-sheet = { $cause } (ví dụ { $sheet })
 # $line is a number or cause-sheet-line.
 cause-on-line = { $cause } (lần đầu ở dòng { $line })
-cause-on-line-with-format = { $cause } (lần đầu ở dòng { $line }, viết dạng { $format })
+cause-on-line-with-format = { $cause } (lần đầu ở dòng { $line }, đã che thành { $format }, trong đó 9 là chữ số và A hoặc a là chữ cái)
 cause-sheet-line = { $line } của trang tính { $sheet }
 cause-others = nguyên nhân khác: xem danh sách
 
