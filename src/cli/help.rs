@@ -30,7 +30,19 @@ fn groups() -> [(&'static str, &'static [&'static str]); 6] {
     [
         (
             "Clusters",
-            &["node", "cluster", "console", "recover", "backup", "restore", "certs", "dev", "demo", "bench"],
+            &[
+                "node",
+                "cluster",
+                "console",
+                "support-bundle",
+                "recover",
+                "backup",
+                "restore",
+                "certs",
+                "dev",
+                "demo",
+                "bench",
+            ],
         ),
         ("Whole populations", &["generate", "import", "load"]),
         (
@@ -50,17 +62,25 @@ fn groups() -> [(&'static str, &'static [&'static str]); 6] {
         ),
         ("Access control and audit", &["policy", "consent", "feed", "audit"]),
         ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
-        (tr(m::HELP_GROUP_USAGE), &[connection::TOPIC, "completion"]),
+        (tr(m::HELP_GROUP_USAGE), &[connection::TOPIC, "completion", "version"]),
     ]
 }
 
-/// Adds the examples and the help topic, groups the commands with ungrouped ones last, and hides empty default values.
+/// Second names for the commands whose first name is hard to guess.
+const ALIASES: [(&str, &str); 4] =
+    [("uin", "personal-id"), ("attributes", "fields"), ("check", "check-list"), ("link", "verify-link")];
+
+/// Adds the aliases, the examples and the help topic, groups the commands with ungrouped ones last, and hides empty default values.
 pub fn arranged(command: Command) -> Command {
     let shown = |arg: Arg| {
         let is_empty = matches!(arg.get_default_values(), [only] if only.is_empty());
         if is_empty { arg.hide_default_value(true) } else { arg }
     };
-    let command = examples::added(command.subcommand(connection::topic()), "");
+    let with_aliases = |command: Command| {
+        let alias = ALIASES.into_iter().find(|(name, _)| *name == command.get_name());
+        command.visible_aliases(alias.map(|(_, alias)| alias))
+    };
+    let command = examples::added(command.mut_subcommands(with_aliases).subcommand(connection::topic()), "");
     grouped(with_each_arg(command, &shown))
 }
 
@@ -259,15 +279,17 @@ pub fn read(command: Command, words: &[OsString]) -> Result<ArgMatches, clap::Er
 
 fn grouped(command: Command) -> Command {
     let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
-    let known: Vec<&str> = shown.map(Command::get_name).collect();
-    let width = known.iter().map(|name| name.len()).max().unwrap_or_default();
+    let label = |command: &Command| command.get_name_and_visible_aliases().join(", ");
+    let known: Vec<&Command> = shown.collect();
+    let width = known.iter().map(|command| label(command).len()).max().unwrap_or_default();
     let grouped: Vec<&str> = groups().into_iter().flat_map(|(_, names)| names).copied().collect();
-    let others: Vec<&str> = known.into_iter().filter(|name| !grouped.contains(name)).collect();
+    let others: Vec<&str> =
+        known.into_iter().map(Command::get_name).filter(|name| !grouped.contains(name)).collect();
     let mut text = String::new();
     for (title, names) in groups().into_iter().chain([("Others", others.as_slice())]) {
-        let about = |name: &&str| command.find_subcommand(name)?.get_about().map(ToString::to_string);
-        let lines = names.iter().filter_map(|name| Some(format!("  {name:width$}  {}\n", about(name)?)));
-        let lines: String = lines.collect();
+        let line =
+            |command: &Command| Some(format!("  {:width$}  {}\n", label(command), command.get_about()?));
+        let lines: String = names.iter().filter_map(|name| line(command.find_subcommand(name)?)).collect();
         if !lines.is_empty() {
             text += &format!("\n{title}:\n{lines}");
         }

@@ -8,6 +8,7 @@
 //!
 //! * `node` runs a node.
 //! * `cluster` bootstraps a cluster, changes its membership, and shows its status.
+//! * `support_bundle` collects what is needed to diagnose a cluster.
 //! * `recover` recovers from the permanent loss of a quorum.
 //! * `backup` shows the status of a backup, and runs test restores.
 //! * `restore` starts a new cluster from a backup.
@@ -22,6 +23,7 @@
 //! * `audit` queries the audit trail and verifies its integrity.
 //! * `stats` counts people and events.
 //! * `unit` looks up administrative units (provinces, districts and communes).
+//! * `version` prints the version.
 //! * `lab` provides local test clusters, benchmarks and synthetic data.
 //!
 //! These modules support the commands:
@@ -65,12 +67,15 @@ mod policy;
 mod receipt;
 mod recover;
 mod register;
+mod reload;
 mod restore;
 mod service_manager;
 mod serving;
 mod stats;
+mod support_bundle;
 mod unit;
 mod verify;
+mod version;
 
 /// The messages of this crate, generated from `locales/`.
 mod m {
@@ -122,6 +127,8 @@ enum Command {
     ///
     /// The console is served only on this machine, and queries the nodes with your certificates. It works without a quorum.
     Console(Box<console::Args>),
+    #[command(about = tr(m::HELP_BUNDLE), long_about = help::paragraphs(m::HELP_BUNDLE, m::HELP_BUNDLE_DETAILS))]
+    SupportBundle(support_bundle::Args),
     /// Recover from the permanent loss of a majority of the central nodes
     #[command(subcommand)]
     Recover(recover::Command),
@@ -168,6 +175,8 @@ enum Command {
     Unit(unit::Args),
     #[command(about = tr(m::HELP_COMPLETION))]
     Completion(man::Completion),
+    #[command(about = tr(m::HELP_VERSION_OPTION))]
+    Version,
     /// Write the man pages and shell completions of this program
     #[command(hide = true)]
     Man(man::Args),
@@ -209,7 +218,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return help::print(error),
     };
-    let outcome = run(cli);
+    let outcome = run(cli, version);
     dancu_runtime::background::end();
     dancu_runtime::telemetry::flush();
     match outcome {
@@ -242,7 +251,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
     help::with_each_arg(command, &given)
 }
 
-fn run(cli: Cli) -> Result<ExitCode, Failure> {
+fn run(cli: Cli, version: &str) -> Result<ExitCode, Failure> {
     let output = Output::new(cli.json);
     // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -258,12 +267,13 @@ fn run(cli: Cli) -> Result<ExitCode, Failure> {
     })?;
     runtime.block_on(async {
         match cli.command {
-            Command::Node(args) => node::run(args).await,
+            Command::Node(args) => node::run(args, &output).await,
             Command::Dev(args) => dev::run(args, &output).await,
             Command::Demo(args) => demo::run(args, &output).await,
             Command::Bench(args) => bench::run(args, &output).await,
             Command::Cluster(command) => cluster::run(command, &output).await,
             Command::Console(args) => console::run(*args, &output).await,
+            Command::SupportBundle(args) => support_bundle::run(args, &output).await,
             Command::Recover(command) => recover::run(command, &output).await,
             Command::Backup(command) => backup::run(*command, &output).await,
             Command::Restore(args) => restore::run(*args, &output).await,
@@ -282,6 +292,7 @@ fn run(cli: Cli) -> Result<ExitCode, Failure> {
             Command::Stats(args) => stats::run(*args, &output).await,
             Command::Unit(args) => unit::run(args, &output).await,
             Command::Completion(args) => man::completion(&args, documented()),
+            Command::Version => version::run(version, &output),
             Command::Man(args) => man::run(&args, documented()),
         }
     })

@@ -107,7 +107,9 @@ fn with_context(path: &[u32], context: &RequestContext) -> Bytes {
 pub fn expected(method: &str) -> [bool; 4] {
     let (service, name) = method.split_once('/').unwrap();
     match (service, name) {
-        ("ClusterAdmin", "Status" | "Digest" | "ReadRecovery") => [false, true, true, false],
+        ("ClusterAdmin", "Status" | "Digest" | "ReadRecovery" | "ReadDiagnostics") => {
+            [false, true, true, false]
+        }
         ("ClusterAdmin", _) => [false, false, true, false],
         ("Health" | "ServerReflection" | "AdminUnits" | "Statistics", _)
         | (_, "CheckUinStructure" | "VerifyReceipt") => [true; 4],

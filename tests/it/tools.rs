@@ -309,7 +309,48 @@ fn tools_version_names_the_commit_of_a_checkout() {
     let commit = out.trim_end().strip_prefix(concat!("dancu ", env!("CARGO_PKG_VERSION"))).unwrap();
     let is_hash = |hash: &str| hash.len() >= 7 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
     let hash = commit.strip_prefix(" (").and_then(|rest| rest.strip_suffix(')'));
-    assert!(commit.is_empty() || hash.is_some_and(is_hash), "{out}");
+    let is_checkout = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(".git").exists();
+    assert!(if is_checkout { hash.is_some_and(is_hash) } else { commit.is_empty() }, "{out}");
+    assert_eq!(run(["version"]).1, out);
+}
+
+#[test]
+fn tools_survive_a_closed_pipe_and_keep_their_exit_code() {
+    let folder = tempfile::tempdir().unwrap();
+    let dev = Dev::start(&folder.path().join("data"));
+    let endpoint = dev.address(0);
+    let person = r#"{"birth_name": {"given": "An"}, "birth_date": "1990-05-17", "gender": "male"}"#;
+    for (code, words) in [
+        (0, &["person", "create", person, "-e", &endpoint][..]),
+        (0, &["person", "get", "uid=1", "-e", &endpoint]),
+        (1, &["person", "get", "uid=2", "-e", &endpoint]),
+        (0, &["event", "death", "uid=1", "-e", &endpoint]),
+        (0, &["stats", "--exact", "--csv", "-e", &endpoint]),
+        (0, &["generate", "--count", "10"]),
+        (0, &["--help"]),
+        (2, &["person", "get"]),
+        (2, &["import", "missing.ndjson", "-e", &endpoint]),
+    ] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let status = dancu(words).stdout(writer.try_clone().unwrap()).stderr(writer).status().unwrap();
+        assert_eq!(status.code(), Some(code), "{words:?}");
+    }
+    dev.interrupt();
+}
+
+#[test]
+fn tools_policy_show_fits_a_pager() {
+    let folder = tempfile::tempdir().unwrap();
+    let dev = Dev::start(&folder.path().join("data"));
+    let (endpoint, policies) = (dev.address(0), concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/policy.toml"));
+    assert_eq!(run(["policy", "apply", policies, "-e", &endpoint]).0, 0);
+    for language in ["en", "vi"] {
+        let (code, out, err) = run(["policy", "show", "--lang", language, "-e", &endpoint]);
+        assert!(code == 0 && out.contains("BANK01") && out.contains("know-your-customer"), "{out}{err}");
+        assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
+    }
+    dev.interrupt();
 }
 
 #[test]

@@ -95,15 +95,11 @@ mod tests {
     }
 
     #[test]
-    fn every_command_for_clerks_has_an_example() {
+    fn every_command_has_an_example() {
         let command = crate::command();
-        let for_clerks = |names: &&[&str]| names.contains(&"person") || names.contains(&"verify");
-        let groups = crate::help::groups().into_iter().map(|(_, names)| names).filter(for_clerks);
-        for name in groups.flatten().chain(&["import", "consent"]) {
-            for command in all(command.find_subcommand(name).unwrap()) {
-                assert!(command.has_subcommands() || command.get_after_help().is_some(), "{name} {command}");
-            }
-        }
+        let leaves = all(&command).into_iter().filter(|it| !it.has_subcommands() && !it.is_hide_set());
+        let bare = leaves.filter(|it| it.get_after_help().is_none()).map(Command::get_name);
+        assert_eq!(bare.collect::<Vec<_>>(), [crate::help::connection::TOPIC]);
     }
 
     #[test]

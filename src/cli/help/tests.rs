@@ -148,3 +148,21 @@ fn every_command_is_in_one_group() {
     }
     assert!(!help.contains("Whole populations"), "a group without commands is left out: {help}");
 }
+
+#[test]
+fn aliases_are_listed_and_run_their_command() {
+    for (name, line) in [
+        ("uin", "personal-id check 001190987654"),
+        ("attributes", "fields 001190987654 --fields birth_name"),
+        ("check", "check-list people.xlsx --output checked.xlsx"),
+        ("link", "verify-link 271450001 001190987654"),
+    ] {
+        let words: Vec<_> = ["dancu"].into_iter().chain(line.split(' ')).map(OsString::from).collect();
+        assert_eq!(crate::parse(&words).unwrap().subcommand_name(), Some(name));
+        let label = format!("\n  {name}, {} ", words[1].display());
+        assert!(
+            output("dancu --help").contains(&label) && answer("dancu --help").contains(&label),
+            "{label}"
+        );
+    }
+}

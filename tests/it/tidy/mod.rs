@@ -80,7 +80,7 @@ fn only_tests_unwrap() {
 }
 
 #[test]
-fn only_the_tool_prints() {
+fn nothing_panics_on_a_closed_pipe() {
     check_rust(&["src"], words::prints);
 }
 

@@ -36,21 +36,17 @@ pub fn unwraps(source: &Source) -> Vec<String> {
     occurrences(source, source.code_outside_tests(), &[".unwrap()", ".unwrap_err()"], what)
 }
 
-/// Finds printing outside the CLI. The library logs with tracing, and standard output belongs to the program that uses it.
+/// Finds the printing macros, which panic if the reader has closed the pipe. Libraries log with tracing, and commands print with
+/// `dancu_ui::output` and `dancu_ui::errln`.
 pub fn prints(source: &Source) -> Vec<String> {
     // Build scripts, and the crate `catalog` that they call, print instructions for Cargo.
-    if matches!(source.top(), "build" | "catalog" | "cli" | "console" | "lists" | "ui" | "main")
-        || source.module() == "build"
-    {
+    if matches!(source.top(), "build" | "catalog") || source.module() == "build" {
         return Vec::new();
     }
     let words = ["println!(", "print!(", "eprintln!(", "eprint!("];
-    occurrences(
-        source,
-        source.code_outside_tests(),
-        &words,
-        "only the command line prints; log it by tracing",
-    )
+    let advice =
+        "it panics on a closed pipe; use tracing in a library, and output::line or errln! in a command";
+    occurrences(source, source.code_outside_tests(), &words, advice)
 }
 
 /// Finds paths that exist on one machine only.
@@ -99,9 +95,10 @@ fn unwrap_outside_tests_is_found() {
 }
 
 #[test]
-fn print_in_the_library_is_found() {
+fn printing_macro_is_found() {
     assert_eq!(prints(&Source::new("src/raft/a.rs", "println!(\"x\"); eprintln!(\"y\");")).len(), 2);
-    assert_eq!(prints(&Source::new("src/cli/a.rs", "println!(\"x\");")).len(), 0);
+    assert_eq!(prints(&Source::new("src/cli/a.rs", "eprint!(\"x\"); errln!(\"y\");")).len(), 1);
+    assert_eq!(prints(&Source::new("src/cli/build.rs", "println!(\"x\");")).len(), 0);
 }
 
 #[test]
