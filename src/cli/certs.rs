@@ -385,7 +385,7 @@ fn officer(agency: &str, staff_id: &str, name: &str) -> Result<Principal, Failur
             Officer::NAME_CHARS
         )));
     }
-    Ok(Principal::Officer(officer))
+    Ok(Principal::Officer(officer.into()))
 }
 
 /// Lists the certificates.
@@ -479,7 +479,7 @@ mod tests {
 
     #[test]
     fn officer_is_accepted_as_people_type_it() {
-        let expected = Principal::Officer(Officer::new("G01", "HĐ/17", "H'Hen Niê"));
+        let expected = Principal::officer("G01", "HĐ/17", "H'Hen Niê");
         assert_eq!(officer("G01", " HĐ/17 ", " H’Hen  Nie\u{302}").ok(), Some(expected));
     }
 

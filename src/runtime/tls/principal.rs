@@ -75,7 +75,7 @@ pub enum Principal {
     Agency(Arc<str>),
     /// One officer of an agency. The certificate does not also name the agency as a principal, so a release that does not know
     /// officers refuses it instead of taking it for the agency's.
-    Officer(Officer),
+    Officer(Arc<Officer>),
     /// A person who runs the cluster and reads no records.
     Operator {
         /// The operator's name.
@@ -114,7 +114,8 @@ impl Principal {
     /// The agency for which the principal acts: its own ID, or that of an officer's agency.
     pub fn agency_id(&self) -> Option<&str> {
         match self {
-            Self::Agency(id) | Self::Officer(Officer { agency: id, .. }) => Some(id),
+            Self::Agency(id) => Some(id),
+            Self::Officer(officer) => Some(&officer.agency),
             Self::Node(_) | Self::Operator { .. } => None,
         }
     }
@@ -125,6 +126,10 @@ impl Principal {
 
     pub fn agency(id: &str) -> Self {
         Self::Agency(id.into())
+    }
+
+    pub fn officer(agency: &str, id: &str, name: &str) -> Self {
+        Self::Officer(Officer::new(agency, id, name).into())
     }
 
     pub fn operator(name: &str, right: Right) -> Self {
@@ -138,9 +143,8 @@ impl Principal {
         let (name, longest) = match self {
             Self::Node(name) => (name, 63),
             Self::Officer(officer) if !officer.has_valid_id() || !officer.has_valid_name() => return false,
-            Self::Agency(name)
-            | Self::Officer(Officer { agency: name, .. })
-            | Self::Operator { name, .. } => (name, MAX_NAME),
+            Self::Officer(officer) => (&officer.agency, MAX_NAME),
+            Self::Agency(name) | Self::Operator { name, .. } => (name, MAX_NAME),
         };
         let plain = |byte: u8| byte.is_ascii_alphanumeric();
         let bytes = name.as_bytes();
@@ -174,7 +178,7 @@ impl Principal {
         let holder = match kind {
             "node" => Self::node(name),
             "agency" => Self::agency(name),
-            "officer" => Self::Officer(Officer::from_urn(name)?),
+            "officer" => Self::Officer(Officer::from_urn(name)?.into()),
             "operator" => {
                 let (word, name) = name.split_once(':')?;
                 let right = [Right::Observe, Right::Administer, Right::Audit]
@@ -246,7 +250,7 @@ mod tests {
         let holders = [
             Principal::node("central-1"),
             Principal::agency("000.00.00.G12"),
-            Principal::Officer(Officer::new("G12", "HĐ/17", "Trần Thị Bình")),
+            Principal::officer("G12", "HĐ/17", "Trần Thị Bình"),
             Principal::operator("hoa", Right::Observe),
             Principal::operator("hoa", Right::Administer),
             Principal::operator("hoa", Right::Audit),
@@ -266,7 +270,7 @@ mod tests {
 
     #[test]
     fn officer_is_never_taken_for_the_agency() {
-        let officer = Principal::Officer(Officer::new("G1", "7", ""));
+        let officer = Principal::officer("G1", "7", "");
         assert_eq!(officer.urn(), "urn:dancu:officer:G1:7:");
         assert!(TrustDomain::Clients.admits(&officer) && !TrustDomain::Peers.admits(&officer));
         for uri in ["urn:dancu:officer:G1:7:", "urn:dancu:officer:G1::", "urn:dancu:officer:G 1:7:"] {

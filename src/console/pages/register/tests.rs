@@ -160,10 +160,10 @@ async fn field_that_was_not_read_is_not_shown_as_empty() {
 #[tokio::test]
 async fn officer_of_the_certificate_is_shown_and_no_form_replaces_it() {
     use dancu_runtime::tls::authority::Authority;
-    use dancu_runtime::tls::{Officer, Principal, TrustDomain};
+    use dancu_runtime::tls::{Principal, TrustDomain};
 
     let folder = tempfile::tempdir().unwrap();
-    let holder = Principal::Officer(Officer::new("G01", "123-456", "Nguyễn Thị Thanh Hương"));
+    let holder = Principal::officer("G01", "123-456", "Nguyễn Thị Thanh Hương");
     let authority = Authority::init(folder.path(), TrustDomain::Clients, 2).unwrap();
     let issued = authority.issue(&holder, &[], 1).unwrap();
     let desk = Desk::with_options(&["--tls", issued.to_str().unwrap()]);

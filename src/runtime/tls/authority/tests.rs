@@ -252,11 +252,9 @@ fn invalid_request_is_refused_with_the_reason() {
 
 #[test]
 fn officer_is_renewed_and_revoked_alone() {
-    use crate::tls::Officer;
-
     let root = tempfile::tempdir().unwrap();
     let authority = Authority::init(root.path(), TrustDomain::Clients, 100).unwrap();
-    let officer = |agency, id, name| Principal::Officer(Officer::new(agency, id, name));
+    let officer = Principal::officer;
     let revoked = officer("G1", "HĐ/7", "Trần Thị Bình");
     let others =
         [Principal::agency("G1"), officer("G1", "HĐ/70", "Trần Thị Bình"), officer("G2", "HĐ/7", "")];

@@ -2,7 +2,6 @@
 
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::{Address, ExplainRequest, Feed, FollowRequest, PutFeedRequest, UnitEdition};
-use dancu_runtime::tls::Officer;
 use futures::future::join_all;
 use prost::Message as _;
 
@@ -15,7 +14,7 @@ const NAME: &str = "Nguyễn Thị Thanh Hương";
 impl Server {
     /// Each call starts a server of its own, so nothing but the replicated state connects two of them.
     async fn officer(&self, id: &str) -> Licensed {
-        self.licensed_with(Principal::Officer(Officer::new(AGENCY, id, NAME))).await
+        self.licensed_with(Principal::officer(AGENCY, id, NAME)).await
     }
 
     /// A registry with people whose uids are 1 to `people`, and an agency with this policy.
@@ -189,7 +188,7 @@ async fn gateway_proves_no_officer_and_an_officer_is_no_gateway() {
     };
     read_through(Principal::agency("NDXP")).await.unwrap();
     assert_eq!(officer_of(server.accesses().pop().unwrap().context), ("7".to_owned(), String::new(), false));
-    let denied = read_through(Principal::Officer(Officer::new("NDXP", "7", ""))).await;
+    let denied = read_through(Principal::officer("NDXP", "7", "")).await;
     refused(denied, "AGENCY_MISMATCH", "", Code::PermissionDenied);
     server.shutdown().await;
 }
