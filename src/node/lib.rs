@@ -13,6 +13,9 @@
 //! take part in the same test machinery: the simulation, the failpoints and the injected bugs. Outside its tests, this crate must
 //! not depend on the client library, the command-line tool or the translations of messages.
 
+// The futures of the API's methods are nested too deeply for the default.
+#![recursion_limit = "256"]
+
 pub mod audit;
 pub mod backup;
 pub mod raft;
