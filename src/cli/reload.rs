@@ -96,7 +96,7 @@ fn report(reloaded: Result<Reloaded, String>) {
         }
         Err(why) => tracing::error!(
             target: RELOAD_TARGET,
-            why,
+            config_error = why,
             "the configuration is invalid, so the node keeps its settings. Correct it before the next start"
         ),
     }

@@ -47,6 +47,7 @@ fn node(node_id: u64, second: u64) -> NodeStatus {
         listener: listener.to_owned(),
         ends_ms: NOW + 200 * DAY,
         authority_ends_ms: NOW + 2000 * DAY,
+        ..CertificateStatus::default()
     };
     NodeStatus {
         member: Some(Member {
