@@ -143,6 +143,18 @@ pub enum StorageError {
         detail: String,
     },
 
+    /// The command that prints a master key failed. Unlike with `Keys`, another attempt may succeed without any change.
+    #[error(
+        "cannot get the master key from {what}: {detail}. Nothing was changed. Try again when the key service is reachable. To see \
+         the command's own messages, run it as the node's user"
+    )]
+    KeyUnavailable {
+        /// The command's program and setting.
+        what: String,
+        /// How it failed.
+        detail: String,
+    },
+
     /// The log is behind its durability watermark: entries or votes that this node has acknowledged are missing from its disk.
     #[error(
         "the log in {} has less than this node acknowledged: it has {recovered}, but {mark} was synced before. The \
@@ -262,6 +274,7 @@ impl From<StorageError> for io::Error {
             | StorageError::Identity { .. }
             | StorageError::Folder { .. }
             | StorageError::Keys { .. }
+            | StorageError::KeyUnavailable { .. }
             | StorageError::Disowned { .. }
             | StorageError::Stopped { .. } => io::ErrorKind::Other,
         };

@@ -1,18 +1,29 @@
 //! The master key: a 32-byte key that the operator provides. It wraps (encrypts) the data keys, which encrypt the files.
 
+use std::fmt;
+use std::fs::File;
+use std::io::Read as _;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::{fmt, fs};
+use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use dancu_runtime::config::EncryptionConfig;
 use dancu_sha256::{hex, unhex};
 use ring::aead::{Aad, LessSafeKey, NONCE_LEN, Nonce};
 
-use super::{KEY_LEN, cipher, random};
+use super::{KEY_LEN, cipher, command, random};
 use crate::storage::error::StorageError;
 
 /// Associated data that separates the wrapping of data keys from other uses of a key.
 const PURPOSE: &[u8] = b"dancu data key ";
+
+/// The most that is read of a key file or of a command's output.
+pub(super) const MAX_TEXT_BYTES: u64 = 4096;
+/// The permissions that a key file must not have: any for others, and writing for the group. The group may read it, because
+/// systemd credentials and Kubernetes secrets belong to root and reach the node through a group or an ACL.
+const FORBIDDEN_MODE: u32 = 0o027;
 
 /// A key that encrypts data keys.
 pub struct MasterKey(LessSafeKey);
@@ -27,38 +38,51 @@ pub struct Masters {
 }
 
 impl Masters {
-    /// Loads the keys that the configuration specifies.
+    /// Loads the keys that the configuration specifies. Blocks while a key command runs.
     ///
     /// # Errors
-    /// `Keys` when one cannot be read, is readable by others, or is invalid.
+    /// `Keys` when one cannot be read, is readable by others, or is invalid. `KeyUnavailable` when a key command fails.
     pub fn of(config: &EncryptionConfig) -> Result<Self, StorageError> {
-        let current = match (&config.key_file, &config.key_env) {
+        let timeout = Duration::from_millis(config.key_command_timeout_ms);
+        let current = match (&config.key_file, &config.key_env, &config.key_command) {
+            (Some(path), ..) => Some(MasterKey::read(path)?),
+            (_, Some(name), _) => Some(MasterKey::from_env(name)?),
+            (.., Some(command)) => Some(MasterKey::from_command("key_command", command, timeout)?),
+            (None, None, None) => None,
+        };
+        let previous = match (&config.previous_key_file, &config.previous_key_command) {
             (Some(path), _) => Some(MasterKey::read(path)?),
-            (None, Some(name)) => Some(MasterKey::from_env(name)?),
+            (_, Some(command)) => Some(MasterKey::from_command("previous_key_command", command, timeout)?),
             (None, None) => None,
         };
-        let previous = config.previous_key_file.as_deref().map(MasterKey::read).transpose()?;
         Ok(Self { current, previous })
     }
 }
 
 impl MasterKey {
-    /// Reads a key file. It must contain 64 hexadecimal digits and be accessible only to its owner.
+    /// Reads a key file, following symbolic links. Only its owner and its group may read it, and only its owner may write it.
     ///
     /// # Errors
     /// `Keys`, as [`Masters::of`].
     pub fn read(path: &Path) -> Result<Self, StorageError> {
         let shown = path.display().to_string();
         let failed = |e: std::io::Error| unusable(&shown, &format!("it cannot be read ({e})"));
-        let mode = fs::metadata(path).map_err(failed)?.mode();
-        if mode & 0o077 != 0 {
+        let file = File::open(path).map_err(failed)?;
+        let metadata = file.metadata().map_err(failed)?;
+        if metadata.is_dir() {
+            return Err(unusable(&shown, "it is a directory; name the key's file in it"));
+        }
+        if metadata.mode() & FORBIDDEN_MODE != 0 {
             let detail = format!(
-                "others than its owner have access to it (mode {:o}); run chmod 600 on it",
-                mode & 0o777
+                "other users have access to it, or its group can write it (mode {:o}); run chmod 600 on it, or set defaultMode: \
+                 0440 for a Kubernetes secret",
+                metadata.mode() & 0o777
             );
             return Err(unusable(&shown, &detail));
         }
-        Self::parse(&shown, &fs::read_to_string(path).map_err(failed)?)
+        let mut text = Vec::new();
+        file.take(MAX_TEXT_BYTES).read_to_end(&mut text).map_err(failed)?;
+        Self::parse(&shown, &String::from_utf8_lossy(&text))
     }
 
     /// Generates a key as text for a file.
@@ -75,14 +99,24 @@ impl MasterKey {
         Self::parse(&what, &text.map_err(|_| unusable(&what, "it is not set, or not text"))?)
     }
 
-    /// Parses a key of 64 hexadecimal digits. `what` identifies it in errors.
+    fn from_command(setting: &str, command: &[String], timeout: Duration) -> Result<Self, StorageError> {
+        // A whole command line may have been given as the program by mistake, and its arguments may be secret.
+        let program =
+            command.first().and_then(|program| program.split_whitespace().next()).unwrap_or_default();
+        let what = format!("the command {program} (encryption.{setting})");
+        Self::parse(&what, &String::from_utf8_lossy(&command::output(&what, command, timeout)?))
+    }
+
+    /// Parses a key of 32 bytes in hexadecimal, or in base64 as key management services print it. Surrounding whitespace is
+    /// ignored. `what` identifies the key in errors.
     ///
     /// # Errors
     /// `Keys` if the text is anything else.
     pub fn parse(what: &str, text: &str) -> Result<Self, StorageError> {
-        let bytes = unhex(text.trim()).and_then(|bytes| bytes.try_into().ok());
-        let bytes = bytes.ok_or_else(|| {
-            unusable(what, "it is not 64 hexadecimal digits, as `openssl rand -hex 32` makes them")
+        let text = text.trim();
+        let bytes = unhex(text).or_else(|| STANDARD.decode(text).ok());
+        let bytes = bytes.and_then(|bytes| bytes.try_into().ok()).ok_or_else(|| {
+            unusable(what, "it is neither 64 hexadecimal digits, as `openssl rand -hex 32` prints them, nor 32 bytes in base64")
         })?;
         Ok(Self(cipher(&bytes)))
     }
@@ -122,7 +156,7 @@ fn purpose(id: u64) -> Vec<u8> {
     [PURPOSE, &id.to_be_bytes()].concat()
 }
 
-fn unusable(what: &str, detail: &str) -> StorageError {
+pub(super) fn unusable(what: &str, detail: &str) -> StorageError {
     StorageError::Keys {
         what: format!("the master key in {what}"),
         detail: format!(

@@ -1,7 +1,7 @@
 //! The keys for encryption at rest. There are two levels:
 //!
-//! - The *master key* comes from a file or an environment variable, and is never stored in the data directory. It wraps
-//!   (encrypts) the data keys with AES-256-GCM.
+//! - The *master key* comes from a file, an environment variable or a command, and is never stored in the data directory. It
+//!   wraps (encrypts) the data keys with AES-256-GCM.
 //! - The *data keys* are random, and are stored in the file `keyring`. One of them is active, and encrypts all new files through
 //!   [`Keyring::files`]. The active key changes only when the node starts. The module [`encryption`](super::encryption) then
 //!   rewrites the files of the other keys, and deletes those keys.
@@ -16,6 +16,7 @@
 //! - Turning encryption off. Replace the node with one that has no master key.
 //! - Protection of a running machine, which has the keys in memory.
 
+mod command;
 mod file;
 mod master;
 #[cfg(test)]

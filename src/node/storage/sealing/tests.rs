@@ -263,7 +263,7 @@ fn key_file_must_be_private() {
     let config = EncryptionConfig { key_file: Some(path.clone()), ..EncryptionConfig::default() };
     assert!(read(&config).unwrap_err().contains("master.key cannot be used: it cannot be read"));
     fs::write(&path, MasterKey::generate().unwrap()).unwrap();
-    fs::set_permissions(&path, Permissions::from_mode(0o640)).unwrap();
+    fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
     assert!(read(&config).unwrap_err().contains("chmod 600"));
     fs::set_permissions(&path, Permissions::from_mode(0o600)).unwrap();
     assert!(read(&config).unwrap().current.is_some());
@@ -275,6 +275,105 @@ fn key_file_must_be_private() {
         EncryptionConfig { key_env: Some("DANCU_NO_SUCH_KEY".to_owned()), ..EncryptionConfig::default() };
     assert!(read(&config).unwrap_err().contains("DANCU_NO_SUCH_KEY"));
     assert!(read(&EncryptionConfig::default()).unwrap().current.is_none());
+}
+
+/// True if `key` is the master key of 32 times this byte.
+fn is_master(key: Option<MasterKey>, byte: u8) -> bool {
+    key.is_some_and(|key| key.unwrap(1, &master(byte).wrap(1, &[7; KEY_LEN]).unwrap()).is_some())
+}
+
+/// Kubernetes links each key of a secret through `..data`, and the links themselves have mode 777.
+#[test]
+fn key_file_may_be_a_systemd_credential_or_a_kubernetes_secret() {
+    use std::os::unix::fs::symlink;
+    let folder = tempfile::tempdir().unwrap();
+    let at = |name: &str| folder.path().join(name);
+    fs::create_dir(at("..2026")).unwrap();
+    symlink("..2026", at("..data")).unwrap();
+    symlink("..data/master.key", at("master.key")).unwrap();
+    let base64 = format!("{}q6s=", "q6ur".repeat(10));
+    for text in ["ab".repeat(32), "AB".repeat(32) + "\n", "ab".repeat(32) + "\r\n", base64 + "\n"] {
+        fs::write(at("..2026/master.key"), &text).unwrap();
+        for (mode, is_accepted) in [
+            (0o400, true),
+            (0o440, true),
+            (0o640, true),
+            (0o444, false),
+            (0o660, false),
+            (0o602, false),
+            (0o600, true),
+        ] {
+            fs::set_permissions(at("master.key"), Permissions::from_mode(mode)).unwrap();
+            assert_eq!(
+                is_master(MasterKey::read(&at("master.key")).ok(), 0xab),
+                is_accepted,
+                "{mode:o} {text:?}"
+            );
+        }
+    }
+    assert!(MasterKey::read(folder.path()).unwrap_err().to_string().contains("it is a directory"));
+}
+
+fn words(words: &[&str]) -> Option<Vec<String>> {
+    Some(words.iter().map(|word| (*word).to_owned()).collect())
+}
+
+#[test]
+fn current_and_previous_key_can_come_from_commands() {
+    let config = EncryptionConfig {
+        // A shell would expand `$0`, and the output would not be a key.
+        key_command: words(&["printf", "%.0s%s\n", "$0 'x", &"ab".repeat(32)]),
+        previous_key_command: words(&[
+            "sh",
+            "-c",
+            "echo a warning >&2; printf $0; printf $0",
+            &"cd".repeat(16),
+        ]),
+        ..EncryptionConfig::default()
+    };
+    let Masters { current, previous } = Masters::of(&config).unwrap();
+    assert!(is_master(current, 0xab) && is_master(previous, 0xcd));
+}
+
+#[test]
+fn failed_key_command_is_classified_and_reveals_no_secret() {
+    let secret = "5ec2e7".repeat(8);
+    for (command, is_transient, expected) in [
+        (&["sh", "-c", "echo $0; echo $0 >&2; exit 7", &secret][..], true, "exit status: 7"),
+        (&["sh", "-c", "kill -9 $$", &secret], true, "signal: 9"),
+        (&["sh", "-c", "false | cat", &secret], true, "printed nothing"),
+        (&["echo", &secret], false, "64 hexadecimal digits"),
+        (&["yes", &secret], false, "more than 4096 bytes"),
+        (&["no-such-kms-client", &secret], false, "cannot be started"),
+        (&[&format!("echo {secret}")], false, "without a shell"),
+        (&[], false, "names no program"),
+    ] {
+        let config = EncryptionConfig { key_command: words(command), ..EncryptionConfig::default() };
+        let error = Masters::of(&config).unwrap_err();
+        assert_eq!(matches!(error, StorageError::KeyUnavailable { .. }), is_transient, "{error}");
+        let text = format!("{error} {error:?}");
+        assert!(text.contains(expected) && text.contains("encryption.key_command"), "{text}");
+        assert!(!text.contains("5ec2e7"), "{text}");
+    }
+}
+
+#[test]
+fn key_command_that_hangs_is_killed_with_its_children() {
+    let folder = tempfile::tempdir().unwrap();
+    let lock = folder.path().join("lock");
+    let config = EncryptionConfig {
+        key_command: words(&["sh", "-c", "flock \"$0\" sleep 600; true", lock.to_str().unwrap()]),
+        key_command_timeout_ms: 1000,
+        ..EncryptionConfig::default()
+    };
+    let error = Masters::of(&config).unwrap_err();
+    assert!(
+        matches!(error, StorageError::KeyUnavailable { .. }) && error.to_string().contains("1000 ms"),
+        "{error}"
+    );
+    let locked =
+        std::process::Command::new("flock").args(["--timeout", "30"]).arg(&lock).arg("true").status();
+    assert!(locked.unwrap().success(), "a child of the command still holds the lock");
 }
 
 #[test]
