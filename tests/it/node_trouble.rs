@@ -139,14 +139,35 @@ fn node_trouble_certificates() {
 
     let at = |circle: &str, node: &str| root.join(circle).join(node);
     for circle in ["peers", "clients"] {
-        refused(&with(circle, "node-node-3"), 4, &["node-node-3/authority.pem", "dancu certs issue"]);
-        refused(&with(circle, "node-node-2"), 4, &["certificate of node node-2", "this is node node-1"]);
+        refused(&with(circle, "node-node-3"), 2, &["node-node-3/authority.pem", "dancu certs issue"]);
+        refused(&with(circle, "node-node-2"), 2, &["certificate of node node-2", "this is node node-1"]);
         let [one, two] = ["node-node-1", "node-node-2"].map(|node| at(circle, node).join("holder.key"));
         std::fs::copy(two, one).unwrap();
-        refused(&with(circle, "node-node-1"), 4, &["holder.key", "cannot be used"]);
+        refused(&with(circle, "node-node-1"), 2, &["holder.key", "cannot be used"]);
     }
-    refused(&with("clients", "agency-G12"), 4, &["certificate of agency G12", "this is node node-1"]);
+    refused(&with("clients", "agency-G12"), 2, &["certificate of agency G12", "this is node node-1"]);
     assert!(!folder.0.path().join("data").exists(), "the data folder was touched");
+}
+
+/// systemd restarts a node after any exit code but 2.
+#[test]
+fn node_trouble_master_key() {
+    let folder = Folder::new();
+    let (data, key) = (folder.0.path().join("data"), folder.0.path().join("master.key"));
+    std::fs::write(&key, "ab".repeat(32)).unwrap();
+    std::fs::set_permissions(&key, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
+    let valid = std::fs::read_to_string(folder.valid(&data, "127.0.0.1:0")).unwrap();
+    for (setting, code, says) in [
+        (&*format!("key_file = {key:?}"), 2, "chmod 600"),
+        ("key_env = \"NO_SUCH_KEY\"", 2, "NO_SUCH_KEY"),
+        ("key_command = [\"no-such-kms-client\"]", 2, "cannot be started"),
+        ("key_command = [\"echo\", \"hello\"]", 2, "64 hexadecimal digits"),
+        ("key_command = [\"false\"]", 4, "when the key service is reachable"),
+        ("key_command = [\"sleep\", \"600\"]\nkey_command_timeout_ms = 100", 4, "within 100 ms"),
+    ] {
+        refused(&folder.config(&format!("{valid}[encryption]\n{setting}\n")), code, &[says]);
+    }
+    assert!(!data.exists(), "the data directory was touched");
 }
 
 #[tokio::test(flavor = "multi_thread")]

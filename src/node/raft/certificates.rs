@@ -1,24 +1,190 @@
-//! Reports when the certificates of a node's listeners expire.
+//! A node's certificates and master keys as an operator handles them: checking them before a start, reloading the certificates,
+//! and reporting when they expire.
 
 use std::sync::Arc;
 
-use dancu_proto::cluster::CertificateStatus;
-use dancu_runtime::tls::{Tls, TrustDomain};
+use dancu_proto::cluster::{CertificateExpiry, CertificatePart, CertificateStatus};
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::now_ms;
+use dancu_runtime::tls::{Expiry, Part, Tls, TrustDomain, date};
 
-use crate::raft::node::Node;
+use crate::raft::node::{Node, StartError};
+use crate::storage::error::StorageError;
+use crate::storage::sealing::{Keyring, Masters};
+
+impl StartError {
+    /// True if the node cannot start until a person corrects its certificates or keys, so that restarting it is pointless.
+    pub fn is_misconfiguration(&self) -> bool {
+        matches!(self, Self::Tls(_) | Self::Storage(StorageError::Keys { .. }))
+    }
+}
 
 impl Node {
-    /// The expiry time of each certificate and of its CA.
+    /// Checks the certificates and master keys of a configuration as a start would, but changes no file and opens no port. Runs
+    /// the key commands, and blocks. Returns one line for each thing that it checked, and one for each warning.
+    ///
+    /// # Errors
+    /// The error with which the node would fail to start.
+    pub fn check_certificates_and_keys(
+        config: &NodeConfig,
+    ) -> Result<(Vec<String>, Vec<String>), StartError> {
+        let (mut checked, mut warnings) = (Vec::new(), Vec::new());
+        for (setting, folder, listener) in [
+            ("client_tls", &config.client_tls, TrustDomain::Clients),
+            ("peer_tls", &config.peer_tls, TrustDomain::Peers),
+        ] {
+            let Some(folder) = folder else {
+                checked.push(format!("{setting}: not set, so connections are plaintext"));
+                continue;
+            };
+            let tls = Tls::load_listener(folder, &config.name, listener)?;
+            checked.push(format!(
+                "{setting}: the certificate of {} is valid until {}",
+                tls.holder(),
+                date(tls.expires())
+            ));
+            warnings
+                .extend(tls.expiries().notices(listener, now_ms() / 1000).iter().map(ToString::to_string));
+            if listener == TrustDomain::Clients {
+                warnings.extend(uncovered_host(config, &tls));
+            }
+        }
+        let masters = Masters::of(&config.encryption)?;
+        let has_master = masters.current.is_some();
+        let keyring = Keyring::open_to_read(&config.data_dir, masters)?;
+        let outcome = match (has_master, keyring.seals()) {
+            (false, _) => "none, so files are written unencrypted",
+            (true, false) => "well-formed; the data directory has no encrypted files to try it on",
+            (true, true) => "decrypts the keyring of the data directory",
+        };
+        checked.push(format!("master key: {outcome}"));
+        Ok((checked, warnings))
+    }
+
+    /// Reloads the certificates of both listeners now, and logs each outcome.
+    pub async fn reload_certificates(&self) {
+        for tls in self.client_tls.get().into_iter().chain(&self.tls) {
+            tls.reload_now().await;
+        }
+    }
+
+    /// The expiry times of each listener's certificate, CAs and revocation lists.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
         let shown = [(TrustDomain::Clients, self.client_tls.get()), (TrustDomain::Peers, self.tls.as_ref())];
         let status = |(circle, tls): (TrustDomain, Option<&Arc<Tls>>)| {
-            let ends = tls?.ends();
+            let expiries = tls?.expiries();
+            let ends = expiries.ends();
             Some(CertificateStatus {
                 listener: circle.name().to_owned(),
                 ends_ms: ends.certificate.saturating_mul(1000),
                 authority_ends_ms: ends.authority.saturating_mul(1000),
+                external: expiries.is_external,
+                expiries: expiries.parts.into_iter().map(expiry).collect(),
             })
         };
         shown.into_iter().filter_map(status).collect()
+    }
+}
+
+/// Warns if the certificate for clients lacks the address that the node advertises. That is no error, because all clients may
+/// connect through a load balancer.
+fn uncovered_host(config: &NodeConfig, tls: &Tls) -> Option<String> {
+    let address = config.client_address(config.client_listen);
+    let host = address.rsplit_once(':')?.0.trim_matches(['[', ']']);
+    (!tls.is_valid_for(host)).then(|| {
+        format!("the certificate in client_tls lacks {host} in subjectAltName, so clients cannot connect to {address}")
+    })
+}
+
+fn expiry(Expiry { part, name, ends }: Expiry) -> CertificateExpiry {
+    let part = match part {
+        Part::Certificate => CertificatePart::Certificate,
+        Part::Intermediate => CertificatePart::Intermediate,
+        Part::Root => CertificatePart::Root,
+        Part::RevocationList => CertificatePart::RevocationList,
+    };
+    CertificateExpiry { part: part.into(), name, ends_ms: ends.saturating_mul(1000) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use dancu_runtime::config::Role;
+    use dancu_runtime::metrics::Metrics;
+    use dancu_runtime::tls::Principal;
+    use dancu_runtime::tls::authority::Authority;
+
+    use super::*;
+
+    fn printing(digit: &str) -> Option<Vec<String>> {
+        Some(vec!["echo".to_owned(), digit.repeat(64)])
+    }
+
+    #[test]
+    fn check_reports_what_it_covered_and_creates_nothing() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut config = NodeConfig::loopback("a", Role::Central, &folder.path().join("data"));
+        let authority = Authority::init(folder.path(), TrustDomain::Peers, 1000).unwrap();
+        config.peer_tls = Some(authority.issue(&Principal::node("a"), &[], 10).unwrap());
+        config.encryption.key_command = printing("1");
+        let (checked, warnings) = Node::check_certificates_and_keys(&config).unwrap();
+        let expected =
+            ["client_tls: not set", "peer_tls: the certificate of node a", "master key: well-formed"];
+        assert!(
+            checked.len() == 3 && checked.iter().zip(expected).all(|(line, start)| line.starts_with(start))
+        );
+        assert!(matches!(&warnings[..], [text] if text.contains("for other nodes")), "{warnings:?}");
+        assert!(!config.data_dir.exists());
+
+        fs::create_dir(&config.data_dir).unwrap();
+        Keyring::open(&config.data_dir, Masters::of(&config.encryption).unwrap(), 90, 0).unwrap();
+        assert!(Node::check_certificates_and_keys(&config).unwrap().0[2].contains("decrypts the keyring"));
+        config.encryption.key_command = printing("2");
+        assert!(Node::check_certificates_and_keys(&config).unwrap_err().is_misconfiguration());
+        let keyring = fs::read(config.data_dir.join("keyring")).unwrap();
+        config.encryption.previous_key_command = printing("1");
+        Node::check_certificates_and_keys(&config).unwrap();
+        assert_eq!(fs::read(config.data_dir.join("keyring")).unwrap(), keyring, "the check rotated the key");
+    }
+
+    #[test]
+    fn check_warns_of_an_advertised_host_that_the_certificate_lacks() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut config = NodeConfig::loopback("a", Role::Central, &folder.path().join("data"));
+        let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
+        let hosts = ["a.example", "::1"].map(str::to_owned);
+        config.client_tls = Some(authority.issue(&Principal::node("a"), &hosts, 100).unwrap());
+        for (advertised, expected) in
+            [(Some("a.example:1"), 0), (Some("[::1]:1"), 0), (Some("b.example:1"), 1), (None, 1)]
+        {
+            config.client_advertise = advertised.map(str::to_owned);
+            assert_eq!(
+                Node::check_certificates_and_keys(&config).unwrap().1.len(),
+                expected,
+                "{advertised:?}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn only_an_unreachable_kms_is_worth_a_restart() {
+        let folder = tempfile::tempdir().unwrap();
+        let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
+        let for_clients = authority.issue(&Principal::node("a"), &["localhost".to_owned()], 100).unwrap();
+        for (peer_tls, program, is_misconfiguration) in [
+            (None, Some("false"), false),
+            (None, Some("no-such-kms-client"), true),
+            (Some(folder.path().join("missing")), None, true),
+            (Some(for_clients), None, true),
+        ] {
+            let mut config = NodeConfig::loopback("a", Role::Central, &folder.path().join("data"));
+            config.peer_tls = peer_tls;
+            config.encryption.key_command = program.map(|program| vec![program.to_owned()]);
+            let checked = Node::check_certificates_and_keys(&config).unwrap_err();
+            let started = Node::start(config, Arc::new(Metrics::new())).await.err().unwrap();
+            assert_eq!(started.is_misconfiguration(), is_misconfiguration, "{started}");
+            assert_eq!(started.to_string(), checked.to_string());
+        }
     }
 }

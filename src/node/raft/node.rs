@@ -19,7 +19,7 @@ use dancu_proto::store::{Command, Lineage, Reply};
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine::{self, Connection};
 use dancu_runtime::metrics::Metrics;
-use dancu_runtime::tls::{Principal, Tls, TrustDomain, warn_of_plaintext};
+use dancu_runtime::tls::{Tls, TrustDomain, warn_of_plaintext};
 use futures::Stream;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -34,9 +34,10 @@ use crate::raft::error::Error;
 use crate::raft::peer::server;
 use crate::raft::read::{ReadMode, Reading};
 use crate::raft::replica::Replica;
-use crate::raft::{audit_sync, leader, restoration};
+use crate::raft::{audit_copies, audit_sync, leader, restoration};
 use crate::receipt::{KeySet, Keyring};
 use crate::storage::data_dir::{DataDir, Identity};
+use crate::storage::error::StorageError;
 use crate::storage::lineage;
 use crate::storage::sealing::Masters;
 use crate::storage::state::{AppliedMark, Digest};
@@ -55,7 +56,7 @@ const PEER_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum StartError {
     /// The data directory, the log or the state cannot be used.
     #[error("{0}")]
-    Storage(#[from] crate::storage::error::StorageError),
+    Storage(#[from] StorageError),
     /// The files of `peer_tls` cannot be used.
     #[error("{0}")]
     Tls(#[from] dancu_runtime::tls::TlsError),
@@ -109,11 +110,12 @@ impl Node {
     /// # Errors
     /// [`StartError`]. Nothing on disk is damaged.
     pub async fn start(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
-        let me = Principal::node(&config.name);
-        let tls = config.peer_tls.as_deref().map(|dir| Tls::load(dir, Some(&me))).transpose()?;
+        let load = |dir| Tls::load_listener(dir, &config.name, TrustDomain::Peers);
+        let tls = config.peer_tls.as_deref().map(load).transpose()?;
         // A waiting node does not use the master keys yet. Check them now, or an error would only surface when it joins a
         // cluster.
-        Masters::of(&config.encryption)?;
+        let encryption = config.encryption.clone();
+        machine::blocking(move || Masters::of(&encryption)).await.map_err(StorageError::from)??;
         restoration::check_finished(&config.data_dir)?;
         let dir = DataDir::open(&config.data_dir, &config.name)?;
         let address = config.peer_listen;
@@ -285,8 +287,8 @@ impl Node {
         Ok(KeySet::of(cluster_id, rows))
     }
 
-    /// The newest accepted checkpoint of a node's audit log. For its own log, this node first signs a new checkpoint, by
-    /// `deadline`, if the last one does not cover all records.
+    /// The newest accepted checkpoint of an audit log. For its own log and the write log, this node first signs a new checkpoint,
+    /// by `deadline`, if the last one does not cover all records.
     ///
     /// # Errors
     /// As [`Replica::write`] for this node's own log; [`Error::Fault`] when the disk fails.
@@ -295,12 +297,15 @@ impl Node {
         node_id: u64,
         deadline: Instant,
     ) -> Result<Option<Checkpoint>, Error> {
+        if node_id == dancu_proto::WRITE_LOG {
+            return self.write_log_checkpoint(deadline).await;
+        }
         let replica = self.replica()?;
         match &replica.audit {
             Some(audit) if audit.owner().node_id == node_id => {
                 audit_sync::checkpoint(replica, audit, deadline).await
             }
-            _ => Ok(replica.state.audit_checkpoint(node_id)?),
+            _ => audit_copies::checkpoint(replica, node_id).await,
         }
     }
 

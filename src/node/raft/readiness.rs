@@ -17,7 +17,6 @@ use std::time::Duration;
 use dancu_proto::cluster::Stall;
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::machine::now_ms;
-use dancu_runtime::tls::Tls;
 
 use crate::raft::error::Error;
 use crate::raft::node::Node;
@@ -31,10 +30,6 @@ const FATAL_STALL: Duration = Duration::from_secs(20);
 /// The grace period without a leader.
 fn grace(config: &RaftConfig) -> Duration {
     MIN_GRACE.max(Duration::from_millis(config.election_timeout_max_ms) * 3)
-}
-
-fn has_expired(tls: &Tls) -> bool {
-    tls.expires() <= now_ms() / 1000
 }
 
 impl Node {
@@ -106,11 +101,7 @@ impl Node {
         replica.in_service().map_err(|error| error.to_string())?;
         let certificates = [("client_tls", self.client_tls.get()), ("peer_tls", self.tls.as_ref())];
         for (key, tls) in certificates {
-            if tls.is_some_and(|tls| has_expired(tls)) {
-                return Err(format!(
-                    "the certificate in {key} has expired: renew it with `dancu certs renew`"
-                ));
-            }
+            tls.map_or(Ok(()), |tls| tls.check_expiry(key, now_ms() / 1000))?;
         }
         if self.metrics().audit_closed.get() != 0 {
             return Err(

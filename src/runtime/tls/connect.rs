@@ -43,11 +43,6 @@ impl Tls {
                 let stream = machine::dial(&uri).await?;
                 tls.refresh().await;
                 let secured = tls.secure(stream, circle, name).await?;
-                // Register peer connections, so that their certificates are verified again later, like those of incoming
-                // connections. Connections to API servers are not registered, because those have a different kind of certificate.
-                if circle == TrustDomain::Peers {
-                    tls.keep(&secured);
-                }
                 Result::<_, DialError>::Ok(TokioIo::new(Corked::new(secured)))
             }
         };
@@ -55,7 +50,7 @@ impl Tls {
     }
 
     /// Performs the TLS handshake with a listener of this trust domain, whose certificate must be valid for `name`.
-    async fn secure(
+    pub(super) async fn secure(
         &self,
         stream: TcpStream,
         circle: TrustDomain,
@@ -65,7 +60,8 @@ impl Tls {
             return Err(Refusal::Server(self.holder.clone()).into());
         }
         let name = ServerName::try_from(name)?;
-        let connector = TlsConnector::from(self.current().client.clone());
+        let before = self.current();
+        let connector = TlsConnector::from(before.client.clone());
         let handshaking = async {
             let mut stream = connector.connect(name, stream).await?;
             // In TLS 1.3 the client completes the handshake before the server has verified the client's certificate. Wait for
@@ -79,8 +75,12 @@ impl Tls {
         let (stream, refused) =
             verifier::observed(async { timeout(HANDSHAKE_TIMEOUT, handshaking).await? }).await;
         match stream {
+            // Only peer connections are verified again later. A node's certificate for clients is not a client certificate.
+            Ok(stream) if circle == TrustDomain::Peers => {
+                Ok(self.keep(Secured::of(stream, circle)?, &before))
+            }
             Ok(stream) => Ok(Secured::new(stream.into())?),
-            Err(error) => Err(match Refusal::of(&error, (&self.holder, circle), refused.as_ref()) {
+            Err(error) => Err(match Refusal::of(&error, (&before, circle), refused.as_ref()) {
                 Some(refusal) => refusal.into(),
                 None => error.into(),
             }),

@@ -18,16 +18,17 @@ pub enum TlsError {
         source: std::io::Error,
     },
     /// A file has invalid content.
-    #[error("{path} cannot be used: {why}. `dancu certs issue` creates such a folder")]
+    #[error("{path} cannot be used: {why}")]
     Unusable {
         /// The file.
         path: PathBuf,
-        /// The reason.
+        /// The reason and the remedy.
         why: String,
     },
     /// The certificate belongs to another principal.
     #[error(
-        "{path} is the certificate of {found}, this is {wanted}: give it its own certificate, issued by `dancu certs issue`"
+        "{path} is the certificate of {found}, this is {wanted}: give it its own certificate, with the URI {}",
+        wanted.urn()
     )]
     OtherHolder {
         /// The file.
@@ -37,7 +38,7 @@ pub enum TlsError {
         /// The expected subject.
         wanted: Principal,
     },
-    /// The certificate has expired.
+    /// A certificate that `dancu certs` issued has expired.
     #[error("{path}, of {holder}, expired on {ended}: issue a new one with `dancu certs renew`")]
     Expired {
         /// The file.

@@ -1,7 +1,11 @@
-//! Tracks when a listener's certificate and CA expire, and logs daily reminders as the time approaches.
+//! Tracks when a listener's certificate, the CAs in its chain and its revocation lists expire, and logs daily reminders as the
+//! time approaches.
 
 use std::fmt;
 
+use tokio_rustls::rustls::pki_types::CertificateDer;
+
+use super::chain::{self, Chain};
 use super::{Tls, TrustDomain, files};
 use crate::metrics::{ListenerLabels, Metrics};
 
@@ -15,7 +19,7 @@ const CA_NOTICE: u64 = 180 * DAY;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ends {
     pub certificate: u64,
-    /// The expiry of the issuing CA. Clients that verify the CA reject the certificate after this time.
+    /// The earliest expiry among the CAs in the certificate's chain.
     pub authority: u64,
 }
 
@@ -55,30 +59,153 @@ impl Ends {
 
     /// The reminders due at the time `now`, in seconds since 1970-01-01T00:00:00Z.
     pub fn notices(self, circle: TrustDomain, now: u64) -> Vec<Notice> {
-        let (listener, who) = match circle {
-            TrustDomain::Peers => ("other nodes", "no other node can connect"),
-            TrustDomain::Clients => ("clients", "no client can connect"),
-        };
-        let renew = "issue a new one with `dancu certs renew` and copy it to the node, which reads it without a restart";
-        let replace =
-            "replace it with `dancu certs replace-authority`; none of its certificates is valid longer";
-        let about = |(expiring, ends): (Expiring, u64)| {
-            let (what, effect, mend) = match expiring {
-                Expiring::Certificate => (format!("the certificate for {listener}"), who, renew),
-                Expiring::Authority => (
-                    format!("the authority of the certificate for {listener}"),
-                    "clients that verify it refuse the node",
-                    replace,
-                ),
+        Expiries::from(self).notices(circle, now)
+    }
+}
+
+/// A part of a listener's files that has its own expiry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    /// The listener's own certificate.
+    Certificate,
+    /// An intermediate CA in its chain.
+    Intermediate,
+    /// The trusted CA at which the chain ends. dancu keeps trusting it after its expiry, but most other TLS clients do not.
+    Root,
+    /// A revocation list, which stays in force after its next update is due.
+    RevocationList,
+}
+
+/// The expiry of one [`Part`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Expiry {
+    /// What expires.
+    pub part: Part,
+    /// The distinguished name of the CA, or of the list's issuer. Empty for the listener's own certificate.
+    pub name: String,
+    /// In seconds since 1970-01-01T00:00:00Z.
+    pub ends: u64,
+}
+
+/// Everything that expires at a listener.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Expiries {
+    /// True if the certificate comes from an existing PKI, so that `dancu certs` cannot renew it.
+    pub is_external: bool,
+    /// The certificate, then its chain in order, then the revocation lists.
+    pub parts: Vec<Expiry>,
+}
+
+/// Nodes of release 0.3.0 and earlier report only these two times.
+impl From<Ends> for Expiries {
+    fn from(ends: Ends) -> Self {
+        let parts = [(Part::Certificate, ends.certificate), (Part::Root, ends.authority)];
+        let parts = parts.map(|(part, ends)| Expiry { part, name: String::new(), ends });
+        Self { is_external: false, parts: parts.into() }
+    }
+}
+
+impl Expiries {
+    pub(super) fn of(
+        certificate: &CertificateDer<'_>,
+        chain: &Chain<'_>,
+        lists: impl Iterator<Item = Expiry>,
+    ) -> Self {
+        let expiry =
+            |part, name, one: &CertificateDer<'_>| Expiry { part, name, ends: files::ends(one).unwrap_or(0) };
+        let mut parts = vec![expiry(Part::Certificate, String::new(), certificate)];
+        for one in &chain.intermediates {
+            let part = if chain::is_self_issued(one) { Part::Root } else { Part::Intermediate };
+            parts.push(expiry(part, chain::subject(one), one));
+        }
+        parts.extend(chain.root.map(|root| expiry(Part::Root, chain::subject(root), root)));
+        parts.extend(lists);
+        Self { is_external: chain::is_external(certificate), parts }
+    }
+
+    /// The first of these parts to expire.
+    fn first(&self, parts: &[Part]) -> Option<&Expiry> {
+        self.parts.iter().filter(|one| parts.contains(&one.part)).min_by_key(|one| one.ends)
+    }
+
+    /// The first expiry after which nodes reject the certificate.
+    pub(super) fn decisive(&self) -> Option<&Expiry> {
+        self.first(&[Part::Certificate, Part::Intermediate])
+    }
+
+    /// The expiry of the certificate, and the earliest expiry among its CAs.
+    pub fn ends(&self) -> Ends {
+        let ends = |parts: &[Part]| self.first(parts).map_or(u64::MAX, |one| one.ends);
+        Ends { certificate: ends(&[Part::Certificate]), authority: ends(&[Part::Intermediate, Part::Root]) }
+    }
+
+    /// The parts that have expired at `now` or will expire soon.
+    pub fn due(&self, now: u64) -> impl Iterator<Item = &Expiry> {
+        self.parts.iter().filter(move |one| {
+            let notice = match one.part {
+                Part::Certificate => CERTIFICATE_NOTICE,
+                Part::Intermediate | Part::Root => CA_NOTICE,
+                // Many CAs publish a list every day, so an earlier reminder would never stop.
+                Part::RevocationList => 0,
             };
-            let date = files::date(ends);
-            if ends <= now {
-                Notice::Ended(format!("{what} expired on {date}: {effect}; {mend}"))
-            } else {
-                Notice::Soon(format!("{what} expires on {date}, {}: {mend}", left(ends - now)))
+            one.ends <= now + notice
+        })
+    }
+
+    /// The reminders due at the time `now`, in seconds since 1970-01-01T00:00:00Z.
+    pub fn notices(&self, circle: TrustDomain, now: u64) -> Vec<Notice> {
+        let (listener, locked_out) = match circle {
+            TrustDomain::Peers => ("for other nodes", "no other node can connect"),
+            TrustDomain::Clients => ("for clients", "no client can connect"),
+        };
+        let about = |one: &Expiry| {
+            let (what, remedy, date) =
+                (self.describe(one, listener), self.remedy(one.part), files::date(one.ends));
+            if one.ends > now {
+                return Notice::Soon(format!("{what} expires on {date}, {}: {remedy}", left(one.ends - now)));
             }
+            let effect = match one.part {
+                Part::Certificate | Part::Intermediate => locked_out,
+                Part::Root => "clients that verify it refuse the node",
+                Part::RevocationList => "the node still applies it, but misses later revocations",
+            };
+            Notice::Ended(format!("{what} expired on {date}: {effect}; {remedy}"))
         };
         self.due(now).map(about).collect()
+    }
+
+    /// Names a part. `listener` completes the words "the certificate".
+    fn describe(&self, Expiry { part, name, .. }: &Expiry, listener: &str) -> String {
+        match part {
+            Part::Certificate => format!("the certificate {listener}"),
+            Part::Intermediate => format!("the intermediate CA \"{name}\" of the certificate {listener}"),
+            Part::Root if self.is_external => {
+                format!("the trusted CA \"{name}\" of the certificate {listener}")
+            }
+            Part::Root => format!("the authority of the certificate {listener}"),
+            Part::RevocationList => format!("the revocation list of \"{name}\" {listener}"),
+        }
+    }
+
+    fn remedy(&self, part: Part) -> &'static str {
+        match (part, self.is_external) {
+            (Part::Certificate, false) => {
+                "issue a new one with `dancu certs renew` and copy it to the node, which reads it without a restart"
+            }
+            (Part::Root, false) => {
+                "replace it with `dancu certs replace-authority`; none of its certificates is valid longer"
+            }
+            (Part::Certificate, true) => {
+                "get a new one from your CA and copy it to the node, which reads it without a restart"
+            }
+            (Part::Intermediate, _) => {
+                "get a certificate with a renewed chain from your CA and copy it to the node, which reads it without a restart"
+            }
+            (Part::Root, true) => {
+                "have all nodes and clients trust its successor, then reissue the certificates"
+            }
+            (Part::RevocationList, _) => "copy the CA's current list to revoked.pem",
+        }
     }
 }
 
@@ -96,37 +223,65 @@ pub fn left(seconds: u64) -> String {
 #[derive(Debug, Default)]
 pub(super) struct Reminder {
     /// The time of the last reminder, the expiry times it was about, and how many of them had passed.
-    last_logged: Option<(u64, Ends, usize)>,
+    last_logged: Option<(u64, Expiries, usize)>,
 }
 
 impl Reminder {
     /// The reminders due at the time `now`.
-    fn due(&mut self, ends: Ends, circle: TrustDomain, now: u64) -> Vec<Notice> {
-        let passed = [ends.certificate, ends.authority].into_iter().filter(|end| *end <= now).count();
-        let is_logged = |(at, about, before): (u64, Ends, usize)| {
-            about == ends && before == passed && now.saturating_sub(at) < DAY
+    fn due(&mut self, expiries: &Expiries, circle: TrustDomain, now: u64) -> Vec<Notice> {
+        let passed = expiries.parts.iter().filter(|one| one.ends <= now).count();
+        let is_logged = |(at, about, before): &(u64, Expiries, usize)| {
+            about == expiries && *before == passed && now.saturating_sub(*at) < DAY
         };
-        if self.last_logged.is_some_and(is_logged) {
+        if self.last_logged.as_ref().is_some_and(is_logged) {
             return Vec::new();
         }
-        self.last_logged = Some((now, ends, passed));
-        ends.notices(circle, now)
+        self.last_logged = Some((now, expiries.clone(), passed));
+        expiries.notices(circle, now)
     }
 }
 
 impl Tls {
-    /// The expiry times of the certificate and of its CA.
+    /// The expiry of the certificate, and the earliest expiry among its CAs.
     pub fn ends(&self) -> Ends {
-        self.current().ends
+        self.current().expiries.ends()
+    }
+
+    /// The expiry of the certificate, of each CA in its chain, and of the revocation lists.
+    pub fn expiries(&self) -> Expiries {
+        self.current().expiries.clone()
+    }
+
+    /// The time at which the certificate or one of its intermediate CAs expires, in seconds since 1970-01-01T00:00:00Z.
+    pub fn expires(&self) -> u64 {
+        self.current().expiries.decisive().map_or(u64::MAX, |one| one.ends)
+    }
+
+    /// Checks that neither the certificate nor an intermediate CA has expired at `now`. `setting` names the directory.
+    ///
+    /// # Errors
+    /// What has expired, and the remedy.
+    pub fn check_expiry(&self, setting: &str, now: u64) -> Result<(), String> {
+        let current = self.current();
+        let expiries = &current.expiries;
+        let Some(expired) = expiries.decisive().filter(|one| one.ends <= now) else { return Ok(()) };
+        let what = expiries.describe(expired, &format!("in {setting}"));
+        Err(format!("{what} has expired: {}", expiries.remedy(expired.part)))
     }
 
     /// Writes reminders to the log and the expiry times to the metrics.
     pub(super) fn remind(&self, reminder: &mut Reminder, circle: TrustDomain, metrics: &Metrics) {
         let (current, labels) = (self.current(), ListenerLabels { listener: circle.name() });
-        metrics.certificate_expires_seconds.get_or_create(&labels).set(current.ends.certificate);
-        metrics.authority_expires_seconds.get_or_create(&labels).set(current.ends.authority);
+        let ends = current.expiries.ends();
+        metrics.certificate_expires_seconds.get_or_create(&labels).set(ends.certificate);
+        metrics.authority_expires_seconds.get_or_create(&labels).set(ends.authority);
         metrics.authorities.get_or_create(&labels).set(current.authorities);
-        for notice in reminder.due(current.ends, circle, files::now()) {
+        if let Some(list) = current.expiries.first(&[Part::RevocationList]) {
+            metrics.revocation_list_expires_seconds.get_or_create(&labels).set(list.ends);
+        } else {
+            metrics.revocation_list_expires_seconds.remove(&labels);
+        }
+        for notice in reminder.due(&current.expiries, circle, files::now()) {
             match notice {
                 Notice::Soon(text) => tracing::warn!("{text}"),
                 Notice::Ended(text) => tracing::error!("{text}"),
@@ -170,7 +325,7 @@ mod tests {
     #[test]
     fn reminders_come_at_the_start_daily_and_at_expiry() {
         let mut reminder = Reminder::default();
-        let mut due = |ends, now| reminder.due(ends, TrustDomain::Clients, now).len();
+        let mut due = |ends: Ends, now| reminder.due(&ends.into(), TrustDomain::Clients, now).len();
         let soon = ends(2 * DAY + 100, CA_NOTICE + 9 * DAY);
         assert_eq!(due(soon, NOW), 1);
         assert_eq!(due(soon, NOW + DAY - 1), 0);

@@ -1,31 +1,38 @@
 //! Reads the files in a certificate directory and builds the rustls configuration from them.
 
-use std::path::Path;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
-use tokio_rustls::rustls::SupportedProtocolVersion;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::NoServerSessionStorage;
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
-use tokio_rustls::rustls::{ClientConfig, ServerConfig};
+use tokio_rustls::rustls::{ClientConfig, Error, ServerConfig, SupportedProtocolVersion};
 use x509_parser::parse_x509_certificate;
 
+use super::chain::{self, Chain};
 use super::error::TlsError;
+use super::profile::{self, Identity, Purpose};
 use super::verifier::{Unusable, Verifier};
-use super::{Ends, Loaded, Principal, principal};
+use super::{Expiries, Loaded, principal, revocation};
 
 /// The trusted CAs. There are two during a rotation.
 pub(super) const AUTHORITY: &str = "authority.pem";
-/// The subject's certificate.
+/// The subject's certificate, followed by its intermediate CAs.
 pub(super) const CERTIFICATE: &str = "holder.pem";
 /// Its private key.
 pub(super) const KEY: &str = "holder.key";
 /// The CAs' revocation lists. This file is optional.
 pub(super) const REVOKED: &str = "revoked.pem";
+/// The names that the same files have in a Kubernetes TLS secret, such as one from cert-manager.
+const SECRET_NAMES: [(&str, &str); 3] = [(AUTHORITY, "ca.crt"), (CERTIFICATE, "tls.crt"), (KEY, "tls.key")];
+/// How often a directory is read again while its files keep changing.
+const REREADS: usize = 3;
 /// The suffix of the DNS names in peer certificates, and also the name that all peers share. A connecting node uses these
 /// names to require a particular peer. Actual host names play no part.
 const DOMAIN: &str = "peers.dancu";
@@ -49,6 +56,23 @@ pub(super) fn is_for_peers(certificate: &CertificateDer<'_>) -> bool {
     principal::hosts(certificate).iter().any(|host| host == DOMAIN)
 }
 
+/// The hosts at which a certificate can serve clients: all its DNS names and IP addresses except those for peers.
+pub(super) fn client_hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let mut hosts = principal::hosts(certificate);
+    hosts.retain(|host| host != DOMAIN && !host.ends_with(&format!(".{DOMAIN}")));
+    hosts
+}
+
+/// The path of the file `name` in a certificate directory. A directory without that file may use the name from a Kubernetes
+/// secret instead.
+pub(super) fn locate(folder: &Path, name: &str) -> PathBuf {
+    let is_secret = || SECRET_NAMES.iter().any(|(_, other)| folder.join(other).exists());
+    match SECRET_NAMES.iter().find(|(own, _)| *own == name) {
+        Some((_, other)) if !folder.join(name).exists() && is_secret() => folder.join(other),
+        _ => folder.join(name),
+    }
+}
+
 /// The byte order mark that some editors put at the start of UTF-8 files. It must be removed, because PEM must begin with dashes.
 const BYTE_ORDER_MARK: &[u8] = "\u{FEFF}".as_bytes();
 
@@ -58,105 +82,181 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes.strip_prefix(BYTE_ORDER_MARK).map(<[u8]>::to_vec).unwrap_or(bytes))
 }
 
+/// One file of a certificate directory.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct File {
+    pub path: PathBuf,
+    bytes: Vec<u8>,
+}
+
+impl File {
+    fn read(folder: &Path, name: &str) -> Result<Self, TlsError> {
+        let path = locate(folder, name);
+        match read(&path) {
+            Ok(bytes) => Ok(Self { path, bytes }),
+            Err(error) if error.kind() == io::ErrorKind::NotFound && name == REVOKED => {
+                Ok(Self { path, bytes: Vec::new() })
+            }
+            // The usual error recommends `dancu certs`, which did not create this directory.
+            Err(error) if !path.ends_with(name) => Err(TlsError::Unusable {
+                path,
+                why: format!(
+                    "{error}. The directory needs ca.crt, tls.crt and tls.key, readable by this user"
+                ),
+            }),
+            Err(source) => Err(TlsError::Read { path, source }),
+        }
+    }
+
+    /// The error for this file.
+    pub fn unusable(&self, why: impl Display) -> TlsError {
+        TlsError::Unusable { path: self.path.clone(), why: why.to_string() }
+    }
+
+    fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+        certificates(&self.bytes).map_err(|why| self.unusable(why))
+    }
+}
+
 /// The content of the files.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Content {
-    authority: Vec<u8>,
-    certificate: Vec<u8>,
-    key: Vec<u8>,
-    revoked: Vec<u8>,
+    pub authority: File,
+    pub certificate: File,
+    key: File,
+    pub revoked: File,
 }
 
 impl Content {
+    /// Reads the files until two readings agree. Kubernetes replaces all files at once by swapping the symbolic link `..data`,
+    /// and a single reading could mix the two versions.
     pub fn read(folder: &Path) -> Result<Self, TlsError> {
-        let read = |name: &str| {
-            let path = folder.join(name);
-            self::read(&path).map_err(|source| TlsError::Read { path, source })
-        };
-        let revoked = match read(REVOKED) {
-            Err(TlsError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound => Vec::new(),
-            read => read?,
-        };
-        Ok(Self { authority: read(AUTHORITY)?, certificate: read(CERTIFICATE)?, key: read(KEY)?, revoked })
+        let mut last = Self::read_once(folder);
+        for _ in 0..REREADS {
+            let again = Self::read_once(folder);
+            if matches!((&last, &again), (Ok(last), Ok(again)) if last == again) {
+                break;
+            }
+            last = again;
+        }
+        last
     }
 
-    /// Parses and validates the files. `wanted` is the expected subject of the certificate, if known.
-    pub fn load(&self, folder: &Path, wanted: Option<&Principal>) -> Result<Loaded, TlsError> {
-        let unusable = |file: &str, why: String| TlsError::Unusable { path: folder.join(file), why };
-        let certificates = certificates(&self.certificate).map_err(|why| unusable(CERTIFICATE, why))?;
-        let (holder, certificate) = check(&certificates[0], &folder.join(CERTIFICATE), wanted)?;
-        let key =
-            PrivateKeyDer::from_pem_slice(&self.key).map_err(|error| unusable(KEY, error.to_string()))?;
+    fn read_once(folder: &Path) -> Result<Self, TlsError> {
+        let read = |name: &str| File::read(folder, name);
+        Ok(Self {
+            authority: read(AUTHORITY)?,
+            certificate: read(CERTIFICATE)?,
+            key: read(KEY)?,
+            revoked: read(REVOKED)?,
+        })
+    }
 
-        let authorities = self::certificates(&self.authority).map_err(|why| unusable(AUTHORITY, why))?;
-        let lists: Vec<_> = CertificateRevocationListDer::pem_slice_iter(&self.revoked)
-            .collect::<Result<_, _>>()
-            .map_err(|error| unusable(REVOKED, error.to_string()))?;
-        let provider: Arc<CryptoProvider> = Arc::new(ring::default_provider());
+    /// Parses and validates the files. Also returns the reason why others would reject the certificate at this time, if there is
+    /// one. The caller decides whether that is an error.
+    pub fn load(&self, purpose: Purpose<'_>) -> Result<(Loaded, Option<TlsError>), TlsError> {
+        let certificates = self.certificate.certificates()?;
+        let (certificate, presented) = (&certificates[0], &certificates[1..]);
+        let holder = profile::check_contents(self, certificate, purpose)?;
+        let provider = Arc::new(ring::default_provider());
+        let certified = self.certified_key(certificates.clone(), &provider)?;
+
+        let authorities = self.authority.certificates()?;
+        let lists = revocation::parse(&self.revoked.bytes).map_err(|why| self.revoked.unusable(why))?;
         let verifier = Verifier::new(&authorities, &lists, &provider).map_err(|part| match part {
-            Unusable::Authority(why) => unusable(AUTHORITY, why),
-            Unusable::List(why) => unusable(REVOKED, why),
+            Unusable::Authority(why) => self.authority.unusable(why),
+            Unusable::List(why) => self.revoked.unusable(why),
         })?;
         let verifier = Arc::new(verifier);
-        let ends = Ends { certificate, authority: authority_ends(&certificates[0], &authorities) };
-        let authorities = authorities.len() as u64;
 
-        let not_a_pair = |error: tokio_rustls::rustls::Error| unusable(KEY, error.to_string());
+        let (roots, bundled) = chain::split(&authorities);
+        let (candidates, now) = ([presented, &bundled].concat(), now());
+        let chain = Chain::of(certificate, &candidates, &roots);
+        let expiries = Expiries::of(certificate, &chain, revocation::expiries(&lists));
+        let identity = Identity { content: self, holder: &holder, certificate, presented, chain };
+        let rejected =
+            match purpose.listener.and_then(|listener| identity.verify(&verifier, listener, now).err()) {
+                // Such a list would make this node reject every certificate from that CA.
+                Some(error @ Error::InvalidCertRevocationList(_)) => return Err(identity.explain(&error)),
+                error => identity.check_expiry(now).err().or(error.map(|error| identity.explain(&error))),
+            };
+
+        let unusable = |error: Error| self.key.unusable(error);
         let server = |versions: &[&'static SupportedProtocolVersion]| {
-            let mut server = ServerConfig::builder_with_provider(provider.clone())
-                .with_protocol_versions(versions)?
-                .with_client_cert_verifier(verifier.clone())
-                .with_single_cert(certificates.clone(), key.clone_key())?;
-            server.alpn_protocols = LISTENERS.map(<[u8]>::to_vec).to_vec();
-            // Disable session tickets, so that every connection presents a certificate. A resumed session would be accepted even
-            // after the certificate has expired.
-            server.send_tls13_tickets = 0;
-            server.session_storage = Arc::new(NoServerSessionStorage {});
-            // Client certificates are safe in TLS 1.2 only with the extended master secret (RFC 7627).
-            server.require_ems = true;
-            Ok(Arc::new(server))
+            server_config(&provider, versions, &verifier, &certified).map_err(unusable)
         };
-        let server_with_tls_1_2 = server(&[&TLS13, &TLS12]).map_err(not_a_pair)?;
-        let server = server(&[&TLS13]).map_err(not_a_pair)?;
-        let mut client = ClientConfig::builder_with_provider(provider)
-            .with_protocol_versions(&[&TLS13])
-            .map_err(not_a_pair)?
-            .dangerous()
-            .with_custom_certificate_verifier(verifier.clone())
-            .with_client_auth_cert(certificates, key)
-            .map_err(not_a_pair)?;
-        client.alpn_protocols = vec![HTTP_2.to_vec()];
-        Ok(Loaded {
-            server,
-            server_with_tls_1_2,
-            client: Arc::new(client),
+        let loaded = Loaded {
+            server: server(&[&TLS13])?,
+            server_with_tls_1_2: server(&[&TLS13, &TLS12])?,
+            client: client_config(&provider, &verifier, &certified).map_err(unusable)?,
             verifier,
+            certificate: certificate.clone(),
             holder,
-            ends,
-            authorities,
-        })
+            expiries,
+            authorities: authorities.len() as u64,
+        };
+        Ok((loaded, rejected))
+    }
+
+    /// Loads the private key, and checks that it belongs to the first certificate.
+    fn certified_key(
+        &self,
+        certificates: Vec<CertificateDer<'static>>,
+        provider: &CryptoProvider,
+    ) -> Result<Arc<SingleCertAndKey>, TlsError> {
+        let key = PrivateKeyDer::from_pem_slice(&self.key.bytes).map_err(|_| {
+            self.key.unusable(if String::from_utf8_lossy(&self.key.bytes).contains("ENCRYPTED") {
+                "the key is protected by a passphrase. Remove the passphrase with `openssl pkey`"
+            } else {
+                "it has no private key in PEM (PKCS #8, PKCS #1 or SEC 1)"
+            })
+        })?;
+        let certified = CertifiedKey::from_der(certificates, key, provider).map_err(|error| match error {
+            Error::InconsistentKeys(_) => self.key.unusable(format!(
+                "it is not the key of the first certificate in {}. Replace both files together",
+                self.certificate.path.display()
+            )),
+            Error::InvalidCertificate(why) => self.certificate.unusable(why),
+            _ => self
+                .key
+                .unusable("the key must be ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits"),
+        })?;
+        Ok(Arc::new(certified.into()))
     }
 }
 
-/// Checks that the certificate has the expected subject and has not expired. Returns the subject and the expiry.
-fn check(
-    certificate: &CertificateDer<'_>,
-    path: &Path,
-    wanted: Option<&Principal>,
-) -> Result<(Principal, u64), TlsError> {
-    let path = path.to_owned();
-    let read = Principal::of(certificate).and_then(|holder| Ok((holder, ends(certificate)?)));
-    let (found, ends) = match read {
-        Ok(read) => read,
-        Err(why) => return Err(TlsError::Unusable { path, why }),
-    };
-    if let Some(wanted) = wanted.filter(|wanted| **wanted != found) {
-        return Err(TlsError::OtherHolder { path, found, wanted: wanted.clone() });
-    }
-    if ends <= now() {
-        return Err(TlsError::Expired { path, ended: date(ends), holder: found });
-    }
-    Ok((found, ends))
+fn server_config(
+    provider: &Arc<CryptoProvider>,
+    versions: &[&'static SupportedProtocolVersion],
+    verifier: &Arc<Verifier>,
+    certified: &Arc<SingleCertAndKey>,
+) -> Result<Arc<ServerConfig>, Error> {
+    let mut server = ServerConfig::builder_with_provider(provider.clone())
+        .with_protocol_versions(versions)?
+        .with_client_cert_verifier(verifier.clone())
+        .with_cert_resolver(certified.clone());
+    server.alpn_protocols = LISTENERS.map(<[u8]>::to_vec).to_vec();
+    // Disable session tickets, so that every connection presents a certificate. A resumed session would be accepted even
+    // after the certificate has expired.
+    server.send_tls13_tickets = 0;
+    server.session_storage = Arc::new(NoServerSessionStorage {});
+    // Client certificates are safe in TLS 1.2 only with the extended master secret (RFC 7627).
+    server.require_ems = true;
+    Ok(Arc::new(server))
+}
+
+fn client_config(
+    provider: &Arc<CryptoProvider>,
+    verifier: &Arc<Verifier>,
+    certified: &Arc<SingleCertAndKey>,
+) -> Result<Arc<ClientConfig>, Error> {
+    let mut client = ClientConfig::builder_with_provider(provider.clone())
+        .with_protocol_versions(&[&TLS13])?
+        .dangerous()
+        .with_custom_certificate_verifier(verifier.clone())
+        .with_client_cert_resolver(certified.clone());
+    client.alpn_protocols = vec![HTTP_2.to_vec()];
+    Ok(Arc::new(client))
 }
 
 pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
@@ -166,14 +266,6 @@ pub(super) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, S
         return Err("it has no certificate (PEM)".to_owned());
     }
     Ok(certificates)
-}
-
-/// The expiry of the CA that signed a certificate. If no trusted CA signed it directly, as with intermediate certificates,
-/// returns the earliest expiry among the trusted CAs.
-fn authority_ends(certificate: &CertificateDer<'_>, authorities: &[CertificateDer<'_>]) -> u64 {
-    let ends = |authority: &CertificateDer<'_>| ends(authority).ok();
-    let signer = authorities.iter().find(|authority| is_signed_by(certificate, authority));
-    signer.and_then(ends).or_else(|| authorities.iter().filter_map(ends).min()).unwrap_or(u64::MAX)
 }
 
 /// True if the certificate was signed with the CA's key.

@@ -4,11 +4,13 @@
 //! `dancu certs issue` creates a directory of certificate files, which `Tls` loads in order to accept and open connections:
 //!
 //! ```text
-//! authority.pem   the certificates of the trusted CAs
-//! holder.pem      this node's or client's own certificate
-//! holder.key      the private key for that certificate
-//! revoked.pem     certificate revocation lists
+//! authority.pem   or ca.crt    the certificates of the trusted CAs
+//! holder.pem      or tls.crt   this node's or client's own certificate, followed by its intermediate CAs
+//! holder.key      or tls.key   the private key for that certificate
+//! revoked.pem                  certificate revocation lists
 //! ```
+//!
+//! An existing PKI can supply the files instead. The module `profile` checks that its certificates have what dancu needs.
 //!
 //! There are two trust domains, each with its own CA and listener. [`TrustDomain::Peers`] covers connections between nodes, and
 //! [`TrustDomain::Clients`] covers connections from agencies and operators to nodes. File names and Rust identifiers use the word
@@ -21,18 +23,24 @@
 //!
 //! A listener reloads the files every few seconds, and a client reloads them before each new connection. If the new files are
 //! unusable, the problem is logged and the previous ones stay in use. An open connection is closed when the other end's
-//! certificate is revoked or expires, or when the CA that signed that certificate is no longer trusted.
+//! certificate or one of its intermediate CAs is revoked or expires, or when its root CA is no longer trusted.
+//!
+//! Deliberately absent: OCSP, and downloading revocation lists or missing intermediate CAs. A handshake depends only on local files.
 
 pub mod authority;
+mod chain;
 mod connect;
 mod error;
 mod expiry;
 mod files;
+mod officer;
 mod pending;
 mod principal;
+mod profile;
 mod public;
 mod reasons;
 mod refusal;
+mod revocation;
 mod secured;
 mod signature;
 #[cfg(test)]
@@ -43,13 +51,14 @@ use parking_lot::{Mutex, RwLock};
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::pki_types::UnixTime;
+use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
 use tokio_rustls::rustls::server::danger::ClientCertVerifier as _;
 use tokio_rustls::rustls::{ClientConfig, ServerConfig};
 use tokio_util::sync::CancellationToken;
@@ -59,19 +68,21 @@ use crate::metrics::{ListenerLabels, Metrics};
 
 pub use error::TlsError;
 use expiry::Reminder;
-pub use expiry::{Ends, Expiring, Notice, left};
+pub use expiry::{Ends, Expiries, Expiring, Expiry, Notice, Part, left};
 pub use files::date;
+pub use officer::Officer;
 use pending::Pending;
 /// Deprecated: use [`TrustDomain`].
 pub use principal::TrustDomain as Circle;
 pub use principal::{Principal, Right, TrustDomain};
+use profile::Purpose;
 pub use public::PublicTls;
 use reasons::Reasons;
 pub use refusal::Refusal;
 use secured::PeerCertificate;
 pub use secured::{Secured, Shown};
 pub use signature::Signature;
-use verifier::Verifier;
+use verifier::{Denied, Verifier};
 
 /// The timeout for a handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -96,12 +107,21 @@ pub fn warn_of_plaintext(who: &str, what: &str, key: &str, bound: SocketAddr) {
 pub struct Tls {
     folder: PathBuf,
     holder: Principal,
+    /// The listener of a node that presents the certificate; `None` for a client.
+    listener: Option<TrustDomain>,
     admits_tls_1_2: bool,
     current: RwLock<Arc<Loaded>>,
-    /// The contents of the files when they were last read, whether usable or not.
-    seen: Mutex<files::Content>,
+    /// Locked during a reload, so that an earlier reading cannot replace a later one.
+    seen: Mutex<Seen>,
     /// The open connections: those accepted by a listener, and outgoing ones to other nodes.
     open: Mutex<Vec<Weak<PeerCertificate>>>,
+}
+
+/// The contents of the files.
+struct Seen {
+    in_use: files::Content,
+    /// Newer contents that are unusable, and were reported.
+    rejected: Option<files::Content>,
 }
 
 /// The configuration built from one version of the files.
@@ -111,8 +131,9 @@ struct Loaded {
     client: Arc<ClientConfig>,
     /// The verifier that `server` uses for client certificates.
     verifier: Arc<Verifier>,
+    certificate: CertificateDer<'static>,
     holder: Principal,
-    ends: Ends,
+    expiries: Expiries,
     /// The number of trusted CAs.
     authorities: u64,
 }
@@ -132,16 +153,30 @@ impl Tls {
     /// # Errors
     /// When a file is unusable. The error states the file, the problem and the remedy.
     pub fn load(folder: &Path, wanted: Option<&Principal>) -> Result<Self, TlsError> {
+        Self::load_for(folder, Purpose { holder: wanted, listener: None })
+    }
+
+    /// Loads the files of a listener of the node `name`, and checks that other parties will accept its certificate.
+    ///
+    /// # Errors
+    /// As for [`Tls::load`], and when the certificate or its chain lacks something that this listener needs.
+    pub fn load_listener(folder: &Path, name: &str, listener: TrustDomain) -> Result<Self, TlsError> {
+        Self::load_for(folder, Purpose { holder: Some(&Principal::node(name)), listener: Some(listener) })
+    }
+
+    fn load_for(folder: &Path, purpose: Purpose<'_>) -> Result<Self, TlsError> {
         let content = files::Content::read(folder)?;
-        let loaded = content.load(folder, wanted)?;
-        let holder = loaded.holder.clone();
-        let current = RwLock::new(Arc::new(loaded));
+        let (loaded, rejected) = content.load(purpose)?;
+        if let Some(error) = rejected {
+            return Err(error);
+        }
         Ok(Self {
             folder: folder.to_owned(),
-            holder,
+            holder: loaded.holder.clone(),
+            listener: purpose.listener,
             admits_tls_1_2: false,
-            current,
-            seen: Mutex::new(content),
+            current: RwLock::new(Arc::new(loaded)),
+            seen: Mutex::new(Seen { in_use: content, rejected: None }),
             open: Mutex::default(),
         })
     }
@@ -157,81 +192,122 @@ impl Tls {
         &self.holder
     }
 
+    /// True if the certificate is valid for a server with this DNS name or IP address.
+    pub fn is_valid_for(&self, host: &str) -> bool {
+        profile::covers(&self.current().certificate, host)
+    }
+
     fn current(&self) -> Arc<Loaded> {
         self.current.read().clone()
     }
 
-    /// The expiry of the certificate, in seconds since 1970-01-01T00:00:00Z.
-    pub fn expires(&self) -> u64 {
-        self.current().ends.certificate
-    }
-
-    /// Reloads the files. Returns true if they had changed.
+    /// Reloads the files, and closes the connections that they no longer allow. Returns true if the files had changed. Blocks.
     ///
     /// # Errors
     /// As for [`Tls::load`]. The previous files stay in use, and the same unusable contents are reported only once.
     pub fn reload(&self) -> Result<bool, TlsError> {
+        let mut seen = self.seen.lock();
         let content = files::Content::read(&self.folder)?;
-        {
-            let mut seen = self.seen.lock();
-            if *seen == content {
-                return Ok(false);
-            }
-            *seen = content.clone();
+        if content == seen.in_use {
+            seen.rejected = None;
+            return Ok(false);
         }
-        let loaded = Arc::new(content.load(&self.folder, Some(&self.holder))?);
-        *self.current.write() = loaded;
+        // Rejected contents are tried again, because a certificate that is not valid yet becomes valid without a change.
+        match self.load_changed(&content, &seen.in_use) {
+            Ok(loaded) => *self.current.write() = Arc::new(loaded),
+            Err(_) if seen.rejected.as_ref() == Some(&content) => return Ok(false),
+            Err(error) => {
+                seen.rejected = Some(content);
+                return Err(error);
+            }
+        }
+        *seen = Seen { in_use: content, rejected: None };
+        self.verify_connections(u64::MAX, files::now());
         Ok(true)
+    }
+
+    /// Refuses a new certificate that others would reject. If the certificate is the one in use, the other files are accepted
+    /// anyway: a node must apply a revocation list even if that list revokes its own intermediate CA.
+    fn load_changed(&self, content: &files::Content, in_use: &files::Content) -> Result<Loaded, TlsError> {
+        let (loaded, rejected) =
+            content.load(Purpose { holder: Some(&self.holder), listener: self.listener })?;
+        match rejected {
+            Some(error) if content.certificate != in_use.certificate => return Err(error),
+            Some(error) => tracing::warn!(%error, "others will reject the certificate in use"),
+            None => {}
+        }
+        Ok(loaded)
+    }
+
+    /// Reloads the files at an operator's request, and logs the outcome even if it was logged before.
+    pub async fn reload_now(self: &Arc<Self>) {
+        let tls = self.clone();
+        let reloaded = machine::blocking(move || {
+            tls.seen.lock().rejected = None;
+            if tls.reload_and_log() == Some(false) {
+                tracing::info!(directory = %tls.folder.display(), "the certificates have not changed");
+            }
+        });
+        // This fails only while the process is stopping.
+        let _ = reloaded.await;
     }
 
     /// Rereads the files, and keeps the previous configuration if they are unusable.
     async fn refresh(self: &Arc<Self>) {
         let tls = self.clone();
-        match machine::blocking(move || tls.reload()).await.unwrap_or(Ok(false)) {
-            Ok(true) => {
-                let ends = date(self.expires());
-                tracing::info!(ends, holder = %self.holder, "using the changed certificates");
-                self.end_revoked_connections();
-            }
-            Ok(false) => {}
-            Err(error) => {
-                tracing::warn!(%error, "the changed certificates are unusable: the previous ones stay in use");
-            }
+        // This fails only while the process is stopping.
+        let _ = machine::blocking(move || tls.reload_and_log()).await;
+    }
+
+    /// Returns whether the files had changed, or `None` if they are unusable.
+    fn reload_and_log(&self) -> Option<bool> {
+        let changed = self.reload().inspect_err(|error| {
+            tracing::warn!(%error, "the changed certificates are unusable: the previous ones stay in use");
+        });
+        if matches!(changed, Ok(true)) {
+            tracing::info!(ends = date(self.expires()), holder = %self.holder, "using the changed certificates");
+        }
+        changed.ok()
+    }
+
+    /// Registers a connection, to close it when the other end's certificate becomes invalid. `before` verified the handshake.
+    fn keep<I>(&self, secured: Secured<I>, before: &Arc<Loaded>) -> Secured<I> {
+        let (accepted, now) = (secured.accepted(), files::now());
+        // Look back, in case a certificate expired during the handshake.
+        let began = now.saturating_sub(HANDSHAKE_TIMEOUT.as_secs() + 1);
+        accepted.verified_until.store(before.verifier.next_expiry(&accepted.chain, began), Ordering::Relaxed);
+        self.open.lock().push(Arc::downgrade(accepted));
+        // The files were reloaded during the handshake, which may therefore have missed a revocation.
+        if !Arc::ptr_eq(before, &self.current()) {
+            self.verify_connection(accepted, now);
+        }
+        secured
+    }
+
+    /// Verifies the connections again whose last verification holds no longer than `until`, and closes those that fail at `now`.
+    fn verify_connections(&self, until: u64, now: u64) {
+        let open: Vec<_> = {
+            let mut open = self.open.lock();
+            open.retain(|accepted| accepted.upgrade().is_some_and(|accepted| !accepted.end.is_cancelled()));
+            open.iter().filter_map(Weak::upgrade).collect()
+        };
+        for accepted in
+            open.iter().filter(|accepted| accepted.verified_until.load(Ordering::Relaxed) <= until)
+        {
+            self.verify_connection(accepted, now);
         }
     }
 
-    /// Closes the connections with certificates that would no longer be accepted.
-    fn end_revoked_connections(&self) {
-        let verifier = self.current().verifier.clone();
-        let now = UnixTime::since_unix_epoch(Duration::from_secs(files::now()));
-        self.end_connections(|accepted| {
-            let judged = verifier.verify_client_cert(&accepted.certificate, &[], now);
-            judged.err().map(|error| error.to_string())
-        });
-    }
-
-    /// Closes the connections with expired certificates.
-    fn end_expired(&self) {
-        let now = files::now();
-        self.end_connections(|accepted| {
-            (accepted.expires <= now).then(|| "the certificate has expired".to_owned())
-        });
-    }
-
-    /// Registers a connection, to close it when the other end's certificate becomes invalid.
-    fn keep<I>(&self, secured: &Secured<I>) {
-        self.open.lock().push(secured.accepted());
-    }
-
-    fn end_connections(&self, why: impl Fn(&PeerCertificate) -> Option<String>) {
-        let mut all = self.open.lock();
-        all.retain(|accepted| {
-            let Some(accepted) = accepted.upgrade() else { return false };
-            let Some(why) = why(&accepted) else { return true };
-            tracing::info!(holder = %accepted.holder, why, "closed a connection");
-            accepted.end.cancel();
-            false
-        });
+    fn verify_connection(&self, accepted: &PeerCertificate, now: u64) {
+        let (verifier, chain) = (self.current().verifier.clone(), &accepted.chain);
+        let time = UnixTime::since_unix_epoch(Duration::from_secs(now));
+        match verifier.verify_client_cert(&chain[0], &chain[1..], time) {
+            Ok(_) => accepted.verified_until.store(verifier.next_expiry(chain, now), Ordering::Relaxed),
+            Err(error) => {
+                tracing::info!(holder = %accepted.holder, why = error.to_string(), "closed a connection");
+                accepted.end.cancel();
+            }
+        }
     }
 
     /// Spawns a task that reloads a listener's files when they change and logs expiry reminders, until `end` is canceled.
@@ -244,7 +320,8 @@ impl Tls {
                 let left = Duration::from_secs(tls.expires().saturating_sub(files::now()).max(1));
                 tokio::time::sleep(POLL_INTERVAL.min(left)).await;
                 tls.refresh().await;
-                tls.end_expired();
+                let now = files::now();
+                tls.verify_connections(now, now);
             }
         }));
     }
@@ -272,26 +349,29 @@ impl Tls {
                 let acceptor = TlsAcceptor::from(server.clone());
                 let handshaking = async { timeout(HANDSHAKE_TIMEOUT, acceptor.accept(accepted?)).await? };
                 let stream = verifier::naming(place.hold(handshaking)).await?;
-                let secured = Secured::of(stream, circle)?;
-                tls.keep(&secured);
-                // The files were reloaded during the handshake, which may therefore have missed a revocation.
-                if !Arc::ptr_eq(&before, &tls.current()) {
-                    tls.end_revoked_connections();
-                }
-                io::Result::Ok(secured)
+                io::Result::Ok(tls.keep(Secured::of(stream, circle)?, &before))
             }
         };
         let mut reasons = Reasons::default();
-        incoming.map(handshake).buffer_unordered(MAX_HANDSHAKES + FINISHING_HANDSHAKES).filter_map(move |secured| {
-            if let Err(error) = &secured {
-                let listener = circle.name();
-                metrics.handshakes_refused_total.get_or_create(&ListenerLabels { listener }).inc();
-                if reasons.is_new(error.to_string()) {
-                    tracing::info!(%error, listener, "refused a connection: the same reason is logged once a minute");
+        incoming.map(handshake).buffer_unordered(MAX_HANDSHAKES + FINISHING_HANDSHAKES).filter_map(
+            move |secured| {
+                if let Err(error) = &secured {
+                    let listener = circle.name();
+                    metrics.handshakes_refused_total.get_or_create(&ListenerLabels { listener }).inc();
+                    if reasons.is_new(error.to_string()) {
+                        log_refusal(error, listener);
+                    }
+                    refused(error);
                 }
-                refused(error);
-            }
-            std::future::ready(secured.ok().map(Ok))
-        })
+                std::future::ready(secured.ok().map(Ok))
+            },
+        )
     }
+}
+
+fn log_refusal(error: &io::Error, listener: &str) {
+    let denied = error.get_ref().and_then(|source| source.downcast_ref::<Denied>());
+    let holder = denied.and_then(|denied| denied.holder.as_ref()).map(tracing::field::display);
+    let error = denied.map_or_else(|| error.to_string(), |denied| denied.why.clone());
+    tracing::info!(%error, holder, listener, "refused a connection: the same reason is logged once a minute");
 }

@@ -225,7 +225,7 @@ YhUfn7iooKQ=
             let stream = TcpStream::connect(address).await.unwrap();
             let (shaken, met) = tokio::join!(tls.connect("localhost", stream), accepted.next());
             shaken.unwrap().shutdown().await.unwrap();
-            let shown = met.unwrap().unwrap().accepted().upgrade().unwrap().expires;
+            let shown = files::ends(&met.unwrap().unwrap().accepted().chain[0]).unwrap();
             assert_eq!(shown, own.expires(), "the certificate for {days} days");
         }
     }

@@ -7,7 +7,7 @@ use dancu_messages::{Message, api};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
 
-use super::{Principal, TrustDomain, files, principal};
+use super::{Loaded, Principal, TrustDomain, chain, files, principal};
 
 /// Why a connection will keep failing, however often it is retried.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -46,11 +46,9 @@ pub enum Refusal {
     )]
     OtherAuthority,
     /// The listener's certificate is for other hosts.
-    #[error(
-        "its certificate is for {0}: use one of these names, or issue one that includes this name (`dancu certs issue`)"
-    )]
+    #[error("its certificate is for {0}: use one of these names, or issue one that includes this name")]
     OtherHost(String),
-    /// The listener's certificate has expired or is not valid yet.
+    /// The listener's certificate has another problem, such as having expired.
     #[error("its certificate {0}")]
     ItsCertificate(&'static str),
     /// The listener rejected this client's certificate.
@@ -71,12 +69,14 @@ impl Refusal {
     /// rejected it. Returns `None` for transient failures.
     pub(super) fn of(
         error: &io::Error,
-        (me, circle): (&Principal, TrustDomain),
+        (me, circle): (&Loaded, TrustDomain),
         refused: Option<&CertificateDer<'_>>,
     ) -> Option<Self> {
         match error.get_ref()?.downcast_ref()? {
             Error::InvalidCertificate(why) => Some(Self::of_listener(why, circle, refused?)),
-            Error::AlertReceived(alert) => Some(Self::Refused(me.clone(), of_alert(*alert)?)),
+            Error::AlertReceived(alert) => {
+                Some(Self::Refused(me.holder.clone(), of_alert(*alert, me.expiries.is_external)?))
+            }
             Error::InvalidMessage(InvalidMessage::InvalidContentType) => Some(Self::NoTls(circle)),
             _ => None,
         }
@@ -84,9 +84,22 @@ impl Refusal {
 
     fn of_listener(why: &CertificateError, circle: TrustDomain, refused: &CertificateDer<'_>) -> Self {
         use CertificateError as Why;
-        let shown = if files::is_for_peers(refused) { TrustDomain::Peers } else { TrustDomain::Clients };
+        let (mut hosts, is_external) = (files::client_hosts(refused), chain::is_external(refused));
+        let is_for_peers = files::is_for_peers(refused);
+        // A certificate from an existing PKI may be for both listeners, or for neither.
         match why {
-            _ if shown != circle => Self::OtherCircle(shown),
+            _ if circle == TrustDomain::Clients && is_for_peers && hosts.is_empty() => {
+                Self::OtherCircle(TrustDomain::Peers)
+            }
+            _ if circle == TrustDomain::Peers && !is_for_peers && is_external => Self::ItsCertificate(
+                "lacks the DNS name peers.dancu: either this is not the node's address for other nodes (peer_listen), or the \
+                 certificate does not follow the profile in docs/certificates.md",
+            ),
+            _ if circle == TrustDomain::Peers && !is_for_peers => Self::OtherCircle(TrustDomain::Clients),
+            Why::Expired | Why::ExpiredContext { .. } if is_external => Self::ItsCertificate(
+                "has expired, or an intermediate CA in its chain has, or this machine's clock is wrong: the node's log names what \
+                 your CA must renew",
+            ),
             Why::Expired | Why::ExpiredContext { .. } => Self::ItsCertificate(
                 "has expired, or this machine's clock is wrong: issue a new one with `dancu certs renew`",
             ),
@@ -95,11 +108,20 @@ impl Refusal {
             }
             Why::Revoked => Self::ItsCertificate("was revoked: try another node, or issue a new one"),
             Why::NotValidForName | Why::NotValidForNameContext { .. } => {
-                let mut hosts = principal::hosts(refused);
+                if circle == TrustDomain::Peers {
+                    hosts = principal::hosts(refused);
+                }
                 hosts.retain(|host| host != files::ANY_NODE);
                 Self::OtherHost(hosts.join(", "))
             }
+            Why::UnknownIssuer | Why::BadSignature if is_external => Self::ItsCertificate(
+                "does not lead to a CA in your authority.pem or ca.crt: either that file lacks the root CA, or the node does not \
+                 present its intermediate CA",
+            ),
             Why::UnknownIssuer | Why::BadSignature => Self::OtherAuthority,
+            _ if is_external => Self::ItsCertificate(
+                "is not a valid server certificate: `dancu node --check` on the node says why",
+            ),
             _ => {
                 Self::ItsCertificate("is not a node's server certificate: issue one with `dancu certs issue`")
             }
@@ -108,8 +130,18 @@ impl Refusal {
 }
 
 /// Translates a TLS alert into the listener's reason for rejecting this end's certificate.
-fn of_alert(alert: AlertDescription) -> Option<&'static str> {
+fn of_alert(alert: AlertDescription, is_external: bool) -> Option<&'static str> {
     Some(match alert {
+        AlertDescription::CertificateRevoked if is_external => {
+            "it or its intermediate CA was revoked. Get a new one from your CA"
+        }
+        AlertDescription::CertificateExpired if is_external => {
+            "it or its intermediate CA has expired, or a clock is wrong. Get a new one from your CA"
+        }
+        AlertDescription::UnknownCA if is_external => {
+            "it does not lead to a CA that the node trusts. If an intermediate CA issued it, append that CA's certificate to \
+             holder.pem or tls.crt"
+        }
         AlertDescription::CertificateRevoked => "it was revoked. Use another one, or have a new one issued",
         AlertDescription::CertificateExpired => {
             "it has expired, or a clock is wrong. Have a new one issued: `dancu certs renew`"

@@ -3,7 +3,8 @@
 use std::future::Future as _;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -12,6 +13,7 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tonic::transport::server::Connected;
 
+use super::verifier::Denied;
 use super::{Principal, TrustDomain, files};
 
 /// Connection information that is attached to the extensions of each call over TLS.
@@ -33,34 +35,36 @@ pub struct Secured<I> {
 /// The verified certificate of the other end. It lives as long as the connection.
 pub(super) struct PeerCertificate {
     pub holder: Principal,
-    pub certificate: CertificateDer<'static>,
-    /// Its expiry, in seconds since 1970-01-01T00:00:00Z.
-    pub expires: u64,
+    /// The certificate, followed by the intermediate CAs that came with it. Never empty.
+    pub chain: Vec<CertificateDer<'static>>,
+    /// The time after which the chain must be verified again, in seconds since 1970-01-01T00:00:00Z.
+    pub verified_until: AtomicU64,
     /// Cancelled to close the connection.
     pub end: CancellationToken,
 }
 
 impl<I> Secured<I> {
-    /// Wraps an incoming connection, and checks that the principal in its verified certificate belongs to `circle`.
+    /// Wraps a connection, and checks that the principal in its verified certificate belongs to `circle`.
     pub(super) fn of(stream: impl Into<TlsStream<I>>, circle: TrustDomain) -> io::Result<Self> {
         let secured = Self::new(stream.into())?;
         let holder = &secured.accepted.holder;
         if !circle.admits(holder) {
-            let why = format!("a certificate of {holder} is not for this listener");
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
+            let why = "this kind of certificate is not for this listener".to_owned();
+            return Err(Denied { why, holder: Some(holder.clone()) }.into());
         }
         Ok(secured)
     }
 
-    /// Wraps a connection without checking its principal's trust domain, as for outgoing connections.
+    /// Wraps a connection without checking its principal's trust domain, as for a client's connection to a node.
     pub(super) fn new(stream: TlsStream<I>) -> io::Result<Self> {
-        let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let shown = shown.ok_or_else(|| io::Error::other("no certificate was shown"))?;
-        let holder = Principal::of(shown).map_err(io::Error::other)?;
-        let expires = files::ends(shown).map_err(io::Error::other)?;
-        let (certificate, end) = (shown.clone().into_owned(), CancellationToken::new());
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+        let shown = chain.first().ok_or_else(|| io::Error::other("no certificate was shown"))?;
+        let holder = Principal::of(shown).map_err(|why| {
+            io::Error::other(format!("the certificate lacks a single urn:dancu URI in subjectAltName: {why}"))
+        })?;
+        let end = CancellationToken::new();
         let ended = Box::pin(end.clone().cancelled_owned());
-        let accepted = Arc::new(PeerCertificate { holder, certificate, expires, end });
+        let accepted = Arc::new(PeerCertificate { holder, chain, verified_until: AtomicU64::new(0), end });
         Ok(Self { stream, accepted, ended })
     }
 
@@ -69,9 +73,16 @@ impl<I> Secured<I> {
         self.stream.get_ref().1.alpn_protocol() == Some(files::HTTP_2)
     }
 
+    /// The serial number of the other end's certificate, in lowercase hexadecimal.
+    pub fn serial_number(&self) -> String {
+        let parsed =
+            self.accepted.chain.first().and_then(|der| x509_parser::parse_x509_certificate(der).ok());
+        parsed.map(|(_, certificate)| format!("{:x}", certificate.tbs_certificate.serial)).unwrap_or_default()
+    }
+
     /// The certificate that opened the connection.
-    pub(super) fn accepted(&self) -> Weak<PeerCertificate> {
-        Arc::downgrade(&self.accepted)
+    pub(super) fn accepted(&self) -> &Arc<PeerCertificate> {
+        &self.accepted
     }
 }
 

@@ -30,6 +30,9 @@ const SCHEMES: [SignatureScheme; 4] = [
 pub struct Signature {
     /// DER, in base64.
     certificate: String,
+    /// The intermediate CAs of the certificate, in the same encoding.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    intermediates: Vec<String>,
     /// In base64.
     signature: String,
 }
@@ -47,8 +50,9 @@ impl Tls {
             return Err(format!("the key of {} cannot sign files", self.holder()));
         };
         let signature = signer.sign(message).map_err(|error| error.to_string())?;
-        let certificate = shown.cert.first().map(|certificate| STANDARD.encode(certificate));
-        Ok(Signature { certificate: certificate.unwrap_or_default(), signature: STANDARD.encode(signature) })
+        let mut chain = shown.cert.iter().map(|certificate| STANDARD.encode(certificate));
+        let certificate = chain.next().unwrap_or_default();
+        Ok(Signature { certificate, intermediates: chain.collect(), signature: STANDARD.encode(signature) })
     }
 }
 
@@ -60,9 +64,11 @@ impl Signature {
     /// The reason why the signature is not valid.
     pub fn signer(&self, message: &[u8], authorities: &Path, signed_ms: u64) -> Result<Principal, String> {
         let said = |error: &dyn Display| error.to_string();
-        let certificate = STANDARD.decode(&self.certificate).map_err(|error| said(&error))?;
+        let decode =
+            |text: &String| STANDARD.decode(text).map(CertificateDer::from).map_err(|error| said(&error));
+        let certificate = decode(&self.certificate)?;
+        let intermediates = self.intermediates.iter().map(decode).collect::<Result<Vec<_>, _>>()?;
         let signature = STANDARD.decode(&self.signature).map_err(|error| said(&error))?;
-        let certificate = CertificateDer::from(certificate);
         let provider = Arc::new(ring::default_provider());
 
         let authorities = files::read(authorities)
@@ -72,7 +78,7 @@ impl Signature {
         let verifier = Verifier::new(&authorities, &[], &provider)
             .map_err(|(Unusable::Authority(why) | Unusable::List(why))| why)?;
         let signed = UnixTime::since_unix_epoch(Duration::from_millis(signed_ms));
-        verifier.verify_client_cert(&certificate, &[], signed).map_err(|error| said(&error))?;
+        verifier.verify_client_cert(&certificate, &intermediates, signed).map_err(|error| said(&error))?;
 
         let (_, parsed) = parse_x509_certificate(&certificate).map_err(|error| said(&error))?;
         let key = &parsed.public_key().subject_public_key.data;

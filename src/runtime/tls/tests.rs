@@ -1,5 +1,8 @@
 //! Tests TLS over loopback: accepted and rejected connections, the identity that each end sees, and reloading of changed files.
 
+mod existing_pki;
+mod openssl;
+
 use std::fs;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -188,7 +191,6 @@ async fn every_kind_of_write_fails_after_a_revocation() {
 
     authority.revoke(&Principal::node("central-2")).unwrap();
     assert!(one.reload().unwrap());
-    one.end_revoked_connections();
     for written in [server.write(b"hello").await, server.write_vectored(&slices).await] {
         assert_eq!(written.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);
     }
@@ -226,7 +228,7 @@ async fn changed_files_are_reloaded_and_unusable_ones_ignored() {
     let key = at(&folder, "central-1").join("holder.key");
     fs::copy(at(&folder, "central-2").join("holder.key"), &key).unwrap();
     let error = one.reload().unwrap_err().to_string();
-    assert!(error.contains("holder.key") && error.contains("dancu certs issue"), "{error}");
+    assert!(error.contains("holder.key") && error.contains("is not the key of"), "{error}");
     assert!(!one.reload().unwrap(), "it is reported only once");
     let met = meet(&one, &two, Some("central-1")).await.unwrap();
     assert_eq!(met, Principal::node("central-2"), "the previous certificates stay in use");

@@ -1,9 +1,10 @@
 //! Verifies client and server certificates. A rejected certificate is recorded, so that the error message can identify it.
 //!
-//! Each CA gets its own verifier with its own revocation lists. The reason is that rustls selects the revocation list for a
+//! Each root CA gets its own verifier with its own revocation lists. The reason is that rustls selects the revocation list for a
 //! certificate by the issuer's name, and older dancu releases gave all CAs the same name. If two such CAs shared a verifier,
 //! rustls would check one CA's certificates against the other CA's list, and would reject them all.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -24,7 +25,7 @@ use x509_parser::parse_x509_certificate;
 use x509_parser::prelude::{FromDer as _, X509Extension};
 use x509_parser::revocation_list::CertificateRevocationList;
 
-use super::Principal;
+use super::{Principal, chain, files};
 
 tokio::task_local! {
     /// The certificate that this task's handshake rejected.
@@ -36,6 +37,8 @@ tokio::task_local! {
 pub(super) struct Verifier {
     clients: Vec<Arc<dyn ClientCertVerifier>>,
     servers: Vec<Arc<WebPkiServerVerifier>>,
+    /// The intermediate CAs in the trusted bundle. They complete the chain of a certificate that is presented without them.
+    intermediates: Vec<CertificateDer<'static>>,
     /// The names of the CAs, which a client can use to choose its certificate.
     authorities: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -53,12 +56,21 @@ impl Verifier {
         provider: &Arc<CryptoProvider>,
     ) -> Result<Self, Unusable> {
         let algorithms = provider.signature_verification_algorithms;
-        let mut verifier =
-            Self { clients: Vec::new(), servers: Vec::new(), authorities: Vec::new(), algorithms };
+        let (anchors, intermediates) = chain::split(authorities);
+        let mut verifier = Self {
+            clients: Vec::new(),
+            servers: Vec::new(),
+            intermediates,
+            authorities: Vec::new(),
+            algorithms,
+        };
         for authority in authorities {
             let mut roots = RootCertStore::empty();
             roots.add(authority.clone()).map_err(|error| Unusable::Authority(error.to_string()))?;
             verifier.authorities.extend(roots.subjects());
+            if !anchors.contains(authority) {
+                continue;
+            }
             let roots = Arc::new(roots);
             let lists: Vec<_> = lists
                 .iter()
@@ -78,6 +90,21 @@ impl Verifier {
             verifier.servers.push(servers.map_err(|error| unusable(&error))?);
         }
         Ok(verifier)
+    }
+
+    /// The intermediate CAs that the other end presented, and those in the trusted bundle.
+    fn candidates<'a>(&'a self, presented: &'a [CertificateDer<'a>]) -> Cow<'a, [CertificateDer<'a>]> {
+        if self.intermediates.is_empty() {
+            return presented.into();
+        }
+        presented.iter().chain(&self.intermediates).cloned().collect()
+    }
+
+    /// The next time, from `now` on, at which a certificate that may be part of this chain expires.
+    pub fn next_expiry(&self, presented: &[CertificateDer<'_>], now: u64) -> u64 {
+        let candidates = self.candidates(presented);
+        let expiries = candidates.iter().filter_map(|one| files::ends(one).ok());
+        expiries.filter(|ends| *ends >= now).min().unwrap_or(u64::MAX)
     }
 }
 
@@ -177,7 +204,8 @@ impl ClientCertVerifier for Verifier {
         between: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        any(&self.clients, certificate, |one| one.verify_client_cert(certificate, between, now))
+        let between = self.candidates(between);
+        any(&self.clients, certificate, |one| one.verify_client_cert(certificate, &between, now))
     }
 
     signatures!();
@@ -192,7 +220,8 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        any(&self.servers, certificate, |one| one.verify_server_cert(certificate, between, name, ocsp, now))
+        let between = self.candidates(between);
+        any(&self.servers, certificate, |one| one.verify_server_cert(certificate, &between, name, ocsp, now))
     }
 
     signatures!();
@@ -206,19 +235,40 @@ pub(super) async fn observed<T>(
     REFUSED.scope(RefCell::default(), observed).await
 }
 
-/// Runs a listener's handshake and adds the rejected principal to its error. The error kind is `PermissionDenied` if the
-/// certificate was rejected or missing.
+/// A certificate that a listener rejected. The subject is separate, because logs keep it in a field that support bundles redact.
+#[derive(Debug, thiserror::Error)]
+#[error("{why}{}", holder.as_ref().map(|holder| format!(": the certificate of {holder}")).unwrap_or_default())]
+pub(super) struct Denied {
+    pub why: String,
+    pub holder: Option<Principal>,
+}
+
+impl From<Denied> for io::Error {
+    fn from(denied: Denied) -> Self {
+        Self::new(io::ErrorKind::PermissionDenied, denied)
+    }
+}
+
+/// Runs a listener's handshake. If the certificate was rejected or missing, the error is a [`Denied`].
 pub(super) async fn naming<T>(handshake: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     let (outcome, refused) = observed(handshake).await;
     outcome.map_err(|error| {
-        let denied = |why: String| io::Error::new(io::ErrorKind::PermissionDenied, why);
         let cause = error.get_ref().and_then(|source| source.downcast_ref::<Error>());
-        match (refused.and_then(|certificate| Principal::of(&certificate).ok()), cause) {
-            (Some(holder), _) => denied(format!("{error}: the certificate of {holder}")),
-            (None, Some(Error::NoCertificatesPresented | Error::InvalidCertificate(_))) => {
-                denied(error.to_string())
+        let why = match (&refused, cause) {
+            // The issuer of a self-signed certificate is its subject, which may be a person.
+            (Some(refused), Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)))
+                if !chain::is_self_issued(refused) =>
+            {
+                let issuer = chain::issuer(refused);
+                format!(
+                    "{error}: its issuer \"{issuer}\" is not trusted, or an intermediate CA was not presented"
+                )
             }
-            _ => error,
-        }
+            (Some(_), _) | (None, Some(Error::NoCertificatesPresented | Error::InvalidCertificate(_))) => {
+                error.to_string()
+            }
+            _ => return error,
+        };
+        Denied { why, holder: refused.and_then(|certificate| Principal::of(&certificate).ok()) }.into()
     })
 }

@@ -38,12 +38,15 @@ pub fn list(root: &Path) -> Result<Vec<Listed>> {
     }
     let mut listed = Vec::new();
     for folder in folders {
-        let path = files::locate(&folder, AUTHORITY);
-        for authority in CertificateDer::pem_slice_iter(read(&path)?.as_bytes()) {
-            let ends = files::ends(&authority.map_err(unusable(&path))?).map_err(unusable(&path))?;
-            listed.push(Listed { holder: None, folder: folder.clone(), ends, revoked: false });
-        }
         let own = files::locate(&folder, CERTIFICATE).exists().then(|| folder.clone());
+        // A subject's own certificate may be followed by intermediate CAs.
+        for (name, skipped) in [(AUTHORITY, 0)].into_iter().chain(own.is_some().then_some((CERTIFICATE, 1))) {
+            let path = files::locate(&folder, name);
+            for authority in CertificateDer::pem_slice_iter(read(&path)?.as_bytes()).skip(skipped) {
+                let ends = files::ends(&authority.map_err(unusable(&path))?).map_err(unusable(&path))?;
+                listed.push(Listed { holder: None, folder: folder.clone(), ends, revoked: false });
+            }
+        }
         for folder in own.into_iter().chain(holders(&folder)?) {
             listed.push(of_holder(folder)?);
         }
