@@ -41,7 +41,7 @@ impl Environment {
         let all =
             all.into_iter().map(|(name, value)| (name.into().to_string_lossy().into_owned(), value.into()));
         let is_relevant = |(name, value): &(String, OsString)| {
-            name.starts_with(PREFIX) && !value.is_empty() && !is_service_link(name)
+            name.starts_with(PREFIX) && !value.is_empty() && !is_service_link(name, value)
         };
         Self(all.filter(is_relevant).collect())
     }
@@ -125,9 +125,13 @@ fn labeled(key: &str) -> String {
     format!("{} ({key})", variable(key))
 }
 
-/// Whether Kubernetes would give this name to a variable that describes a Service. No setting has such a name.
-fn is_service_link(name: &str) -> bool {
-    name.ends_with("_SERVICE_HOST") || name.split('_').any(|word| word == "PORT")
+/// Whether a variable has one of the forms with which Kubernetes describes a Service. No setting has such a name.
+fn is_service_link(name: &str, value: &OsString) -> bool {
+    let has_number = |(_, rest): (&str, &str)| rest.starts_with(|first: char| first.is_ascii_digit());
+    name.ends_with("_SERVICE_HOST")
+        || name.contains("_SERVICE_PORT")
+        || name.rsplit_once("_PORT_").is_some_and(has_number)
+        || (name.ends_with("_PORT") && value.to_string_lossy().contains("://"))
 }
 
 /// Parses a file that may lack required keys.
@@ -311,7 +315,7 @@ mod tests {
         let clients =
             ["DANCU_AUDITOR_TLS", "DANCU_ENDPOINTS", "DANCU_OFFICE", "DANCU_OPERATOR_TLS", "DANCU_TLS"];
         let silent = [
-            "DANCU_PORT",
+            "DANCU_PORT_7001_TCP_PORT",
             "DANCU_SERVICE_HOST",
             "DANCU_SERVICE_PORT_CLIENTS",
             "DANCU_BACKUP_PORT_7001_TCP_ADDR",
@@ -321,7 +325,11 @@ mod tests {
         ];
         let mut more: Vec<_> = clients.iter().chain(&silent).map(|name| (*name, "x")).collect();
         more.push(("DANCU_ENCRYPTION_KEY_ENV", "DANCU_ENCRYPTION_KEY"));
+        more.push(("DANCU_PORT", "tcp://10.0.0.1:7001"));
         let environment = with(&more);
         assert_eq!(environment.unused(&environment.load(None).unwrap()), clients);
+        // A person who sets this expects it to have an effect.
+        let guessed = with(&[("DANCU_PORT", "7001")]);
+        assert_eq!(guessed.unused(&guessed.load(None).unwrap()), ["DANCU_PORT"]);
     }
 }
