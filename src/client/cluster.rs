@@ -2,7 +2,8 @@
 //!
 //! Membership changes have no request id, so the cluster cannot detect duplicates. The client therefore does not resend a change
 //! that may already have been applied. If the response is lost, the outcome is unknown ([`ClientError::is_unknown`]). Use
-//! [`Client::status`] to find out whether the change took effect.
+//! [`Client::status`] to find out whether the change took effect. [`Client::init`] and [`Client::add_node`] are idempotent, so
+//! you can simply call them again.
 
 use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;
 use dancu_proto::cluster::{
@@ -16,16 +17,16 @@ use super::{Client, ClientError};
 calls! {
     cluster::cluster_admin_client::ClusterAdminClient;
 
-    /// Forms a cluster of waiting nodes, given by their peer addresses.
+    /// Forms a cluster of waiting nodes, given by their peer addresses. Returns the existing cluster if they are its voters.
     ///
     /// # Errors
-    /// `CLUSTER_STATE` when one of them is no longer waiting; an unknown outcome when the response was lost.
+    /// `CLUSTER_STATE` when a cluster exists and has other voters; an unknown outcome when the response was lost.
     operate init(peer_addresses: Vec<String>) -> InitResponse = init(InitRequest { peer_addresses });
 
-    /// Adds a waiting node to the cluster as a learner.
+    /// Adds a waiting node to the cluster as a learner. Returns the member if the node has already been added.
     ///
     /// # Errors
-    /// `CLUSTER_STATE` when it is not waiting or its name is taken; an unknown outcome when the response was lost.
+    /// `CLUSTER_STATE` when it is in another cluster, was removed, or its name is taken; an unknown outcome when the response was lost.
     operate add_node(peer_address: String) -> Member =
         add_node(AddNodeRequest { peer_address }).map(|answer| answer.member.unwrap_or_default());
 

@@ -25,12 +25,12 @@ async fn cluster_membership_replace_a_central_node_under_writes() {
     let province = cluster.named("province-1");
     let mut admin = api::admin(&cluster.node(province).client_address());
 
-    // A provincial node never votes, and a member cannot be added again.
+    // A provincial node never votes, and adding a member again changes nothing.
     let refused = api::refusal(admin.promote(PromoteRequest { node_id: ids[3] }).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"));
     let peer_address = cluster.node(1).peer_address();
-    let refused = api::refusal(admin.add_node(AddNodeRequest { peer_address }).await);
-    assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"));
+    let again = admin.add_node(AddNodeRequest { peer_address }).await.unwrap().into_inner().member.unwrap();
+    assert_eq!((again.node_id, cluster.status(1).await.voter), (ids[1], true));
 
     // One node is removed permanently, and another one with a new id replaces it.
     let gone = 2;
@@ -207,7 +207,8 @@ async fn cluster_membership_cluster_is_formed_once_from_valid_nodes() {
     let formed = admin.init(init(&peers[..3])).await.unwrap().into_inner();
     assert_eq!(formed.members.len(), 3);
     cluster.ready(0).await;
-    let refused = api::refusal(admin.init(init(&peers[..3])).await);
+    assert_eq!(admin.init(init(&peers[..3])).await.unwrap().into_inner(), formed);
+    let refused = api::refusal(admin.init(init(&peers[..1])).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"));
     cluster.assert_no_errors();
 }

@@ -1,28 +1,32 @@
 //! Cluster administration: forming a cluster, adding, promoting and removing nodes, and transferring leadership.
 //!
-//! The leader executes every operation except [`Node::init`]. Other nodes forward the request to the leader.
+//! The leader executes every operation except [`Node::init`]. Other nodes forward the request to the leader. Forming a cluster
+//! and adding a node are idempotent, so that deployment tools can run them on every rollout.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod init;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dancu_proto::cluster::{Member, NodeRole, RaiseLevelRequest};
-use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, ConfirmRequest, admin_request};
+use dancu_proto::cluster::{Member, NodeRole};
+use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, admin_request};
 use dancu_proto::registry::RequestContext;
 use dancu_proto::store::{AllocateNode, Command, Reply, RetireNode, command, reply};
-use futures::future::{join_all, try_join_all};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant as _, RaftMetrics};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::channel::{Me, To};
 use crate::raft::peer::client::adopt;
+use crate::raft::read::ReadMode;
 use crate::raft::replica::Replica;
 use crate::raft::types::TypeConfig;
-use crate::storage::data_dir::Identity;
 use crate::testing::defect::{self, Defect};
 
 /// The agency id under which the cluster's own commands are stored in the request table.
@@ -36,9 +40,6 @@ const RECENTLY: Duration = Duration::from_secs(3);
 
 /// Timeout for a membership change.
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Timeout for raising the cluster version of a new cluster.
-const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(3);
 
 fn state(what: impl Into<String>) -> Error {
     Error::ClusterState(what.into())
@@ -55,7 +56,13 @@ fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>)
 async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Error> {
     let address = to.address;
     let answer = adopt(me, to, cluster_id).await;
-    answer.map_err(|status| state(format!("the node at {address} did not answer: {}", status.message())))
+    answer.map_err(|status| match status.code() {
+        tonic::Code::AlreadyExists => state(format!(
+            "the node at {address} did not accept its id. If another request ran at the same time, repeat this one. It says: {}",
+            status.message()
+        )),
+        _ => state(format!("the node at {address} did not answer: {}", status.message())),
+    })
 }
 
 fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
@@ -63,72 +70,6 @@ fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
 }
 
 impl Node {
-    /// Forms a cluster from waiting central nodes, including this one, which become its voters. Returns once there is a leader.
-    ///
-    /// Safe to retry after an interruption: nodes that have already joined this cluster keep their ids.
-    ///
-    /// # Errors
-    /// [`Error::Invalid`] for an invalid list; [`Error::ClusterState`] if a node is not free to join, or if no leader is elected
-    /// by `deadline`.
-    pub async fn init(
-        &self,
-        addresses: Vec<String>,
-        deadline: Instant,
-    ) -> Result<(String, Vec<Member>), Error> {
-        let field = "peer_addresses";
-        if !matches!(addresses.len(), 1 | 3 | 5) {
-            return Err(Error::invalid(
-                field,
-                "a cluster starts with 1, 3 or 5 nodes: an even number tolerates no more failures",
-            ));
-        }
-        if addresses.iter().collect::<BTreeSet<_>>().len() != addresses.len() {
-            return Err(Error::invalid(field, "an address occurs twice"));
-        }
-        let name = self.member().name;
-        let identity = Identity { cluster_id: String::new(), node_id: 0, name: name.clone() };
-        let me = Me::new(identity, self.tls.clone());
-        let asked = addresses.iter().map(|address| ask(&me, To::stranger(address), ""));
-        let answers = try_join_all(asked).await?;
-        if answers.iter().any(|answer| answer.formed) {
-            // A node that lost its data directory looks like a new one. If it got its old id back, it could vote again without
-            // remembering its earlier votes.
-            return Err(state(
-                "this cluster is already formed: add a waiting node with `dancu cluster add`; it gets a new id",
-            ));
-        }
-        let members = first_members(&addresses, &answers)?;
-        if !members.iter().any(|member| member.name == name) {
-            return Err(Error::invalid(field, "the list must contain the node that receives the request"));
-        }
-        let known = answers.iter().map(|answer| answer.cluster_id.as_str()).find(|id| !id.is_empty());
-        #[expect(clippy::disallowed_methods, reason = "made once, then replicated")]
-        let cluster_id = known.map_or_else(|| uuid::Uuid::new_v4().to_string(), str::to_owned);
-        let adopted = members.iter().map(|member| ask(&me, To::member(member.node_id, member), &cluster_id));
-        try_join_all(adopted).await?;
-        let described: BTreeMap<u64, Member> = members.iter().map(|m| (m.node_id, m.clone())).collect();
-        let formed = self.replica()?.raft.initialize(described).await;
-        formed.map_err(|error| state(format!("this cluster is already formed ({error})")))?;
-        self.replica()?.first_leader(&members, deadline).await?;
-        self.raise_first_level(deadline).await;
-        Ok((cluster_id, members))
-    }
-
-    /// Raises a new cluster to the highest cluster version, because it has no earlier release to roll back to. Members reject the
-    /// leader's request until they know the membership, so the request is retried. If it still fails, the leader raises the
-    /// version automatically later.
-    async fn raise_first_level(&self, deadline: Instant) {
-        let deadline = deadline.min(Instant::now() + FIRST_RAISE_TIMEOUT);
-        let raise = AdminRequest { op: Some(admin_request::Op::Raise(RaiseLevelRequest {})) };
-        while let Err(error) = self.admin(raise.clone(), deadline).await {
-            if Instant::now() >= deadline {
-                tracing::warn!(%error, "the new cluster is not at the highest level yet");
-                return;
-            }
-            sleep(Duration::from_millis(50)).await;
-        }
-    }
-
     /// Executes an operator's request, on this node if it is the leader and on the leader otherwise.
     ///
     /// # Errors
@@ -156,64 +97,7 @@ impl Node {
     }
 }
 
-/// The first voters with their ids, in the order of the addresses.
-fn first_members(addresses: &[String], answers: &[AdoptResponse]) -> Result<Vec<Member>, Error> {
-    let clusters: BTreeSet<&str> =
-        answers.iter().map(|a| a.cluster_id.as_str()).filter(|id| !id.is_empty()).collect();
-    if clusters.len() > 1 {
-        return Err(state("these nodes already belong to different clusters; give them empty data folders"));
-    }
-    let mut members = Vec::new();
-    for (position, (address, answer)) in addresses.iter().zip(answers).enumerate() {
-        let member = described(answer, address)?;
-        let id = position as u64 + 1;
-        if member.role() != NodeRole::Central {
-            return Err(state(format!("{} is provincial: only central nodes form a cluster", member.name)));
-        }
-        if member.node_id != 0 && member.node_id != id {
-            return Err(state(format!("{} is already node {} of a cluster", member.name, member.node_id)));
-        }
-        if members.iter().any(|other: &Member| other.name == member.name) {
-            return Err(state(format!("two nodes are named {}: change one name", member.name)));
-        }
-        members.push(Member { node_id: id, ..member });
-    }
-    Ok(members)
-}
-
 impl Replica {
-    /// Waits until one of the initial members is the leader. The error lists the members that do not respond.
-    async fn first_leader(&self, members: &[Member], deadline: Instant) -> Result<(), Error> {
-        // The last quarter of the time until the deadline is reserved for diagnosing a failure.
-        let quarter = deadline.saturating_duration_since(Instant::now()) / 4;
-        let wait = self.raft.wait(Some(3 * quarter));
-        // Before the first election, a node that forms a cluster considers itself the leader of term 0.
-        let led = |metrics: &RaftMetrics<_>| metrics.current_term > 0 && metrics.current_leader.is_some();
-        if wait.metrics(led, "a first leader").await.is_ok() {
-            return Ok(());
-        }
-        let others = members.iter().filter(|member| member.node_id != self.identity.node_id);
-        let asked = others.map(|member| async move {
-            let answer = timeout(quarter / 2, self.calls.confirm(member, ConfirmRequest::default())).await;
-            let why = match answer {
-                Ok(Ok(_)) => return None,
-                Ok(Err(status)) => status.message().to_owned(),
-                Err(_) => "no answer in time".to_owned(),
-            };
-            Some(format!("{} at {} ({why})", member.name, member.peer_address))
-        });
-        let missing: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
-        let missing = match missing.is_empty() {
-            true => "all nodes answer, so there should be a leader soon".to_owned(),
-            false => format!("not reached by {}: {}", self.identity.name, missing.join(", ")),
-        };
-        Err(state(format!(
-            "the nodes belong to cluster {} now and have not elected a leader yet; {missing}. They keep trying on their own: \
-             do not form the cluster again, check `dancu cluster status`",
-            self.identity.cluster_id
-        )))
-    }
-
     async fn send_admin(
         &self,
         leader: u64,
@@ -275,19 +159,23 @@ impl Replica {
 
     async fn add(&self, address: &str) -> Result<Member, Error> {
         let me = self.calls.me();
+        // Taken before the node is asked, so that the second of two identical requests sees the result of the first.
+        let one_at_a_time = self.locks.adding.lock().await;
         let answer = ask(me, To::stranger(address), "").await?;
         let mut member = described(&answer, address)?;
         let known = leader::member(&self.raft, member.node_id);
-        if answer.cluster_id == self.identity.cluster_id
-            && known.is_some_and(|known| known.peer_address != address)
-        {
-            // An existing member at a new address.
-            return self.relocate(member.node_id, address).await;
+        if let Some(known) = known.filter(|_| answer.cluster_id == self.identity.cluster_id) {
+            drop(one_at_a_time);
+            if known.peer_address != address && known.peer_address != member.peer_address {
+                // An existing member at a new address.
+                return self.relocate(member.node_id, address).await;
+            }
+            self.confirm_membership(Instant::now() + TIMEOUT).await?;
+            return self.member_named(member.node_id);
         }
-        let _one_at_a_time = self.locks.adding.lock().await;
         if answer.cluster_id.is_empty() {
             self.supports_level(&answer, &member.name)?;
-            self.retire_abandoned(&member.name).await?;
+            self.free_name(&member.name, address).await?;
             let allocate = command::Op::AllocateNode(AllocateNode { name: member.name.clone() });
             member.node_id = match self.cluster_write(allocate).await?.reply {
                 Some(reply::Reply::NodeId(id)) if defect::has(Defect::ReusedNodeId) => self.reused(id)?,
@@ -298,8 +186,6 @@ impl Replica {
             ask(me, to, &self.identity.cluster_id).await?;
         } else if answer.cluster_id != self.identity.cluster_id {
             return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
-        } else if leader::is_member(&self.raft, member.node_id) {
-            return Err(state(format!("{} is already a member, node {}", member.name, member.node_id)));
         } else if self.retired(member.node_id)? {
             return Err(state(format!(
                 "{} was removed as node {}, and ids are never reused: stop it, empty its data folder, add it again",
@@ -318,12 +204,30 @@ impl Replica {
     /// Retires an id that an earlier request allocated for this name but that belongs to no member. Either that request was
     /// interrupted before the node received the id, or the node lost its data directory before it became a member. No other
     /// request can be adding the node now: additions run one at a time, and a former leader's entry that is missing from this log
-    /// can no longer be committed.
-    async fn retire_abandoned(&self, name: &str) -> Result<(), Error> {
+    /// can no longer be committed. Fails if a member has the name.
+    async fn free_name(&self, name: &str, address: &str) -> Result<(), Error> {
         match self.state.live_node_named(name)? {
             Some(id) if leader::member(&self.raft, id).is_none() => self.retire(id).await,
-            _ => Ok(()),
+            Some(id) => Err(state(format!(
+                "the node at {address} is called {name} and has an empty data directory, but node {id} has this name. If that node \
+                 lost its disk, run `dancu cluster remove {name}` and add it again. Otherwise, choose another name"
+            ))),
+            None => Ok(()),
         }
+    }
+
+    /// Waits until a quorum has confirmed that this node's membership is current and committed.
+    async fn confirm_membership(&self, deadline: Instant) -> Result<(), Error> {
+        Box::pin(self.read(ReadMode::Linearizable, deadline)).await?;
+        let is_applied = |metrics: &RaftMetrics<TypeConfig>| {
+            let set_at = metrics.membership_config.log_id().as_ref().map(|log_id| log_id.index);
+            set_at.is_some() && set_at <= metrics.last_applied.map(|log_id| log_id.index)
+        };
+        let wait = self.raft.wait(Some(deadline.saturating_duration_since(Instant::now())));
+        let applied = wait.metrics(is_applied, "a committed membership").await;
+        applied.map(drop).map_err(|_| {
+            state("no majority has confirmed the last change of members yet; check `dancu cluster status`")
+        })
     }
 
     async fn retire(&self, id: u64) -> Result<(), Error> {

@@ -1,0 +1,181 @@
+//! Tests that forming a cluster and adding a node can be repeated, and what they reject.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_domain::level::HIGHEST;
+use dancu_proto::cluster::{AddNodeRequest, Member, RemoveNodeRequest};
+use dancu_proto::peer::AdminRequest;
+use dancu_proto::peer::admin_request::Op;
+use dancu_proto::store::Lineage;
+use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::metrics::Metrics;
+use tempfile::TempDir;
+use tokio::time::Instant;
+
+use crate::raft::{Error, Node, leader};
+
+fn deadline() -> Instant {
+    Instant::now() + Duration::from_secs(60)
+}
+
+/// Nodes on loopback. The first three are the central nodes c1, c2 and c3.
+struct Site {
+    nodes: Vec<Arc<Node>>,
+    directory: TempDir,
+}
+
+impl Site {
+    async fn waiting() -> Self {
+        let mut site = Self { nodes: Vec::new(), directory: tempfile::tempdir().unwrap() };
+        for name in ["c1", "c2", "c3"] {
+            site.start(name, Role::Central, None).await;
+        }
+        site
+    }
+
+    /// Starts a node with an empty data directory, and returns its position.
+    async fn start(&mut self, name: &str, role: Role, known_peers: Option<String>) -> usize {
+        let data = self.directory.path().join(self.nodes.len().to_string());
+        let config = NodeConfig { known_peers, ..NodeConfig::loopback(name, role, &data) };
+        self.nodes.push(Node::start(config, Arc::new(Metrics::new())).await.unwrap());
+        self.nodes.len() - 1
+    }
+
+    fn address(&self, node: usize) -> String {
+        self.nodes[node].member().peer_address
+    }
+
+    async fn init(&self, at: usize, listed: &[usize]) -> Result<(String, Vec<Member>), Error> {
+        self.nodes[at].init(listed.iter().map(|node| self.address(*node)).collect(), deadline()).await
+    }
+
+    async fn add(&self, peer_address: String) -> Result<Member, Error> {
+        let op = Some(Op::Add(AddNodeRequest { peer_address }));
+        Ok(self.nodes[0].admin(AdminRequest { op }, deadline()).await?.added.unwrap())
+    }
+
+    /// Does the first step of `init` for a node.
+    async fn assign_id(&self, node: usize) {
+        self.nodes[node].join("earlier".to_owned(), node as u64 + 1, Lineage::default()).await.unwrap();
+    }
+
+    /// Does all steps of `init` except for raising the cluster version.
+    async fn initialize(&self) {
+        for node in 0..3 {
+            self.assign_id(node).await;
+        }
+        let voters = self.nodes.iter().map(|node| (node.member().node_id, node.member()));
+        let voters: std::collections::BTreeMap<_, _> = voters.collect();
+        self.nodes[0].replica().unwrap().raft.initialize(voters).await.unwrap();
+    }
+
+    fn level(&self) -> u32 {
+        self.nodes.iter().map(|node| node.replica().unwrap().state.level()).max().unwrap()
+    }
+
+    async fn stop(self) {
+        for node in &self.nodes {
+            node.stop().await;
+        }
+    }
+}
+
+#[track_caller]
+fn assert_rejected<T: std::fmt::Debug>(result: Result<T, Error>, expected: &str) {
+    let error = result.unwrap_err().to_string();
+    assert!(error.contains(expected), "`{expected}` is missing in: {error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_init_succeeds_only_for_the_same_nodes() {
+    let mut site = Site::waiting().await;
+    let formed = site.init(0, &[0, 1, 2]).await.unwrap();
+    assert_eq!(site.init(0, &[0, 1, 2]).await.unwrap(), formed);
+    assert_eq!(site.init(2, &[2, 0, 1]).await.unwrap(), formed);
+
+    assert_rejected(site.init(0, &[0]).await, "voters differ from the listed nodes: c1 at");
+    let new = site.start("c4", Role::Central, None).await;
+    assert_rejected(site.init(0, &[0, 1, new]).await, "c4 has an empty data directory");
+    assert_rejected(site.init(new, &[0, 1, 2]).await, "must contain the node that receives");
+    site.add(site.address(new)).await.unwrap();
+    assert_rejected(site.init(0, &[0, 1, new]).await, "voters differ");
+    assert_eq!(site.init(0, &[0, 1, 2]).await.unwrap(), formed, "a learner makes no difference");
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_never_forms_a_second_cluster_from_nodes_that_lost_their_disks() {
+    let mut site = Site::waiting().await;
+    let (cluster_id, _) = site.init(0, &[0, 1, 2]).await.unwrap();
+    let survivor = Some(format!("127.0.0.1:1, {}", site.address(2)));
+    let wiped = site.start("c1", Role::Central, survivor).await;
+    assert_rejected(site.init(wiped, &[wiped, 1, 2]).await, "`dancu cluster remove c1`");
+    assert_rejected(site.init(0, &[wiped]).await, "already formed");
+    assert_rejected(site.init(wiped, &[wiped]).await, &format!("holds the data of cluster {cluster_id}"));
+    assert_rejected(site.add(site.address(wiped)).await, "`dancu cluster remove c1`");
+    assert_eq!(site.nodes[wiped].about().cluster_id, "");
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_continues_after_some_nodes_got_their_ids() {
+    let site = Site::waiting().await;
+    site.assign_id(1).await;
+    assert_eq!(site.init(0, &[0, 1, 2]).await.unwrap().0, "earlier");
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_continues_after_raft_was_initialized() {
+    let site = Site::waiting().await;
+    site.initialize().await;
+    assert_eq!(site.init(1, &[0, 1, 2]).await.unwrap().0, "earlier");
+    assert_eq!(site.level(), HIGHEST);
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_init_does_not_end_a_hold_on_the_cluster_version() {
+    let site = Site::waiting().await;
+    site.initialize().await;
+    site.nodes[1].replica().unwrap().hold_level(true).await.unwrap();
+    site.init(1, &[0, 1, 2]).await.unwrap();
+    assert_eq!(site.level(), 0);
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn concurrent_inits_form_one_cluster() {
+    let site = Site::waiting().await;
+    let all = [0, 1, 2];
+    let results = tokio::join!(site.init(0, &all), site.init(1, &all), site.init(2, &all));
+    let formed = site.init(0, &all).await.unwrap();
+    let succeeded: Vec<_> = [results.0, results.1, results.2].into_iter().flatten().collect();
+    assert!(!succeeded.is_empty() && succeeded.iter().all(|one| *one == formed), "{succeeded:?}");
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_add_changes_nothing() {
+    let mut site = Site::waiting().await;
+    site.init(0, &[0]).await.unwrap();
+    let province = site.start("p1", Role::Provincial, None).await;
+    // The operator need not spell the address as the node does.
+    let address = site.address(province).replace("127.0.0.1", "localhost");
+    let (first, second) = tokio::join!(site.add(address.clone()), site.add(address.clone()));
+    let added = first.unwrap();
+    assert_eq!(second.unwrap(), added);
+    let membership = || leader::membership_id(&site.nodes[0].replica().unwrap().raft);
+    let before = membership();
+    assert_eq!(site.add(address.clone()).await.unwrap(), added);
+    assert_eq!(site.add(site.address(province)).await.unwrap(), added);
+    assert_eq!(membership(), before);
+
+    let op = Some(Op::Remove(RemoveNodeRequest { node_id: added.node_id }));
+    site.nodes[0].admin(AdminRequest { op }, deadline()).await.unwrap();
+    assert_rejected(site.add(address).await, "was removed");
+    site.init(1, &[1]).await.unwrap();
+    assert_rejected(site.add(site.address(1)).await, "belongs to another cluster");
+    site.stop().await;
+}
