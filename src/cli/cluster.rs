@@ -2,18 +2,22 @@
 //!
 //! The submodule `members` fetches the cluster status from any node, and resolves node names. The submodule `upgrade` manages
 //! the cluster version, which determines what the Raft log may contain. It shows the version, raises it, or keeps it from being
-//! raised.
+//! raised. The submodules `join` and `enroll` are the two sides of setting up a provincial node, and `pairing` is their protocol.
 //!
 //! The code that finds problems in a cluster, suggests remedies and formats the status table is in `dancu_ui::cluster`, because
 //! the web console uses it too.
 
-mod members;
+mod enroll;
+mod join;
+pub(crate) mod members;
+mod pairing;
 mod upgrade;
 
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
+use dancu_ui::cluster::BackupHealth;
 use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
 use dancu_ui::cluster::status::{described, nodes_json};
 
@@ -30,6 +34,8 @@ use dancu_ui::output::{Output, asked};
 #[derive(clap::Subcommand)]
 pub enum Command {
     /// Bootstrap a cluster of 1, 3 or 5 waiting central nodes
+    ///
+    /// Safe to repeat: it completes an interrupted attempt, and succeeds without a change if these nodes are already the voters.
     Init {
         #[command(flatten)]
         connect: Connect,
@@ -38,12 +44,23 @@ pub enum Command {
         peers: Vec<String>,
     },
     /// Add a waiting node to the cluster as a learner
+    ///
+    /// Safe to repeat: it completes an interrupted attempt, and succeeds without a change if the node is already a member.
     Add {
         #[command(flatten)]
         connect: Connect,
         /// Its peer address (host:port)
         peer: String,
     },
+    /// On a new provincial machine: create the node's keys and configuration, wait for `enroll`, and start the node
+    ///
+    /// It prints the command that an operator of the cluster must run. The private keys never leave this machine. Settings in
+    /// the environment, such as DANCU_DATA_DIR, are written to the configuration file.
+    Join(join::Args),
+    /// Issue the certificates of a provincial node that runs `join`, and add it to the cluster
+    ///
+    /// Run it on the machine that has the CAs. It is safe to repeat.
+    Enroll(Box<enroll::Args>),
     /// Promote a central learner to voter
     Promote {
         #[command(flatten)]
@@ -90,9 +107,13 @@ pub enum Command {
         /// Only show the node at the endpoint
         #[arg(long)]
         local: bool,
-        /// Exit with code 1 if anything is wrong, including a node that does not respond: for monitoring
+        /// Exit with code 1 if anything is wrong, including a node that does not respond or a backup that has stopped: for
+        /// monitoring
         #[arg(long)]
         check: bool,
+        /// With --check, also exit with code 1 if the cluster has no backup
+        #[arg(long, requires = "check", conflicts_with = "local")]
+        require_backup: bool,
     },
     /// Show whether an upgrade is complete, and which nodes it waits for
     ///
@@ -144,25 +165,10 @@ pub enum Command {
 /// See [`Failure`].
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
-        Command::Init { connect, peers } => {
-            let formed = connect.client()?.init(peers.clone()).await;
-            let formed = explain_wrong_address(&connect, &peers, formed).await?;
-            output.result(
-                || {
-                    let members: Vec<Value> = formed.members.iter().map(whole).collect();
-                    json!({ "cluster_id": formed.cluster_id, "members": members })
-                },
-                || format!("formed cluster {}\n{}", formed.cluster_id, members_text(&formed.members)),
-            )
-        }
-        Command::Add { connect, peer } => {
-            let added = connect.client()?.add_node(peer.clone()).await;
-            let member = explain_wrong_address(&connect, &[peer], added).await?;
-            output.result(
-                || whole(&member),
-                || format!("added {} as node {}: it catches up now", member.name, member.node_id),
-            )
-        }
+        Command::Init { connect, peers } => init(&connect, peers, output).await,
+        Command::Add { connect, peer } => add(&connect, peer, output).await,
+        Command::Join(args) => join::run(args).await,
+        Command::Enroll(args) => enroll::run(*args, output).await,
         Command::Promote { connect, node } => {
             let node_id = resolve_node_id(&connect, &node).await?;
             connect.client()?.promote(node_id).await?;
@@ -186,7 +192,9 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             let leader = connect.client()?.transfer_leadership(to).await?;
             output.result(|| json!({ "leader_id": leader }), || format!("node {leader} leads now"))
         }
-        Command::Status { connect, local, check } => status(&connect, local, check, output).await,
+        Command::Status { connect, local, check, require_backup } => {
+            status(&connect, local, check, require_backup, output).await
+        }
         Command::Upgrade { connect, now, hold, check } => {
             upgrade::run(&connect, (now, hold), check, output).await
         }
@@ -211,6 +219,24 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     }
 }
 
+async fn init(connect: &Connect, peers: Vec<String>, output: &Output) -> Result<ExitCode, Failure> {
+    let formed = connect.client()?.init(peers.clone()).await;
+    let formed = explain_wrong_address(connect, &peers, formed).await?;
+    output.result(
+        || {
+            let members: Vec<Value> = formed.members.iter().map(whole).collect();
+            json!({ "cluster_id": formed.cluster_id, "members": members })
+        },
+        || format!("cluster {} is formed\n{}", formed.cluster_id, members_text(&formed.members)),
+    )
+}
+
+async fn add(connect: &Connect, peer: String, output: &Output) -> Result<ExitCode, Failure> {
+    let added = connect.client()?.add_node(peer.clone()).await;
+    let member = explain_wrong_address(connect, &[peer], added).await?;
+    output.result(|| whole(&member), || format!("{} is a member, as node {}", member.name, member.node_id))
+}
+
 async fn remove(connect: &Connect, node: &str, force: bool, output: &Output) -> Result<ExitCode, Failure> {
     let node_id = resolve_node_id(connect, node).await?;
     if !force {
@@ -221,19 +247,26 @@ async fn remove(connect: &Connect, node: &str, force: bool, output: &Output) -> 
     output.result(|| json!({ "removed": node_id }), text)
 }
 
-async fn status(connect: &Connect, local: bool, check: bool, output: &Output) -> Result<ExitCode, Failure> {
+async fn status(
+    connect: &Connect,
+    local: bool,
+    check: bool,
+    require_backup: bool,
+    output: &Output,
+) -> Result<ExitCode, Failure> {
     let StatusResponse { cluster_id, nodes } = read_status(connect, local).await?;
     let diagnose = || match &nodes[..] {
         [node] if local => Diagnosis::of_node(node),
         nodes => Diagnosis::of(nodes),
     };
-    let diagnosis = diagnose();
+    let (diagnosis, backup) = (diagnose(), BackupHealth::of(&nodes));
     output.result(
         || {
             json!({
                 "finding": diagnosis.finding.word(),
                 "summary": within(Language::En, diagnose).text,
                 "cluster_id": cluster_id,
+                "backup": (!local).then(|| backup.word()),
                 "upgrade": Upgrade::of(&nodes).map(|upgrade| upgrade.json()),
                 "nodes": nodes_json(&nodes),
             })
@@ -243,6 +276,9 @@ async fn status(connect: &Connect, local: bool, check: bool, output: &Output) ->
     Ok(match diagnosis.finding {
         Finding::NoWrites => Failure::Unavailable(diagnosis.text).code().into(),
         Finding::Trouble if check => Failure::Negative(diagnosis.text).code().into(),
+        _ if require_backup && backup == BackupHealth::Absent => {
+            Failure::Negative(diagnosis.text).code().into()
+        }
         _ => ExitCode::SUCCESS,
     })
 }

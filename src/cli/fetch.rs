@@ -1,4 +1,4 @@
-//! Sends GET requests to a node's HTTP listener, which does not use TLS.
+//! Sends requests to a node's HTTP listener, and to `dancu cluster join`. Neither uses TLS.
 
 use std::io;
 use std::time::Duration;
@@ -19,7 +19,17 @@ const MAX_BYTES: usize = 64 << 20;
 /// # Errors
 /// If the request fails or times out, or the status is not 200.
 pub async fn get(address: &str, path: &str) -> io::Result<String> {
-    let (status, body) = timeout(TIMEOUT, request(&format!("http://{}{path}", bare(address)))).await??;
+    send(address, path, None, TIMEOUT).await
+}
+
+/// Like [`get`], with another timeout. Sends a POST request if there is a body.
+pub(crate) async fn send(
+    address: &str,
+    path: &str,
+    body: Option<String>,
+    limit: Duration,
+) -> io::Result<String> {
+    let (status, body) = timeout(limit, request(&format!("http://{}{path}", bare(address)), body)).await??;
     if status == StatusCode::OK {
         return Ok(body);
     }
@@ -27,9 +37,10 @@ pub async fn get(address: &str, path: &str) -> io::Result<String> {
 }
 
 /// Contacts only the given address: ignores proxy settings and does not follow redirects.
-async fn request(url: &str) -> io::Result<(StatusCode, String)> {
+async fn request(url: &str, body: Option<String>) -> io::Result<(StatusCode, String)> {
     let client = Client::builder().no_proxy().redirect(Policy::none()).build().map_err(root_cause)?;
-    let mut response = client.get(url).send().await.map_err(root_cause)?;
+    let request = body.map_or_else(|| client.get(url), |body| client.post(url).body(body));
+    let mut response = request.send().await.map_err(root_cause)?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(root_cause)? {
         if body.len() + chunk.len() > MAX_BYTES {

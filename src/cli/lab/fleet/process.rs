@@ -9,7 +9,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use dancu_runtime::config::NodeConfig;
+use dancu_runtime::config::{Environment, NodeConfig};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// Interval between checks of a condition.
@@ -90,7 +90,12 @@ impl Process {
         let log = OpenOptions::new().create(true).append(true).open(&self.log_file)?;
         let binary = self.binary.as_os_str();
         let mut words = self.enter.iter().map(OsStr::new).chain([binary]);
-        let child = Command::new(words.next().unwrap_or(binary))
+        let mut command = Command::new(words.next().unwrap_or(binary));
+        // These variables would override the file, for example with the data directory of a real node.
+        for name in Environment::names() {
+            command.env_remove(name);
+        }
+        let child = command
             .args(words)
             .arg("node")
             .arg("--config")
