@@ -33,14 +33,19 @@ pub struct Calls {
 impl Services {
     /// Starts this many clients, each with a different preferred node.
     pub fn start(cluster: &Cluster, count: u32) -> Self {
+        Self::start_at(&cluster.fleet.client_addresses(), &options(), count)
+    }
+
+    /// Like [`Services::start`], for nodes at these addresses.
+    pub fn start_at(addresses: &[String], options: &ClientOptions, count: u32) -> Self {
         let stop = CancellationToken::new();
         let mut tasks = JoinSet::new();
         for number in 0..count {
-            let mut addresses = cluster.fleet.client_addresses();
+            let mut addresses = addresses.to_vec();
             let first = number as usize % addresses.len();
             addresses.rotate_left(first);
             let client =
-                Client::connect(addresses, ClientOptions { deadline: DEADLINE, ..options() }).unwrap();
+                Client::connect(addresses, ClientOptions { deadline: DEADLINE, ..options.clone() }).unwrap();
             tasks.spawn(work(client, number, stop.clone()));
         }
         Self { stop, tasks }
