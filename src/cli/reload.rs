@@ -5,7 +5,6 @@
 //!
 //! The other commands have nothing to reload, and usually run in a terminal. SIGHUP ends them, so that they do not outlive it.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dancu_runtime::config::{ConfigError, LogConfig, NodeConfig};
@@ -13,6 +12,7 @@ use dancu_runtime::machine;
 use dancu_runtime::telemetry::{self, RELOAD_TARGET};
 use dancu_runtime::trace::SlowLog;
 use dancu_ui::Failure;
+use serde_json::Value;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::serving::Serving;
@@ -64,24 +64,26 @@ struct Reloaded {
 fn apply(running: &NodeConfig, mut loaded: NodeConfig, slow_log: &SlowLog) -> Result<Reloaded, String> {
     let log = loaded.log.clone();
     loaded.log = LogConfig { format: log.format, ..running.log.clone() };
-    let table = |config: &NodeConfig| toml::Table::try_from(config).map_err(|error| error.to_string());
-    let needs_restart = differences(&table(running)?, &table(&loaded)?);
+    let table = |config: &NodeConfig| serde_json::to_value(config).map_err(|error| error.to_string());
+    let needs_restart = differences("", &table(running)?, &table(&loaded)?);
     telemetry::set_level(&log).map_err(|problem| problem.to_string())?;
     slow_log.set_threshold_ms(log.slow_call_ms);
     Ok(Reloaded { log, needs_restart })
 }
 
-/// The dotted keys whose values differ, in alphabetical order. The values are left out, because they may contain credentials.
-fn differences(before: &toml::Table, after: &toml::Table) -> Vec<String> {
-    let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
-    let within = |key: &String| match (before.get(key), after.get(key)) {
-        (Some(toml::Value::Table(before)), Some(toml::Value::Table(after))) => {
-            differences(before, after).into_iter().map(|inner| format!("{key}.{inner}")).collect()
+/// The settings under `key` whose values differ. The values are left out, because they may contain credentials.
+fn differences(key: &str, before: &Value, after: &Value) -> Vec<String> {
+    match before.as_object() {
+        _ if before == after => Vec::new(),
+        // A setting that is not set is null, so both sides have the same keys.
+        Some(section) => {
+            let within = |(name, value): (&String, &Value)| {
+                differences(format!("{key}.{name}").trim_start_matches('.'), value, &after[name])
+            };
+            section.iter().flat_map(within).collect()
         }
-        (before, after) if before == after => Vec::new(),
-        _ => vec![key.clone()],
-    };
-    keys.into_iter().flat_map(within).collect()
+        None => vec![key.to_owned()],
+    }
 }
 
 fn report(reloaded: Result<Reloaded, String>) {
@@ -104,6 +106,7 @@ fn report(reloaded: Result<Reloaded, String>) {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
     use std::path::Path;
 
     use dancu_runtime::config::{LogFormat, Role};
@@ -126,7 +129,8 @@ mod tests {
         loaded.backup.to = Some("s3://bucket/dancu".to_owned());
         loaded.plaintext = false;
         let reloaded = apply(&running(), loaded.clone(), &slow_log).unwrap();
-        assert_eq!(reloaded.needs_restart, ["backup.to", "log.format", "plaintext"]);
+        let listed: BTreeSet<&str> = reloaded.needs_restart.iter().map(String::as_str).collect();
+        assert_eq!(listed, BTreeSet::from(["backup.to", "log.format", "plaintext"]));
         assert_eq!(apply(&loaded, running(), &slow_log).unwrap().needs_restart, reloaded.needs_restart);
     }
 }

@@ -154,7 +154,7 @@ pub(super) struct ConnectionContext {
     /// The caller. For an officer's certificate, this is the officer's agency, so that every rule for agencies applies.
     pub caller: Caller,
     /// The officer in the certificate, if it is an officer's. See `officer.rs`.
-    pub officer: Option<Officer>,
+    pub officer: Option<Arc<Officer>>,
     /// The gateway that makes this call on behalf of `caller`. Such a call has its own copy of the context (`gateway.rs`).
     pub gateway: Option<Arc<str>>,
     /// The caller's name in audit records.
