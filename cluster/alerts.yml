@@ -7,9 +7,61 @@
 #
 # Severity "page" needs immediate action: calls fail, or will within hours. "ticket" can wait until the next morning. The remedies
 # are in docs/troubleshooting.md. scripts/try-alerts tests the rules.
+#
+# A rule about a metric cannot fire once that metric is gone. The first four rules therefore report whatever is missing: a job, a
+# target, a response, or a metric. Rules about facts that outlast a node, such as a full disk, use the last value of the past hour.
 groups:
   - name: dancu
     rules:
+      # After a cluster was retired on purpose, silence this alert for a day.
+      - alert: DancuNotMonitored
+        expr: |
+          count by (job) (last_over_time(up{job=~"dancu.*"}[1d])) unless count by (job) (up{job=~"dancu.*"})
+            or absent(last_over_time(up{job=~"dancu.*"}[1d]))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Prometheus has no targets for a dancu cluster, so no other alert can fire for it
+          description: Check the scrape configuration and service discovery. The name of the job must begin with "dancu".
+
+      # The leader has one series for each member. Service discovery may drop a node that is down, and `up` then has no series for it.
+      - alert: DancuNodeNotMonitored
+        expr: |
+          max by (job) (count by (job, instance) (dancu_replication_lag_entries)) - count by (job) (up{job=~"dancu.*"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Prometheus has no target for {{ $value }} of the cluster's nodes"
+          description: dancu cluster status lists the nodes. Start those that are down, and add the others to the scrape configuration.
+
+      # The others continue. With three central nodes, one more failure stops all writes.
+      - alert: DancuNodeDown
+        expr: up{job=~"dancu.*"} == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: Start it, or repair the network. It catches up automatically.
+
+      # Lists every metric that the rules use and that a member with TLS always has. scripts/try-alerts checks the list.
+      - alert: DancuMetricsMissing
+        expr: |
+          up{job=~"dancu.*"} == 1 unless on (job, instance) (
+            dancu_audit_closed and dancu_backup_audit_newest_seconds and dancu_backup_drill_failed and dancu_backup_gaps_total
+            and dancu_backup_incomplete and dancu_backup_newest_seconds and dancu_backup_nodes and dancu_clock_seconds
+            and dancu_decisions_differ_total and dancu_disk_free_bytes and dancu_disk_size_bytes and dancu_is_leader
+            and dancu_leader_changes_total and dancu_nodes_left_behind_total and dancu_overloaded_total
+            and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
+            and on (job, instance) dancu_authority_expires_seconds
+            and on (job, instance) dancu_certificate_expires_seconds
+            and on (job, instance) dancu_stalled_seconds
+          )
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} lacks metrics, so some alerts cannot fire for it"
+          description: Check that relabeling drops no metric, and that the target is a cluster member with TLS and the current release.
+
       # An election takes about a second. Without a leader for longer, nothing can be written, and only stale reads are answered.
       # A job without any node that answers has no leader either.
       - alert: DancuNoLeader
@@ -62,15 +114,6 @@ groups:
           summary: Agencies are refused after a recovery
           description: dancu recover confirm shows the lost changes, and admits agencies again.
 
-      # The others continue. With three central nodes, one more failure stops all writes.
-      - alert: DancuNodeDown
-        expr: up{job=~"dancu.*"} == 0
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Start it, or repair the network. It catches up automatically.
-
       # A restarted node is ready within seconds, unless it lacks many changes.
       - alert: DancuNodeNotReady
         expr: dancu_ready == 0
@@ -105,7 +148,7 @@ groups:
 
       # `dancu cluster status` warns at the same limit, unless storage.low_disk_percent is set.
       - alert: DancuDiskFills
-        expr: dancu_disk_free_bytes / dancu_disk_size_bytes < 0.1
+        expr: last_over_time(dancu_disk_free_bytes[1h]) / last_over_time(dancu_disk_size_bytes[1h]) < 0.1
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -114,7 +157,7 @@ groups:
 
       # All nodes have the same data, so their disks fill at the same time, and soon all nodes would stop.
       - alert: DancuDiskNearlyFull
-        expr: dancu_disk_free_bytes / dancu_disk_size_bytes < 0.05
+        expr: last_over_time(dancu_disk_free_bytes[1h]) / last_over_time(dancu_disk_size_bytes[1h]) < 0.05
         for: 5m
         labels: {severity: page}
         annotations:
@@ -124,29 +167,47 @@ groups:
       # `dancu certs renew` renews certificates that expire within 60 days, and nodes log warnings from 30 days on. This alert follows if
       # both were ignored.
       - alert: DancuCertificateEnds
-        expr: (dancu_certificate_expires_seconds - time()) / 86400 < 21
+        expr: (last_over_time(dancu_certificate_expires_seconds[1h]) - time()) / 86400 < 21
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: "The certificate for {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
-          description: Run dancu certs renew, then copy the files. The node loads them automatically.
+          description: dancu cluster status names the certificate and how to renew it. The node loads new files automatically.
 
       - alert: DancuCertificateNearlyEnded
-        expr: (dancu_certificate_expires_seconds - time()) / 86400 < 2
+        expr: (last_over_time(dancu_certificate_expires_seconds[1h]) - time()) / 86400 < 2
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "The certificate for {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
-          description: Afterwards no connection to the node is possible. Run dancu certs renew, then copy the files.
+          description: Afterwards no connection to the node is possible. dancu cluster status names the certificate and how to renew it.
 
       # Replacing an authority takes three steps, each with files for all nodes and clients. Nodes log warnings from 180 days on too.
       - alert: DancuAuthorityEnds
-        expr: (dancu_authority_expires_seconds - time()) / 86400 < 180
+        expr: (last_over_time(dancu_authority_expires_seconds[1h]) - time()) / 86400 < 180
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: "The authority of {{ $labels.listener }} expires in {{ $value | humanize }} days"
-          description: Start with dancu certs replace-authority announce.
+          description: dancu cluster status names the CA and how to replace it.
+
+      # The metric is the earliest expiry of all CAs in the node's chain, which includes intermediate CAs.
+      - alert: DancuAuthorityNearlyEnded
+        expr: (last_over_time(dancu_authority_expires_seconds[1h]) - time()) / 86400 < 2
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "A CA of {{ $labels.listener }} at {{ $labels.instance }} expires in {{ $value | humanize }} days"
+          description: Afterwards no connection to the node is possible. dancu cluster status names the CA.
+
+      # A node without a revocation list has no such metric.
+      - alert: DancuRevocationListStale
+        expr: last_over_time(dancu_revocation_list_expires_seconds[1h]) < time()
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "The revocation list for {{ $labels.listener }} of {{ $labels.instance }} is out of date"
+          description: The node still applies the list, but misses later revocations. Copy the CA's current list to revoked.pem.
 
       # Such a node still answers BOUNDED_STALE reads, but does not receive suspensions of agencies and withdrawals of consents.
       - alert: DancuNodeStale
@@ -183,7 +244,30 @@ groups:
           summary: "{{ $labels.instance }} cannot record accesses and answers no reads"
           description: Its log has the file and the error.
 
-      # If all disks failed now, later writes would be lost. The metric is 0 on nodes that write no backup.
+      # The voters remember which nodes write a backup, so this rule needs no metric of the node that is down, and no history.
+      - alert: DancuBackupStopped
+        expr: |
+          max by (job) (dancu_backup_nodes)
+            > (count by (job) (dancu_backup_newest_seconds > 0) or 0 * max by (job) (dancu_backup_nodes))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A node that writes the backup is down, or Prometheus does not scrape it
+          description: dancu cluster status names the node. Start it. If it is lost, remove it and set [backup] on another node.
+
+      # Silence this alert for clusters that hold only test data.
+      - alert: DancuNoBackup
+        expr: |
+          count by (job) (up{job=~"dancu.*"} == 1)
+            unless on (job) (dancu_backup_newest_seconds > 0 or dancu_backup_nodes > 0)
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: No node writes a backup
+          description: If the disks of all nodes are lost, the registry is lost. Set [backup] on one node; see docs/backup.md.
+
+      # If all disks failed now, later writes would be lost. The metric is 0 on nodes that write no backup. If backup.log_every_ms is
+      # above 20000, raise the limit to three times that interval, here and in the next rule.
       - alert: DancuBackupBehind
         expr: time() - (dancu_backup_newest_seconds > 0) > 60
         for: 1m
@@ -191,6 +275,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has written nothing to the backup for {{ $value | humanizeDuration }}"
           description: Its log has the error. It continues automatically once the location accepts objects again.
+
+      # The first upload of a long audit trail takes a while.
+      - alert: DancuBackupAuditBehind
+        expr: time() - (dancu_backup_audit_newest_seconds > 0) > 60
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The backup by {{ $labels.instance }} lacks the audit records of the last {{ $value | humanizeDuration }}"
+          description: dancu cluster status has the reason.
 
       - alert: DancuBackupGap
         expr: increase(dancu_backup_gaps_total[1d]) > 0
@@ -200,15 +293,15 @@ groups:
           description: Log entries were purged before they were archived. Check the connection to the backup, or raise raft.catch_up_mb on that node.
 
       - alert: DancuBackupDrillFailed
-        expr: dancu_backup_drill_failed == 1
+        expr: last_over_time(dancu_backup_drill_failed[1h]) == 1
         labels: {severity: ticket}
         annotations:
           summary: "The last drill of the backup by {{ $labels.instance }} failed"
           description: dancu backup status has the reason. The node writes a new base; run the drill again after that.
 
-      # The first base of a large register takes hours, and longer on a slow line.
+      # The first base of a large register takes hours, and longer on a slow line. A restart of the node must not start the day again.
       - alert: DancuBackupIncomplete
-        expr: dancu_backup_incomplete == 1
+        expr: max_over_time(dancu_backup_incomplete[15m]) == 1
         for: 1d
         labels: {severity: ticket}
         annotations:
@@ -236,3 +329,25 @@ groups:
         annotations:
           summary: The clocks of the nodes are {{ $value | humanizeDuration }} apart
           description: Repair NTP. `dancu_clock_seconds - timestamp(dancu_clock_seconds)` shows the wrong clock.
+
+      # Compares the last hour with the agency's busiest hour of the week before, so office hours and weekly jobs do not raise it.
+      # An agency without a history raises it at 1,000 people an hour. Adjust both numbers to your agencies.
+      - alert: DancuAgencyReadsUnusual
+        expr: >-
+          sum by (job, agency) (increase(dancu_agency_people_read_total[1h])) > 1000
+          unless sum by (job, agency) (increase(dancu_agency_people_read_total[1h]))
+          <= 3 * max_over_time(sum by (job, agency) (increase(dancu_agency_people_read_total[1h]))[7d:30m] offset 6h)
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Agency {{ $labels.agency }} reads unusually many people"
+          description: dancu audit find --by-agency shows the officers and purposes. dancu policy suspend blocks the agency.
+
+      - alert: DancuOfficerLimitReached
+        expr: >-
+          sum by (job, agency) (increase(dancu_agency_officer_limit_rejections_total[1h]) > 0
+          or (dancu_agency_officer_limit_rejections_total unless dancu_agency_officer_limit_rejections_total offset 1h))
+        labels: {severity: ticket}
+        annotations:
+          summary: "An officer of {{ $labels.agency }} has reached the daily limit of people"
+          description: dancu audit find --by-agency shows the officer and the rejected requests.
