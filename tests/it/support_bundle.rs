@@ -11,7 +11,9 @@ use std::thread;
 
 use dancu::config::NodeConfig;
 use dancu_harness::command::{VARIABLES, dancu, ended, json, run};
+use dancu_harness::dev::signal;
 use dancu_harness::{Cluster, TIMEOUT, eventually};
+use rustix::process::Signal;
 use serde_json::Value;
 
 const PERSONAL_ID: &str = "001190987654";
@@ -113,11 +115,18 @@ async fn support_bundle_has_no_secrets_and_needs_no_quorum() {
     let log = fs::read_to_string(cluster.node(0).log_file()).unwrap();
     assert!(log.contains("planted-001190987654"), "the node's own log has the request id");
 
-    let files = eventually("a complete bundle with the store's error", TIMEOUT, async || {
-        let (code, _, files) = collect(&endpoint, directory.path());
-        (code == 0 && files["nodes/central-3/log.txt"].contains("ExpiredToken")).then_some(files)
-    })
-    .await;
+    let logged_by_third = async |text: &str| {
+        eventually("a complete bundle with an error of central-3", TIMEOUT, async || {
+            let (code, _, files) = collect(&endpoint, directory.path());
+            (code == 0 && files["nodes/central-3/log.txt"].contains(text)).then_some(files)
+        })
+        .await
+    };
+    logged_by_third("ExpiredToken").await;
+    // The error about an invalid configuration quotes the line.
+    fs::write(cluster.node(2).config_file(), "[encryption]\nkey_command = 'kms --token=planted'").unwrap();
+    signal(&third.0, Signal::HUP);
+    let files = logged_by_third("the configuration is invalid").await;
     assert_eq!(files.len(), 2 + 3 * 4, "{:?}", files.keys());
     assert!(files["nodes/central-1/log.txt"].contains("request_id=[redacted]"));
     assert!(files["nodes/central-3/config.toml"].contains("key_command = \"[redacted]\""));

@@ -10,7 +10,8 @@ impl Node {
     /// The node's status, metrics, effective configuration and recent log lines.
     pub fn diagnostics(&self) -> ReadDiagnosticsResponse {
         let mut config = self.config.clone();
-        // The log level may have been reloaded since the node started.
+        // These settings may have been reloaded since the node started.
+        config.log.slow_call_ms = self.metrics().slow_log.threshold_ms();
         config.log.level = telemetry::level().unwrap_or(config.log.level);
         // As at a scrape, because nothing else updates this gauge.
         self.metrics().ready.set(u64::from(self.readiness().is_ok()));

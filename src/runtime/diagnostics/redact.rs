@@ -34,6 +34,9 @@ pub(super) fn field(name: &str, value: &str) -> String {
         REDACTED.to_owned()
     } else if matches!(name, "by" | "caller" | "holder") {
         principal(value)
+    } else if name == "config_error" {
+        // The error begins with the file and the line number, and may go on to quote that line.
+        value.split_once(": ").map_or(REDACTED.to_owned(), |(place, _)| format!("{place}: {REDACTED}"))
     } else {
         without_personal_ids(&without_credentials(value))
     }
@@ -69,7 +72,10 @@ fn without_personal_ids(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
+    use crate::config::NodeConfig;
 
     #[test]
     fn credentials_are_removed_and_the_cause_remains() {
@@ -117,6 +123,14 @@ mod tests {
         ] {
             assert_eq!(field(name, value), expected);
         }
+    }
+
+    #[test]
+    fn configuration_error_does_not_quote_the_file() {
+        let error =
+            NodeConfig::parse(Path::new("a.toml"), "[encryption]\nkey_command = 'kms --token secret'");
+        let error = error.unwrap_err().to_string();
+        assert_eq!(field("config_error", &error), "a.toml, line 2: [redacted]");
     }
 
     #[test]
