@@ -261,7 +261,7 @@ mod tests {
     #[test]
     fn headers_are_recognized_by_their_words() {
         #[rustfmt::skip]
-        let cases: [(Option<Kind>, &[&str]); 11] = [
+        let cases: [(Option<Kind>, &[&str]); 12] = [
             (Some(Kind::Id), &["Số CCCD/CMND/Hộ chiếu", "Số CMTND/TCC", "SO_CCCD", "socccd", "CMND/CCCD > Số", "Số ĐDCN (*)", "Personal id"]),
             (Some(Kind::FullName), &["Họ, chữ đệm và tên khai sinh", "HoTen", "hovaten", "HỌ VÀ TÊN (viết chữ in hoa)", "Hoï vaø teân"]),
             (Some(Kind::FamilyAndMiddle), &["Họ và tên đệm", "Họ lót", "Họ và tên > Họ đệm"]),
@@ -270,6 +270,7 @@ mod tests {
             (Some(Kind::Gender), &["Nam/Nữ", "Giới tính (1: Nam, 0: Nữ)"]),
             (Some(Kind::IssuedOn), &["Ngày cấp CCCD", "CCCD > Ngày cấp"]),
             (Some(Kind::SocialInsurance), &["Mã số BHXH (10 số cuối thẻ BHYT)", "Số sổ BHXH"]),
+            (Some(Kind::HealthInsurance), &["Số thẻ BHYT", "Mã thẻ bảo hiểm y tế"]),
             (Some(Kind::Address), &["Hộ khẩu thường trú", "Tên xã", "Quê quán > Tỉnh/TP"]),
             (Some(Kind::Household), &["Số sổ hộ khẩu", "Số HSCT"]),
             (None, &["Hộ", "Tiền đóng BHXH", "Loại giấy tờ", "Mã định danh Bộ GD&ĐT", "(Ký, ghi rõ họ tên)", "Ngày vào Đảng", "STT"]),
