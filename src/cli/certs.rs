@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
-use dancu_domain::text::with_apostrophes;
+use dancu_domain::text::{APOSTROPHES, with_apostrophes};
 use dancu_runtime::config::is_node_name;
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::authority::{self, Authority, Listed, list};
@@ -371,7 +371,8 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
 fn officer(agency: &str, staff_id: &str, name: &str) -> Result<Principal, Failure> {
     named(Kind::Agency, agency)?;
     let tidy = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect::<String>();
-    let officer = Officer::new(agency, &tidy(staff_id), &with_apostrophes(tidy(name).into()));
+    let officer =
+        Officer::new(agency, &tidy(staff_id), &with_apostrophes(tidy(name).into()).replace(APOSTROPHES, "'"));
     if !officer.has_valid_id() {
         return Err(Failure::Input(format!(
             "\"{staff_id}\" is not a valid staff ID: use 1 to {} letters, digits, spaces, '.', '-', '_' and '/'. The \

@@ -175,7 +175,8 @@ async fn officer_of_the_certificate_is_shown_and_no_form_replaces_it() {
         assert_eq!((sent.officer_id.as_str(), sent.case_id.as_str()), ("123-456", "HS-7"), "{form}");
         assert!(context.officer_error().is_none(), "{form}");
     }
-    let (_, page) = desk.get("/register").await;
+    let (_, visit) = desk.get("/register").await;
+    let (_, page) = desk.get(&visit).await;
     assert!(page.contains("Signed in: 123-456 Nguyễn Thị Thanh Hương, G01"), "{page}");
     assert!(!page.contains("name=\".officer\"") && page.contains("name=\".case\""), "{page}");
 }
