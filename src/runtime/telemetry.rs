@@ -24,6 +24,8 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::Registry;
 use tracing_subscriber::{Layer, fmt, reload};
 
+#[cfg(test)]
+pub(crate) use self::tests::Capture;
 use crate::config::{LogConfig, LogFormat, Problem};
 use crate::diagnostics::Recorder;
 
@@ -160,7 +162,7 @@ where
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use std::sync::Arc;
 
     use tracing::subscriber::DefaultGuard;

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::config::LogFormat;
-use crate::telemetry::tests::Capture;
+use crate::telemetry::Capture;
 
 fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
