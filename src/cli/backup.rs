@@ -3,6 +3,8 @@
 //!
 //! The nodes themselves write the backup, as configured in the `[backup]` section of their configuration.
 
+pub mod trail;
+
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -11,7 +13,9 @@ use std::process::ExitCode;
 
 use dancu_node::backup::{
     Archive, BackupError, Complaint, DrillResult, Expected, Place, PrivateKey, Progress, Range, Source,
+    TrailReport,
 };
+use dancu_node::storage::error::StorageError;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::now_ms;
 use dancu_ui::Failure;
@@ -30,7 +34,7 @@ use crate::m;
 const STALE_AFTER_MS: u64 = 300_000;
 
 /// What the status is based on.
-const CHECKED: &str = "object names, sizes of base backup files, and log segments that a node reported as truncated. No content was \
+const CHECKED: &str = "object names, sizes of base backup files and audit objects, and log segments that a node reported as truncated. No content was \
                        read: only `dancu backup drill` proves that a restore works";
 
 /// The subcommands.
@@ -42,18 +46,18 @@ pub enum Command {
         /// The file for the private key; it must not exist yet
         file: PathBuf,
     },
-    /// Show which points in time can be restored, any problems with the backup, and the last restore drill
+    /// Show which points in time can be restored, how much of the audit trail is backed up, any problems with the backup, and the last restore drill
     ///
     /// Exit codes: 0 if the backup is healthy; 1 if nothing can be restored, there is a gap, the newest changes are missing,
-    /// the backup is older than five minutes, or the last drill failed.
+    /// the backup is older than five minutes, a part of the audit trail is missing, or the last drill failed.
     Status {
         #[command(flatten)]
         from: Location,
     },
-    /// Restore the backup into a temporary directory, compare it with the running cluster, and record the result in the
-    /// backup
+    /// Restore the backup into a temporary directory, compare it with the running cluster, verify the audit trail, and
+    /// record the result in the backup
     ///
-    /// Run it regularly on a separate machine. Exit codes: 0 if they are equal; 1 if not.
+    /// Run it regularly on a separate machine. Exit codes: 0 if they are equal and the audit trail is intact; 1 if not.
     Drill {
         #[command(flatten)]
         connect: Box<Connect>,
@@ -145,6 +149,7 @@ impl Opener {
 pub fn failure(error: BackupError) -> Failure {
     match error {
         BackupError::Input(text) => Failure::Input(text),
+        BackupError::Storage(StorageError::Keys { .. }) => Failure::Input(error.to_string()),
         BackupError::Store { .. } => Failure::Unavailable(error.to_string()),
         error => Failure::Fault(error.to_string()),
     }
@@ -193,7 +198,8 @@ struct ArchiveStatus {
     ranges: Vec<Range>,
     /// The time up to which everything was archived.
     newest_ms: Option<u64>,
-    complaints: Vec<Complaint>,
+    problems: Vec<String>,
+    trail: TrailReport,
     drill: Option<DrillResult>,
 }
 
@@ -202,12 +208,16 @@ impl ArchiveStatus {
         let (survey, drill) =
             (archive.survey().await.map_err(failure)?, archive.last_drill().await.map_err(failure)?);
         let newest_ms = survey.catalog.newest.map(|(_, at_ms)| at_ms);
-        let complaints = survey.complaints(now_ms(), stale_after_ms);
-        Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, complaints, drill })
+        let trail = archive.trail().await.map_err(failure)?;
+        let mut problems: Vec<_> =
+            survey.complaints(now_ms(), stale_after_ms).iter().map(complaint_text).collect();
+        // If the whole backup is stale, one problem says so.
+        problems.extend(trail::complaints(&trail, newest_ms.unwrap_or(0).saturating_sub(stale_after_ms)));
+        Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, problems, trail, drill })
     }
 
     fn is_healthy(&self) -> bool {
-        self.complaints.is_empty() && self.drill.as_ref().is_none_or(|drill| drill.passed)
+        self.problems.is_empty() && self.drill.as_ref().is_none_or(|drill| drill.passed)
     }
 }
 
@@ -236,9 +246,16 @@ fn status_json(status: &ArchiveStatus) -> Value {
         "key_id": status.archive.key_id,
         "restorable": ranges.collect::<Vec<_>>(),
         "newest_at": status.newest_ms.map(time::utc),
-        "problems": status.complaints.iter().map(complaint_text).collect::<Vec<_>>(),
-        "last_drill": status.drill,
+        "problems": status.problems,
+        "audit_trail": trail::as_json(&status.trail),
+        "last_drill": status.drill.as_ref().map(drill_json),
     })
+}
+
+fn drill_json(drill: &DrillResult) -> Value {
+    let mut value = json!(drill);
+    value["audit_trail"] = json!(drill.audit_trail.as_ref().map(trail::as_json));
+    value
 }
 
 /// Describes a problem and how to fix it.
@@ -283,7 +300,8 @@ fn status_text(status: &ArchiveStatus) -> String {
         rows.push(row("restorable", format!("{from} .. {to}, revisions {first} .. {end}")));
     }
     rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
-    rows.extend(status.complaints.iter().map(|complaint| row("PROBLEM", complaint_text(complaint))));
+    rows.push(row(tr(m::BACKUP_TRAIL), trail::summary(&status.trail)));
+    rows.extend(status.problems.iter().map(|problem| row("PROBLEM", problem.clone())));
     rows.push(row("checked", CHECKED.to_owned()));
     rows.push(row("last drill", status.drill.as_ref().map_or("never".to_owned(), drill_text)));
     table(&["", tr(time::TIME)], rows)
@@ -318,7 +336,11 @@ async fn drill(
     let drilled = dancu_node::backup::drill(source, folder.path(), &expected, show).await;
     bar.finish_and_clear();
     let result = drilled.map_err(failure)?;
-    output.result(|| json!(result), || drill_text(&result))?;
+    let text = || {
+        let trail = result.audit_trail.as_ref().map(trail::drilled_text);
+        [drill_text(&result)].into_iter().chain(trail).collect::<Vec<_>>().join("\n")
+    };
+    output.result(|| drill_json(&result), text)?;
     Ok(yes_or_no(result.passed))
 }
 

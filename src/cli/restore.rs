@@ -12,7 +12,7 @@ use dancu_ui::output::{Output, grouped, shell_word, table};
 use dancu_ui::{Failure, time};
 use serde_json::json;
 
-use super::backup::{Opener, restore_bar, show_progress};
+use super::backup::{Opener, restore_bar, show_progress, trail};
 use super::load::first_node;
 use super::recover::identifiers_text;
 use crate::{dates, m};
@@ -67,12 +67,13 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
                 "persons": persons,
                 "withdrawn": noted.withdrawn,
                 "damaged_objects": noted.damaged,
+                "audit_trail": trail::as_json(&noted.audit_trail),
                 "clock_distrusted": restored.clock_distrusted,
             })
         },
         || {
             format!(
-                "{} is the only node of the new cluster {}, at revision {} with {} people.\n{}{}{}Start it, let agencies in with `dancu \
+                "{} is the only node of the new cluster {}, at revision {} with {} people.\n{}{}{}{}Start it, let agencies in with `dancu \
                  recover confirm`, and add others with `dancu cluster add`, with empty data folders.",
                 identity.name,
                 identity.cluster_id,
@@ -80,6 +81,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
                 grouped(persons),
                 damaged_text(&noted.damaged),
                 withdrawn_text(&noted.withdrawn),
+                trail::restored_text(&noted.audit_trail),
                 identifiers_text(&restored)
             )
         },
@@ -210,8 +212,10 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
         .iter()
         .map(|paper| format!("{} of uid {}", paper.kind, paper.person_uid))
         .collect();
+    let protected: Vec<String> = withdrawn.protected_again.iter().map(|uid| format!("uid {uid}")).collect();
     [
         unknown,
+        listed("Protected again", &protected),
         listed("Suspended again", &withdrawn.suspended_agencies),
         listed("Consents withdrawn again", &withdrawn.withdrawn_consents),
         listed("Withdrawn again", &withdrawn.withdrawn_policies),

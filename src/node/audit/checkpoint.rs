@@ -19,6 +19,7 @@
 //! checkpoint, and accepts no other key for that node. The node also appends its checkpoints to the file `checkpoints` next to
 //! the log, so that the log can be verified without the cluster.
 
+use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -89,6 +90,7 @@ impl Key {
             public_key: self.0.public_key().as_ref().to_vec().into(),
             signature: bytes::Bytes::new(),
             note_signature: bytes::Bytes::new(),
+            signer_node_id: 0,
         };
         let sign = |text: String| self.0.sign(text.as_bytes()).as_ref().to_vec().into();
         checkpoint.signature = sign(text(&checkpoint));
@@ -120,10 +122,14 @@ pub fn root(checkpoint: &Checkpoint) -> Option<Hash> {
 /// The file size above which every second checkpoint is deleted. The next remaining checkpoint still covers its records.
 const THIN_OUT_BYTES: u64 = 16 << 20;
 
+/// The number of checkpoints that stay in memory, so that a reader of a log's newest records need not read the whole file.
+const RECENT: usize = 64;
+
 /// The writer of the checkpoint file next to a log.
 pub struct Kept {
     path: PathBuf,
-    covered: u64,
+    /// The newest checkpoints, in order.
+    recent: VecDeque<Checkpoint>,
 }
 
 impl Kept {
@@ -138,12 +144,24 @@ impl Kept {
             let file = OpenOptions::new().write(true).open(&path);
             file.and_then(|file| file.set_len(length)).map_err(StorageError::io("cut", &path))?;
         }
-        Ok(Self { path, covered: all.last().map_or(0, |last| last.size) })
+        let older = all.len().saturating_sub(RECENT);
+        Ok(Self { path, recent: all.into_iter().skip(older).collect() })
     }
 
     /// The number of records that the last checkpoint covers.
     pub fn covered(&self) -> u64 {
-        self.covered
+        self.last().map_or(0, |last| last.size)
+    }
+
+    /// The last checkpoint.
+    pub(super) fn last(&self) -> Option<&Checkpoint> {
+        self.recent.back()
+    }
+
+    /// The newest checkpoints, if they include all those of more than `size` records.
+    pub(super) fn recent_after(&self, size: u64) -> Option<Vec<Checkpoint>> {
+        let has_all = self.recent.len() < RECENT || self.recent.front().is_some_and(|it| it.size <= size);
+        has_all.then(|| self.recent.iter().cloned().collect())
     }
 
     /// Appends a checkpoint. It is not synced, because the cluster stores it too.
@@ -159,7 +177,10 @@ impl Kept {
             file.metadata()
         });
         let length = added.map_err(StorageError::io("write", &self.path))?.len();
-        self.covered = checkpoint.size;
+        if self.recent.len() == RECENT {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(checkpoint.clone());
         if length > THIN_OUT_BYTES { self.thin_out() } else { Ok(()) }
     }
 

@@ -94,6 +94,11 @@ impl Check {
         self.tree.size()
     }
 
+    /// The Merkle frontier after the records verified so far.
+    pub(super) fn tree(&self) -> &Frontier {
+        &self.tree
+    }
+
     /// Verifies the next record.
     ///
     /// # Errors

@@ -52,7 +52,7 @@ const NEWEST: &str = "newest";
 const FILE_RETRY_TIMEOUT: Duration = Duration::from_hours(24);
 
 /// How long a failed upload of a part of a log segment is retried. After that, the node reports that its backup is failing.
-const SEGMENT_RETRY_TIMEOUT: Duration = Duration::from_mins(4);
+pub(super) const SEGMENT_RETRY_TIMEOUT: Duration = Duration::from_mins(4);
 
 /// The number of file lists (`refs/`) that are read concurrently.
 const CONCURRENT_LIST_READS: usize = 16;

@@ -143,6 +143,11 @@ impl Plan {
     pub fn end(&self) -> Point {
         self.segments.last().map_or(self.base.point, |segment| segment.end)
     }
+
+    /// A point shortly before the target, or at it. The target may be anywhere in the last segment.
+    pub(crate) fn before_target(&self) -> Point {
+        self.segments.iter().rev().nth(1).map_or(self.base.point, |segment| segment.end)
+    }
 }
 
 /// The base backups and log segments in an archive.

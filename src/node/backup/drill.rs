@@ -1,5 +1,6 @@
 //! Restore drills, which test a backup. A drill restores the backup into a scratch directory, compares the restored database with
-//! the running cluster's database as of the same log entry, and then discards the restored copy.
+//! the running cluster's database as of the same log entry, and then discards the restored copy. It also decrypts and
+//! verifies the whole audit trail in the archive, without storing it.
 //!
 //! The outcome is stored in the backup archive, so that `dancu backup status` can show it. It is signed with the private backup
 //! key, so access to the backup location alone is not enough to forge an outcome.
@@ -21,6 +22,7 @@ use super::error::BackupError;
 use super::keys::PublicKey;
 use super::restore::{Progress, restore};
 use super::source::Source;
+use super::trail::{self, ClusterLogs, TrailReport};
 use crate::storage::sealing::{Keyring, MasterKey, Masters};
 use crate::storage::state::{Digest, StateOptions, StateStore};
 
@@ -46,7 +48,8 @@ pub struct Expected {
 pub struct DrillResult {
     /// When it ended, in milliseconds since 1970-01-01T00:00:00Z.
     pub at_ms: u64,
-    /// Whether the drill passed: the restored state matched the cluster's, and no object that it needed was damaged.
+    /// Whether the drill passed: the restored state matched the cluster's, no object that it needed was damaged, and the audit trail
+    /// has everything that the central nodes had when it was last archived.
     pub passed: bool,
     /// Why the drill failed; empty if it passed.
     pub detail: String,
@@ -58,6 +61,9 @@ pub struct DrillResult {
     pub persons: u64,
     /// How long the restore took, in seconds.
     pub seconds: u64,
+    /// What the drill found of the audit trail; `None` if it did not get that far, or if an earlier release ran it.
+    #[serde(default)]
+    pub audit_trail: Option<TrailReport>,
 }
 
 /// A drill result as stored in the archive.
@@ -84,9 +90,13 @@ pub async fn drill(
     wait_for(source.archive(), expected.index).await?;
     let started = Instant::now();
     let found = restored(source, folder, expected.index, progress).await;
-    let (detail, digest) = match found {
-        Ok(digest) => (faults(source, expected, &digest), Some(digest)),
-        Err(error) => (error.to_string(), None),
+    let (detail, digest, audit_trail) = match found {
+        Ok((digest, trail)) => {
+            let mut all = vec![faults(source, expected, &digest), trail_faults(&trail)];
+            all.retain(|fault| !fault.is_empty());
+            (all.join("; "), Some(digest), Some(trail))
+        }
+        Err(error) => (error.to_string(), None, None),
     };
     let result = DrillResult {
         at_ms: now_ms(),
@@ -96,6 +106,7 @@ pub async fn drill(
         revision: digest.as_ref().map_or(0, |digest| digest.revision),
         persons: digest.as_ref().map_or(0, |digest| digest.persons),
         seconds: started.elapsed().as_secs(),
+        audit_trail,
     };
     write(source, &result).await?;
     Ok(result)
@@ -123,14 +134,23 @@ async fn restored(
     folder: &Path,
     index: u64,
     progress: impl FnMut(Progress),
-) -> Result<Digest, BackupError> {
+) -> Result<(Digest, TrailReport), BackupError> {
     let master = MasterKey::parse("memory", &MasterKey::generate()?)?;
     let masters = Masters { current: Some(master), previous: None };
     let keyring = Keyring::open(folder, masters, 1, now_ms())?;
     let options = StateOptions { keyring, ..StateOptions::default() };
     let state = StateStore::open(folder, &options, Arc::new(()))?;
-    restore(source, &state, Target::Index(index), progress).await?;
-    Ok(state.digest()?)
+    let restored = restore(source, &state, Target::Index(index), progress).await?;
+    Ok((state.digest()?, trail::verify(source, &ClusterLogs::of(&state, &restored)?).await?))
+}
+
+/// Describes why the audit trail fails the drill; empty if it passes.
+fn trail_faults(trail: &TrailReport) -> String {
+    match (trail.problems.as_slice(), trail.missing.as_slice()) {
+        ([], []) => String::new(),
+        ([], _) => "the backup lacks a part of the audit trail".to_owned(),
+        (problems, _) => format!("the audit trail in the backup is damaged: {}", problems.join("; ")),
+    }
 }
 
 /// Describes why the drill failed; empty if it passed. A damaged object fails the drill even if other objects made up for it,

@@ -1,5 +1,6 @@
 //! The errors of backup and restore.
 
+use dancu_runtime::diagnostics::without_credentials;
 use tokio::task::JoinError;
 
 use crate::storage::error::StorageError;
@@ -8,8 +9,9 @@ use crate::storage::state::{ReadError, ReceiveError};
 /// The reason why a backup or a restore failed. The message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// An operation on the backup directory or object store failed.
-    #[error("cannot {action} {object} in {place}: {source}")]
+    /// An operation on the backup directory or object store failed. The message omits the credentials that an object store may
+    /// repeat in its response.
+    #[error("cannot {action} {object} in {place}: {}", without_credentials(&.source.to_string()))]
     Store {
         /// The failed action, as a verb.
         action: &'static str,
@@ -54,5 +56,19 @@ impl BackupError {
     /// Reports that an object was damaged or changed after it was written.
     pub fn damaged(object: &str, detail: impl Into<String>) -> Self {
         Self::Damaged { object: object.to_owned(), detail: detail.into() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_of_the_store_is_shown_without_credentials() {
+        let response = "403: <Error><Code>ExpiredToken</Code><Token-0>SECRET</Token-0></Error>";
+        let source = Box::new(object_store::Error::Generic { store: "S3", source: response.into() });
+        let (object, place) = ("newest".to_owned(), "s3://bucket".to_owned());
+        let text = BackupError::Store { action: "write", object, place, source }.to_string();
+        assert!(text.contains("ExpiredToken") && !text.contains("SECRET"), "{text}");
     }
 }

@@ -14,6 +14,7 @@
 //! truncated/<segment>.<size>             marks a log segment that has become shorter than <size>; empty
 //! newest                                 how far the log has been archived, and when; plaintext
 //! drills/<time>                          the signed result of a test restore (a drill); plaintext
+//! audit/.., audit-newest                 the audit trail; see the `trail` module
 //! ```
 //!
 //! A restore verifies the database while it replays the log. The database keeps a *chain hash*, which is a running hash over all
@@ -39,6 +40,7 @@
 //! | `condition` | checks the health of an archive |
 //! | `restore` | rebuilds the database as of a recovery target |
 //! | `withdrawn` | keeps a restore from reviving consents and permissions that were withdrawn after the recovery target |
+//! | `trail` | backs up and restores the audit logs of all nodes |
 //! | `trial` | checks at startup that the node can write to the backup location |
 //! | `drill` | performs a test restore and compares it with the running cluster |
 //!
@@ -49,8 +51,6 @@
 //! - Proof of who wrote an object. Anyone with write access to the backup location can encrypt a forged object with the public
 //!   key. A drill guards against this by comparing the backup with the running cluster. If forgery is a concern, give the nodes a
 //!   store in which objects cannot be overwritten.
-//! - Audit logs. Each central (voting) node holds the audit logs of all nodes (`crate::audit`), and `dancu audit export` copies
-//!   them elsewhere.
 //! - Compression. The files of a base backup are already compressed.
 
 mod archive;
@@ -69,6 +69,7 @@ mod s3;
 mod source;
 #[cfg(test)]
 mod tests;
+pub(crate) mod trail;
 mod trial;
 mod truncation;
 mod withdrawn;
@@ -85,5 +86,6 @@ pub use keys::{PrivateKey, PublicKey};
 pub use place::Place;
 pub use restore::{Progress, Restored, restore};
 pub use source::Source;
+pub use trail::{TrailLog, TrailReport};
 pub use trial::try_place;
 pub use withdrawn::{Paper, Restriction, Since, Withdrawn};

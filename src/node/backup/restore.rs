@@ -26,7 +26,7 @@ const APPLY_BATCH_BYTES: usize = 2 << 20;
 pub enum Progress {
     /// The downloaded and the total bytes of the base backup.
     Base(u64, u64),
-    /// The applied and the total number of log entries after the base backup.
+    /// The applied and the total number of log entries after the base backup. Afterwards, the same for audit records.
     Log(u64, u64),
 }
 

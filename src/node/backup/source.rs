@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use dancu_proto::store::{BackupBase, Lineage};
+use dancu_runtime::diagnostics::without_credentials;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use parking_lot::Mutex;
@@ -105,6 +106,11 @@ impl Source {
         &self.archive
     }
 
+    /// The backup location, which contains this archive and possibly others.
+    pub(super) fn place(&self) -> &Place {
+        &self.place
+    }
+
     pub fn key(&self) -> &PrivateKey {
         &self.key
     }
@@ -121,7 +127,9 @@ impl Source {
     pub(super) fn leave_out(&self, error: BackupError, base: Base) -> Result<(), BackupError> {
         let (name, why) = match error {
             BackupError::Damaged { object, detail } => (object, detail),
-            BackupError::Store { action: "read", object, source, .. } => (object, source.to_string()),
+            BackupError::Store { action: "read", object, source, .. } => {
+                (object, without_credentials(&source.to_string()))
+            }
             error => return Err(error),
         };
         tracing::warn!(object = name, why, "the restore goes on without an object of the backup");

@@ -7,6 +7,7 @@
 //! - Newer public keys for receipts (signed verification results) are registered, so that the receipts stay valid.
 //! - The keys from which tokens are derived are copied. A *token* is one agency's pseudonym for a person. For each agency, the
 //!   latest generation or deletion of a key wins. Agencies thus keep their tokens, and invalidated tokens stay invalid.
+//! - People who were protected are protected again.
 //! - Agencies that were suspended are suspended again.
 //! - Consents that were withdrawn are withdrawn again, and so are administrative procedures (such as opening a bank account).
 //! - Access policies that were taken away from an agency are taken away again.
@@ -27,6 +28,7 @@
 //! altogether. A missing agency, procedure, policy or feed counts as withdrawn. A missing token key does not, because a deleted
 //! key leaves an empty row.
 
+mod protections;
 mod restrictions;
 #[cfg(test)]
 mod tests;
@@ -69,6 +71,7 @@ pub struct Since {
     consents: Vec<ConsentRecord>,
     papers: Vec<Credential>,
     restricted: Vec<Restricted>,
+    protected: Vec<protections::Protected>,
     /// See [`revision_ranges`].
     revisions: Vec<(u64, u64)>,
     /// The rows of an older state come first.
@@ -101,6 +104,9 @@ pub struct Withdrawn {
     /// Agencies that hold invalid tokens, because their token key was deleted or replaced later.
     #[serde(default)]
     pub invalidated_tokens: Vec<String>,
+    /// The uids of the people who were protected later, and are protected again.
+    #[serde(default)]
+    pub protected_again: Vec<u64>,
     /// Why this report may be incomplete; empty if it is complete.
     pub unknown: String,
 }
@@ -133,6 +139,7 @@ impl Since {
             consents: state.consents_withdrawn_since(after.at_ms)?,
             papers: papers.into_iter().map(|(_, paper)| paper).collect(),
             restricted: state.changed_since(after.revision, Restricted::of)?,
+            protected: protections::since(state, after.revision)?,
             revisions: revision_ranges(state),
             token_keys: state.token_key_rows()?,
             receipt_keys: state.receipt_keys()?,
@@ -150,6 +157,7 @@ impl Since {
         self.consents.dedup_by(|a, b| a.consent_id == b.consent_id);
         self.papers.extend(older.papers);
         self.restricted.extend(older.restricted);
+        self.protected.extend(older.protected);
         self.revisions.extend(older.revisions);
         self.token_keys.splice(..0, older.token_keys);
         self
@@ -192,6 +200,7 @@ impl Since {
         let token_keys = [state.token_key_rows()?, self.token_keys.clone()].concat();
         withdrawn.unknown = self.apply(state, commands)?.join("; ");
         withdrawn.invalidated_tokens = self.carry_token_keys(state, &token_keys)?;
+        withdrawn.protected_again = protections::carry_into(state, &self.protected, self.time_ms)?;
         withdrawn.changed_policies = changed(state.view().policies(), &self.policies);
         Ok(withdrawn)
     }

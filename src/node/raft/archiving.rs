@@ -11,10 +11,14 @@
 //! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. (The same limit applies to entries retained for
 //! lagging nodes.) If purging leaves a gap in the archive, the node logs an error, increments a metric and takes a new base
 //! backup immediately.
+//!
+//! A second task backs up the audit trail (see `trail`).
+
+mod trail;
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use dancu_proto::cluster::BackupStatus;
@@ -59,6 +63,11 @@ pub struct Archiving {
     /// The first entry not archived yet, and the first one that is needed to merge segments.
     needs: [AtomicU64; 2],
     progress: Mutex<Progress>,
+    /// The backup location, once it has been opened.
+    place: OnceLock<Place>,
+    /// The retention period of the audit trail in the backup, in milliseconds. 0 retains everything.
+    keep_trail_ms: u64,
+    trail_progress: Mutex<Progress>,
 }
 
 #[derive(Debug)]
@@ -76,11 +85,23 @@ impl Progress {
         Self { problem: String::new(), fresh_at: now, is_late: false }
     }
 
+    fn record(&mut self, problem: String, is_fresh: bool) {
+        self.problem = problem;
+        if is_fresh {
+            self.fresh_at = Moment::now();
+        }
+    }
+
     /// Returns whether the backup is late, but only if that has changed since the last call.
     fn lateness_change(&mut self, now: Moment, late_after: Duration) -> Option<bool> {
         let is_late = now > self.fresh_at + late_after;
         (std::mem::replace(&mut self.is_late, is_late) != is_late).then_some(is_late)
     }
+}
+
+/// The longer of two retention periods, where 0 means forever.
+fn longer_retention(one: u64, other: u64) -> u64 {
+    if one == 0 || other == 0 { 0 } else { one.max(other) }
 }
 
 impl Archiving {
@@ -114,6 +135,9 @@ impl Archiving {
             written_to: config.data_dir.join(WRITTEN_TO),
             needs: [first_in_log, first_in_log].map(AtomicU64::new),
             progress: Mutex::new(Progress::new(Moment::now())),
+            place: OnceLock::new(),
+            keep_trail_ms: longer_retention(backup.keep_days, config.audit.retention_days) * DAY_MS,
+            trail_progress: Mutex::new(Progress::new(Moment::now())),
         }))
     }
 
@@ -129,12 +153,24 @@ impl Archiving {
         } else {
             progress.problem.clone()
         };
+        let problem = if problem.is_empty() { self.trail_problem(Moment::now()) } else { problem };
         BackupStatus {
             location: self.to.clone(),
             newest_ms: metrics.backup_newest_seconds.get() * 1000,
             gaps: metrics.backup_gaps_total.get(),
             problem,
         }
+    }
+
+    /// Why the audit trail in the backup is late; empty if it is not. A short failure is not reported, because nothing is lost by
+    /// it: the central nodes keep the records.
+    fn trail_problem(&self, now: Moment) -> String {
+        let Progress { problem, fresh_at, .. } = &*self.trail_progress.lock();
+        if now <= *fresh_at + self.late_after() {
+            return String::new();
+        }
+        let why = if problem.is_empty() { "its location is slow or does not answer" } else { problem };
+        format!("the backup lacks the newest records of the audit trail: {why}")
     }
 
     /// The last entry that has been archived, and the last one that has been merged. The log must be retained after both.
@@ -147,11 +183,11 @@ impl Archiving {
     }
 
     fn record(&self, problem: String, is_fresh: bool) {
-        let mut progress = self.progress.lock();
-        progress.problem = problem;
-        if is_fresh {
-            progress.fresh_at = Moment::now();
-        }
+        self.progress.lock().record(problem, is_fresh);
+    }
+
+    fn record_trail(&self, problem: String, is_fresh: bool) {
+        self.trail_progress.lock().record(problem, is_fresh);
     }
 
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.
@@ -162,6 +198,7 @@ impl Archiving {
         if !was_written {
             write_atomically(&self.written_to, self.to.as_bytes())?;
         }
+        self.place.get_or_init(|| place.clone());
         Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await
     }
 }
@@ -170,6 +207,7 @@ impl Archiving {
 pub fn start(replica: &Arc<Replica>) {
     if let Some(archiving) = &replica.archiving {
         replica.metrics.backup_newest_seconds.set(now_ms() / 1000);
+        replica.metrics.backup_audit_newest_seconds.set(now_ms() / 1000);
         let to = archiving.to.clone();
         // Not awaited, because a directory on another machine may hang forever.
         drop(background::run(move || {
@@ -178,6 +216,7 @@ pub fn start(replica: &Arc<Replica>) {
             }
         }));
         background::handle().spawn(archive_periodically(Arc::downgrade(replica), archiving.log_every));
+        background::handle().spawn(trail::archive_periodically(Arc::downgrade(replica), archiving.log_every));
         tokio::spawn(
             replica.stopping.clone().run_until_cancelled_owned(log_lateness(Arc::downgrade(replica))),
         );
@@ -313,7 +352,30 @@ fn confirmed(replica: &Replica) -> Option<Confirmed> {
 
 #[cfg(test)]
 mod tests {
+    use dancu_runtime::config::Role;
+
     use super::*;
+    use crate::backup::PrivateKey;
+
+    #[test]
+    fn audit_trail_is_kept_as_long_as_either_setting_requires() {
+        let kept =
+            [(30, 1825), (1825, 30), (30, 0), (0, 1825)].map(|(one, other)| longer_retention(one, other));
+        assert_eq!(kept, [1825, 1825, 0, 0]);
+    }
+
+    #[test]
+    fn failing_audit_trail_is_reported_once_it_is_late() {
+        let mut config = NodeConfig::loopback("province-1", Role::Provincial, "data".as_ref());
+        let key = PrivateKey::parse(&PrivateKey::generate().unwrap()).unwrap().public();
+        (config.backup.to, config.backup.key) = (Some("backup".to_owned()), Some(key.to_string()));
+        let identity = Identity { cluster_id: "a".to_owned(), node_id: 4, name: config.name.clone() };
+        let archiving = Archiving::new(&config, &identity, 0).unwrap().unwrap();
+        archiving.record_trail("no central node responds".to_owned(), false);
+        assert_eq!(archiving.trail_problem(Moment::now()), "");
+        let problem = archiving.trail_problem(Moment::now() + LATE_AFTER * 2);
+        assert!(problem.ends_with("audit trail: no central node responds"), "{problem}");
+    }
 
     #[test]
     fn late_backup_is_reported_once_per_outage() {

@@ -1,8 +1,8 @@
 //! Creates the first node of a new cluster from a backup.
 //!
 //! 1. A marker file named `restoring` is created in the data directory. A node refuses to start while this file exists.
-//! 2. The database is restored from the backup as a snapshot, and the Raft log is set to start after that snapshot. The id of the
-//!    cluster that wrote the backup is recorded in the marker file.
+//! 2. The database is restored from the backup as a snapshot, and the Raft log is set to start after that snapshot. The audit logs
+//!    of all nodes are restored as this node's copies. The id of the cluster that wrote the backup is recorded in the marker file.
 //! 3. The `IDENTITY` file is written, with that cluster's id and a new node id. The directory now looks like that of a stopped
 //!    member of the old cluster, which is what the next step expects.
 //! 4. The `recovery` module makes the node the only voter of a new cluster.
@@ -25,13 +25,19 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 use serde::{Deserialize, Serialize};
 
-use crate::backup::{self, BackupError, Point, Progress, Restored, Since, Source, Target, Withdrawn};
+use crate::audit::Owner;
+use crate::audit::archive::Archive as Copies;
+use crate::backup::trail::{ClusterLogs, LaterWrites};
+use crate::backup::{
+    self, BackupError, Point, Progress, Restored, Since, Source, Target, TrailReport, Withdrawn,
+};
 use crate::raft::recovery::{self, HighWater, Recovered};
 use crate::raft::stores::StoreOpener;
 use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
 use crate::storage::error::StorageError;
 use crate::storage::files::{self, write_atomically};
 use crate::storage::lineage;
+use crate::storage::state::StateStore;
 
 /// The file that marks a data directory with an unfinished restore.
 const MARKER: &str = "restoring";
@@ -52,6 +58,30 @@ pub struct Noted {
     /// How far the clusters in the backup location have come.
     #[serde(default)]
     high_water: HighWater,
+    /// What was restored of the audit trail, and what is missing.
+    #[serde(default)]
+    pub audit_trail: TrailReport,
+}
+
+/// The content of the data directory before it becomes a new cluster.
+struct RestoredState {
+    restored: Restored,
+    /// An id that no node of the registry is known to have had.
+    node_id: u64,
+    withdrawn: Withdrawn,
+    audit_trail: TrailReport,
+    /// Encrypts the node's files.
+    files: Files,
+}
+
+/// What the later states of the registry know.
+#[derive(Default)]
+struct Later {
+    since: Option<Since>,
+    /// The end of each state's write log, oldest state first.
+    writes: Vec<LaterWrites>,
+    /// The reasons why this may be incomplete.
+    unknown: Vec<String>,
 }
 
 /// Restores `target` into the configured data directory, as the only node of a new cluster.
@@ -75,12 +105,12 @@ pub async fn restore(
         None => {
             write_atomically(&marker, b"")?;
             let high_water = high_water(source).await?;
-            let (restored, node_id, withdrawn, files) =
+            let RestoredState { restored, node_id, withdrawn, audit_trail, files } =
                 restored_state(config, source, target, progress).await?;
             let identity = Identity { cluster_id: restored.cluster_id, node_id, name: config.name.clone() };
             lineage::write(data, &restored.lineage)?;
             let (cluster_id, damaged) = (identity.cluster_id.clone(), source.left_out());
-            let noted = Noted { cluster_id, withdrawn, damaged, high_water };
+            let noted = Noted { cluster_id, withdrawn, damaged, high_water, audit_trail };
             let noted = files.encode(&serde_json::to_vec(&noted).expect("texts can be written as JSON"));
             write_atomically(&marker, &noted.map_err(StorageError::io("write", &marker))?)?;
             dir.join(identity.clone())?;
@@ -101,7 +131,8 @@ pub async fn restore(
         _ => {
             let member = recovery::described(config, identity.node_id);
             let lost = lost_changes(&noted.withdrawn);
-            recovery::apply_above(config, member, lost, noted.high_water).await?
+            let audit_gaps = Some(noted.audit_trail.missing.clone());
+            recovery::apply_above(config, member, lost, noted.high_water, audit_gaps).await?
         }
     };
     give_to_owner(data)?;
@@ -127,6 +158,7 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
         lifted_restrictions,
         lost_revisions,
         invalidated_tokens,
+        protected_again,
         unknown,
     } = withdrawn;
     let change = |kind: &str, id: &str, what: &str| LostChange {
@@ -150,6 +182,9 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
     });
     all.extend(abridged("documents", papers));
     all.extend(named("tokens", invalidated_tokens, "ended or replaced later: invalid"));
+    let protected =
+        protected_again.iter().map(|uid| change("protection", &person(uid), "ordered later: ordered again"));
+    all.extend(abridged("protection", protected));
     all.extend(named("agency", suspended_agencies, "suspended later: suspended again"));
     all.extend(named("consent", withdrawn_consents, "withdrawn later: withdrawn again"));
     all.extend(named("policy", withdrawn_policies, "withdrawn later: withdrawn again"));
@@ -211,31 +246,28 @@ fn clear(data: &Path) -> Result<(), StorageError> {
     ["state", "snapshots", "raft", "raft.mark"].iter().try_for_each(|name| files::remove(&data.join(name)))
 }
 
-/// Restores the state into the stores of the data directory. Also returns the next unused node id of the backup's cluster, and
-/// the handle that encrypts the node's files.
+/// Restores the state and the audit trail into the data directory.
 async fn restored_state(
     config: &NodeConfig,
     source: &Source,
     target: Target,
     mut progress: impl FnMut(Progress),
-) -> Result<(Restored, u64, Withdrawn, Files), BackupError> {
+) -> Result<RestoredState, BackupError> {
     let opening = StoreOpener::new(config, &Arc::new(Metrics::new())).await?;
-    let since = since(config, &opening, source, target, &mut progress).await;
-    if since.is_err() {
-        clear(&config.data_dir)?;
-    }
-    let state = opening.state()?;
-    let restored = backup::restore(source, &state, target, progress).await?;
-    let mut withdrawn = Withdrawn::default();
-    let mut unknown = match since {
-        Ok((since, unknown)) => {
-            if let Some(since) = since {
-                withdrawn = since.carry_into(&state)?;
-            }
-            unknown
+    let later = match later(config, &opening, source, target, &mut progress).await {
+        Ok(later) => later,
+        Err(error) => {
+            clear(&config.data_dir)?;
+            Later { unknown: vec![error.to_string()], ..Later::default() }
         }
-        Err(error) => vec![error.to_string()],
     };
+    let state = opening.state()?;
+    let restored = backup::restore(source, &state, target, &mut progress).await?;
+    let mut withdrawn =
+        later.since.as_ref().map(|since| since.carry_into(&state)).transpose()?.unwrap_or_default();
+    let (audit_trail, node_id) =
+        restored_trail(config, source, (&state, &restored), &later, progress).await?;
+    let mut unknown = later.unknown;
     unknown.extend(Some(withdrawn.unknown).filter(|why| !why.is_empty()));
     withdrawn.unknown = unknown.join("; ");
     state.freeze()?.finish()?;
@@ -249,44 +281,78 @@ async fn restored_state(
     log.close();
     match log.failed() {
         Some(why) => Err(StorageError::stopped(why).into()),
-        None => Ok((restored, applied.next_node_id, withdrawn, state.files().clone())),
+        None => Ok(RestoredState { restored, node_id, withdrawn, audit_trail, files: state.files().clone() }),
     }
+}
+
+/// Restores the audit logs of all nodes, and the records of the writes that the restore undoes. Also returns the first node id
+/// that neither the state nor any of these logs has.
+async fn restored_trail(
+    config: &NodeConfig,
+    source: &Source,
+    (state, restored): (&StateStore, &Restored),
+    later: &Later,
+    progress: impl FnMut(Progress),
+) -> Result<(TrailReport, u64), BackupError> {
+    let cluster = ClusterLogs::of(state, restored)?;
+    // The new node has no id yet, and all of these logs belong to other nodes.
+    let owner = Owner { cluster_id: cluster.origin.clone(), node_id: 0 };
+    let copies =
+        Copies::new_with(config.data_dir.clone(), owner, config.audit.segment_mb << 20, state.files());
+    let (mut report, node_id) = backup::trail::restore(source, &cluster, &copies, progress).await?;
+    let mut has_all_writes = true;
+    // If the write logs have diverged, the newest one wins.
+    for writes in later.writes.iter().rev() {
+        let carried = writes.carry_into(state)?;
+        report.undone_writes += carried.unwrap_or(0);
+        has_all_writes &= carried.is_some();
+    }
+    if !has_all_writes {
+        let problem = "the records of some undone writes are left out, because they do not continue the restored write log";
+        report.problems.push(problem.to_owned());
+    }
+    Ok((report, node_id))
 }
 
 /// Finds the later changes that a restore of an earlier state must not lose. They come from the last state of the restored cluster
 /// and from that of every cluster of the registry that ran later. All are needed, because the newest cluster need not descend from
-/// the others. There are none if the newest state itself is being restored. Also returns the reasons why the result may be
-/// incomplete. Uses the data directory as scratch space, so the caller must clear it after an error.
-async fn since(
+/// the others. There are none if the newest state itself is being restored. Uses the data directory as scratch space, so the
+/// caller must clear it after an error.
+async fn later(
     config: &NodeConfig,
     opening: &StoreOpener,
     source: &Source,
     target: Target,
     progress: &mut impl FnMut(Progress),
-) -> Result<(Option<Since>, Vec<String>), BackupError> {
-    let (later, mut unknown) = source.later().await?;
+) -> Result<Later, BackupError> {
+    let (archives, unknown) = source.later().await?;
     let own = (target != Target::Newest).then_some(source);
-    let mut all = None;
-    for archive in own.into_iter().chain(&later) {
-        let after = source.plan(target).await?.base.point;
+    let mut all = Later { unknown, ..Later::default() };
+    for archive in own.into_iter().chain(&archives) {
+        let plan = source.plan(target).await?;
+        let after = (plan.base.point, plan.before_target().at_ms);
         clear(&config.data_dir)?;
-        match changes_in(archive, opening, after, &mut unknown, progress).await {
-            Ok(newer) => all = Some(newer.including(all)),
-            Err(error) => unknown.push(error.to_string()),
+        match changes_in(archive, opening, after, &mut all.unknown, progress).await {
+            Ok((newer, writes)) => {
+                all.since = Some(newer.including(all.since.take()));
+                all.writes.push(writes);
+            }
+            Err(error) => all.unknown.push(error.to_string()),
         }
         clear(&config.data_dir)?;
     }
-    Ok((all, unknown))
+    Ok(all)
 }
 
-/// Restores the last state of an archive, and collects its changes since the point `after`.
+/// Restores the last state of an archive. Collects its changes since the point `after`, and its records of writes since the time
+/// `writes_since_ms`.
 async fn changes_in(
     archive: &Source,
     opening: &StoreOpener,
-    after: Point,
+    (after, writes_since_ms): (Point, u64),
     unknown: &mut Vec<String>,
     progress: &mut impl FnMut(Progress),
-) -> Result<Since, BackupError> {
+) -> Result<(Since, LaterWrites), BackupError> {
     let state = opening.state()?;
     if let Err(error) = backup::restore(archive, &state, Target::Newest, &mut *progress).await {
         // The end of the backup may be damaged, which may be why an earlier point in time is being restored. The withdrawals up
@@ -302,5 +368,5 @@ async fn changes_in(
             "the history was compacted, so deaths, revoked documents and other changes to records may be missing from this report".to_owned(),
         );
     }
-    Ok(Since::of(&state, after)?)
+    Ok((Since::of(&state, after)?, LaterWrites::of(&state, writes_since_ms)?))
 }

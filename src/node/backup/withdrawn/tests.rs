@@ -200,6 +200,7 @@ fn changes_after_the_restored_instant_are_applied_again_or_listed() {
         lifted_restrictions: BTreeMap::new(),
         lost_revisions: 1,
         invalidated_tokens: vec!["SHOP".to_owned()],
+        protected_again: Vec::new(),
         unknown: String::new(),
     };
     assert_eq!(withdrawn, expected);
@@ -236,6 +237,50 @@ fn restored(before: Vec<Op>, after: Vec<Op>) -> (Withdrawn, Vec<TokenKeyRow>) {
     apply(&newest, NOW_MS, before.into_iter().chain(after));
     let since = Since::of(&newest, super::super::archive::point(&earlier.applied())).unwrap();
     (since.carry_into(&earlier).unwrap(), earlier.token_key_rows().unwrap())
+}
+
+#[test]
+fn people_who_were_protected_later_are_protected_again() {
+    use dancu_domain::protection::Veil;
+    use dancu_proto::registry::{MergePersons, ProtectionKind, SetProtection};
+    const NOW_MS: u64 = 1_790_000_000_000;
+    let write = |kind| Op::Write(Write { write: Some(kind) });
+    let key = |uid| Some(PersonKey::from(Key::PersonUid(uid)));
+    let create = |uid: u64| {
+        let person = Some(plain_person("An", &format!("00109000000{uid}")));
+        write(Kind::Create(CreatePerson { person, accept_existing: false }.into()))
+    };
+    let set = |uid, kind: ProtectionKind, lift: bool| {
+        let until = (!lift).then_some(PartialDate { year: 2399, month: 1, day: 1 });
+        write(Kind::SetProtection(SetProtection {
+            key: key(uid),
+            kind: kind.into(),
+            decision: "1".into(),
+            until,
+            lift,
+        }))
+    };
+    let later = [
+        set(1, ProtectionKind::Whereabouts, false),
+        set(2, ProtectionKind::Past, false),
+        write(Kind::Merge(MergePersons { survivor: key(1), duplicate: key(3) })),
+        set(4, ProtectionKind::Whereabouts, false),
+        set(4, ProtectionKind::Whereabouts, true),
+    ];
+    let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [earlier, newest] = folders.each_ref().map(|folder| open(folder.path()));
+    apply(&earlier, NOW_MS, (1..=4).map(create));
+    apply(&newest, NOW_MS, (1..=4).map(create).chain(later));
+    let since = Since::of(&newest, super::super::archive::point(&earlier.applied())).unwrap();
+    assert_eq!(since.carry_into(&earlier).unwrap().protected_again, [1, 2, 3]);
+    let veils = [1, 2, 3, 4].map(|uid| {
+        Veil::of(&earlier.view().person(uid).unwrap().unwrap().person.unwrap(), &day_in_viet_nam(NOW_MS))
+    });
+    assert_eq!(veils.map(Veil::hides_whereabouts), [true, false, true, false]);
+    assert_eq!(
+        ([1, 2].map(|revision| veils[1].seals(revision)), earlier.applied().revision),
+        ([true, false], 4)
+    );
 }
 
 #[test]

@@ -9,10 +9,11 @@ use dancu_proto::cluster::{Member, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
     ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse, ForwardRequest, HoldLevelRequest,
-    IdentifyRequest, IdentifyResponse, NodeStatusRequest, ReadAuditRequest, ReadAuditResponse,
-    ReadIndexRequest, ReadIndexResponse,
+    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
+    ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
-use dancu_proto::store::{Command, Reply};
+use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply};
+use dancu_runtime::trace;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
@@ -209,7 +210,8 @@ impl PeerCalls {
         command: Command,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        let request = timed(ForwardRequest { command: Some(command.encode_to_vec().into()) }, timeout);
+        let mut request = timed(ForwardRequest { command: Some(command.encode_to_vec().into()) }, timeout);
+        trace::ids().write_to(request.metadata_mut().as_mut());
         let mut client =
             self.to(leader).map_err(|status| ProposeError::Unknown(status.message().to_owned()))?;
         let response = client.forward(request).await.map_err(|status| refused(&status))?;
@@ -254,6 +256,34 @@ impl PeerCalls {
     ) -> Result<ReadAuditResponse, Status> {
         let request = timed(ReadAuditRequest { from }, timeout);
         Ok(self.to(member)?.read_audit(request).await?.into_inner())
+    }
+
+    /// Asks a member which audit logs it has, within `timeout`.
+    ///
+    /// # Errors
+    /// The call's status.
+    pub(crate) async fn list_audit_logs(
+        &self,
+        member: &Member,
+        timeout: Duration,
+    ) -> Result<Vec<AuditLogExtent>, Status> {
+        let request = timed(ListAuditLogsRequest {}, timeout);
+        Ok(self.to(member)?.list_audit_logs(request).await?.into_inner().logs)
+    }
+
+    /// Asks a member for an excerpt of the audit log of any node, within `timeout`.
+    ///
+    /// # Errors
+    /// The call's status.
+    pub(crate) async fn read_audit_excerpt(
+        &self,
+        member: &Member,
+        node_id: u64,
+        from: u64,
+        timeout: Duration,
+    ) -> Result<AuditExcerpt, Status> {
+        let request = timed(ReadAuditExcerptRequest { node_id, from }, timeout);
+        Ok(self.to(member)?.read_audit_excerpt(request).await?.into_inner().excerpt.unwrap_or_default())
     }
 
     /// Asks a member for its status.

@@ -26,7 +26,8 @@ use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse, AppendDone,
     AppendRequest, AppendResponse, ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse,
     ForwardRequest, ForwardResponse, HoldLevelRequest, HoldLevelResponse, IdentifyRequest, IdentifyResponse,
-    NodeStatusRequest, NodeStatusResponse, OfferSnapshotRequest, OfferSnapshotResponse, ReadAuditRequest,
+    ListAuditLogsRequest, ListAuditLogsResponse, NodeStatusRequest, NodeStatusResponse, OfferSnapshotRequest,
+    OfferSnapshotResponse, ReadAuditExcerptRequest, ReadAuditExcerptResponse, ReadAuditRequest,
     ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
     TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
 };
@@ -45,7 +46,7 @@ use crate::raft::peer::progress::Progress;
 use crate::raft::peer::{auth, snapshot};
 use crate::raft::replica::Replica;
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
-use crate::raft::{audit_sync, leader};
+use crate::raft::{audit_copies, audit_sync, leader};
 use crate::storage::error::StorageError;
 use crate::storage::state::{Incoming, Snapshot};
 
@@ -401,6 +402,24 @@ impl Peer for PeerService {
         let (replica, from) = self.admit_member(&request)?.verified().await?;
         let position = request.into_inner().from;
         audit_sync::read(&replica, from, position).await.map(Response::new)
+    }
+
+    async fn list_audit_logs(
+        &self,
+        request: Request<ListAuditLogsRequest>,
+    ) -> Result<Response<ListAuditLogsResponse>, Status> {
+        let (replica, _) = self.admit_member(&request)?.verified().await?;
+        Ok(Response::new(ListAuditLogsResponse { logs: audit_copies::list(&replica).await? }))
+    }
+
+    async fn read_audit_excerpt(
+        &self,
+        request: Request<ReadAuditExcerptRequest>,
+    ) -> Result<Response<ReadAuditExcerptResponse>, Status> {
+        let (replica, _) = self.admit_member(&request)?.verified().await?;
+        let ReadAuditExcerptRequest { node_id, from } = request.into_inner();
+        let excerpt = audit_copies::read(&replica, node_id, from).await?;
+        Ok(Response::new(ReadAuditExcerptResponse { excerpt: Some(excerpt) }))
     }
 
     async fn identify(

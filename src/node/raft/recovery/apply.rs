@@ -27,6 +27,7 @@ use std::sync::{Arc, mpsc};
 use bytes::Bytes;
 use dancu_domain::level::HIGHEST;
 use dancu_proto::cluster::{LostChange, Member};
+use dancu_proto::registry::AuditGap;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
 use dancu_proto::store::{
@@ -59,20 +60,22 @@ pub async fn apply(
     member: Member,
     lost_changes: Vec<LostChange>,
 ) -> Result<Recovered, StorageError> {
-    apply_above(config, member, lost_changes, HighWater::default()).await
+    apply_above(config, member, lost_changes, HighWater::default(), None).await
 }
 
-/// Like [`apply`], for a caller that knows how far other clusters have come. The new cluster starts above them.
+/// Like [`apply`], for a caller that knows how far other clusters have come. The new cluster starts above them. The caller
+/// may also know what the audit logs lack. Otherwise, the log of every other member counts as having lost its end.
 pub(crate) async fn apply_above(
     config: &NodeConfig,
     member: Member,
     lost_changes: Vec<LostChange>,
     others: HighWater,
+    audit_gaps: Option<Vec<AuditGap>>,
 ) -> Result<Recovered, StorageError> {
     let (dir, _) = locked(config)?;
     let (log, state) = stores::open(config, &Arc::new(Metrics::new())).await?;
     let cluster = NewCluster { dir, log, state, member };
-    let node = machine::blocking(move || cluster.run(lost_changes, others)).await??;
+    let node = machine::blocking(move || cluster.run(lost_changes, others, audit_gaps)).await??;
     // The command may have run as root.
     give_to_owner(&config.data_dir)?;
     Ok(node)
@@ -130,7 +133,12 @@ struct NewCluster {
 }
 
 impl NewCluster {
-    fn run(&self, lost_changes: Vec<LostChange>, others: HighWater) -> Result<Recovered, StorageError> {
+    fn run(
+        &self,
+        lost_changes: Vec<LostChange>,
+        others: HighWater,
+        audit_gaps: Option<Vec<AuditGap>>,
+    ) -> Result<Recovered, StorageError> {
         let end = self.log.last();
         let end = end.ok_or_else(|| self.refused("its log is empty, so there is nothing to recover"))?;
         self.verify_tables()?;
@@ -144,6 +152,8 @@ impl NewCluster {
             let resume_at = known.resume_at(at_ms, random_distance());
             if let Some(fork) = lineage.forks.last_mut() {
                 (fork.chain_hash, fork.at_ms) = (applied.chain_hash, at_ms);
+                fork.audit_gaps =
+                    audit_gaps.map_or_else(|| self.lost_audit_logs(at_ms.max(known.at_ms)), Ok)?;
             }
             // Read now, because this hash is no longer available once the log continues.
             lineage::write(self.dir.path(), &lineage)?;
@@ -152,6 +162,15 @@ impl NewCluster {
         }
         self.apply_all()?;
         self.settle(Log::Keep, Some(lineage))
+    }
+
+    /// A gap in the audit log of every other member. A search narrows it to the records that the new cluster really lacks (see
+    /// `audit::gaps`).
+    fn lost_audit_logs(&self, until_ms: u64) -> Result<Vec<AuditGap>, StorageError> {
+        let others = self.membership()?.members.into_iter().filter(|it| it.node_id != self.member.node_id);
+        Ok(others
+            .map(|it| AuditGap { node_id: it.node_id, open_ended: true, until_ms, ..AuditGap::default() })
+            .collect())
     }
 
     /// Fails if a table file is corrupt. This precedes step 1, because the node cannot return to its old cluster afterwards.

@@ -132,6 +132,18 @@ async fn recoveries_from_two_copies_of_a_node_start_at_different_numbers() {
     assert!(starts[0].iter().zip(starts[1]).all(|(one, other)| one.abs_diff(other) > 1000), "{starts:?}");
 }
 
+#[tokio::test]
+async fn recovery_records_that_the_audit_logs_of_the_other_members_may_have_lost_their_ends() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = config(&dir.path().join("left"));
+    left_behind(&config.data_dir);
+    apply(&config, described(&config, ME), Vec::new()).await.unwrap();
+    let fork = look(&config).unwrap().lineage.forks.remove(0);
+    let gaps: Vec<_> =
+        fork.audit_gaps.iter().map(|gap| (gap.node_id, gap.open_ended, gap.until_ms)).collect();
+    assert_eq!(gaps, [(1, true, fork.at_ms), (2, true, fork.at_ms)]);
+}
+
 /// Checks that the directory belongs to the only voter of a new cluster, contains the person, and uses new revisions.
 fn holds_all(config: &NodeConfig, case: &str) {
     let found = look(config).unwrap();

@@ -1,6 +1,7 @@
 //! Tests that kill a restore at each step and then run it again, and tests of restoring into a directory that is in use.
 
 mod sequences;
+mod trail;
 
 use std::fs;
 use std::path::Path;
@@ -69,6 +70,11 @@ fn members() -> Payload {
 
 /// Creates, in a directory, the backup of a three-node cluster with five people, and the backup's key.
 async fn create_backup(dir: &Path) {
+    create_backup_of(dir, creation).await;
+}
+
+/// Like [`create_backup`], with this function for the entry that adds each person.
+async fn create_backup_of(dir: &Path, creation: fn(u64) -> Entry) {
     let (data, to) = (dir.join("old"), dir.join("backup"));
     fs::create_dir(&data).unwrap();
     fs::create_dir(&to).unwrap();

@@ -1,0 +1,21 @@
+## The audit trail in `dancu backup status`, `dancu backup drill` and `dancu restore`
+
+backup-trail = audit trail
+backup-trail-absent = none. This backup holds no audit logs: an earlier release wrote it, auditing is off, or the first upload has not finished
+backup-trail-summary = { $records } records in { $logs } logs, as of { $time }
+backup-trail-summary-undated = { $records } records in { $logs } logs
+backup-trail-old = no audit records after { $time } were archived. `dancu cluster status` says why
+backup-trail-never-compared = no central node has confirmed how far the audit trail is archived. `dancu cluster status` says why
+backup-trail-lacks = the audit trail lacks { $gap }. While the cluster runs, the node that writes the backup uploads them
+backup-trail-verified = Audit trail verified: { $summary }.
+backup-trail-unverified = Audit trail: { $summary }.
+backup-trail-gap = { $positions } of { $node }, { $period }
+backup-trail-positions = records { $first } to { $last }
+backup-trail-positions-and-later = records { $first } to { $last } and any later ones
+backup-trail-positions-later = any records from { $first } on
+restore-trail-absent = THIS BACKUP HOLDS NO AUDIT LOGS. The record of who has read whose data is not restored.
+restore-trail-restored = Audit trail restored and verified: { $summary }.
+restore-trail-unsigned = The last { $count } of them were never signed: they can be searched, but not proved or exported.
+restore-trail-undone = The audit trail keeps the records of { $count } write requests that this restore has undone.
+restore-trail-missing = MISSING FROM THE AUDIT TRAIL:
+restore-trail-problem = AUDIT TRAIL: { $problem }

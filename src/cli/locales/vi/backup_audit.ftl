@@ -1,0 +1,21 @@
+## The audit trail in `dancu backup status`, `dancu backup drill` and `dancu restore`
+
+backup-trail = nhật ký truy cập
+backup-trail-absent = không có. Bản sao lưu này không chứa nhật ký truy cập: nó do phiên bản cũ tạo ra, việc ghi nhật ký đang tắt, hoặc lần tải lên đầu tiên chưa xong
+backup-trail-summary = { $records } bản ghi trong { $logs } nhật ký, tính đến { $time }
+backup-trail-summary-undated = { $records } bản ghi trong { $logs } nhật ký
+backup-trail-old = chưa sao lưu bản ghi truy cập nào sau { $time }. `dancu cluster status` cho biết lý do
+backup-trail-never-compared = chưa có nút trung ương nào xác nhận nhật ký truy cập đã được sao lưu đến đâu. `dancu cluster status` cho biết lý do
+backup-trail-lacks = nhật ký truy cập thiếu { $gap }. Khi cụm còn hoạt động, nút ghi bản sao lưu sẽ tải phần này lên
+backup-trail-verified = Đã kiểm tra nhật ký truy cập: { $summary }.
+backup-trail-unverified = Nhật ký truy cập: { $summary }.
+backup-trail-gap = { $positions } của { $node }, { $period }
+backup-trail-positions = các bản ghi từ { $first } đến { $last }
+backup-trail-positions-and-later = các bản ghi từ { $first } đến { $last } và các bản ghi sau đó (nếu có)
+backup-trail-positions-later = các bản ghi từ { $first } trở đi (nếu có)
+restore-trail-absent = BẢN SAO LƯU NÀY KHÔNG CHỨA NHẬT KÝ TRUY CẬP. Thông tin ai đã đọc dữ liệu của ai không được khôi phục.
+restore-trail-restored = Đã khôi phục và kiểm tra nhật ký truy cập: { $summary }.
+restore-trail-unsigned = { $count } bản ghi cuối chưa được ký: có thể tìm kiếm, nhưng không thể chứng minh hay xuất ra tệp.
+restore-trail-undone = Nhật ký truy cập vẫn giữ bản ghi của { $count } yêu cầu ghi mà lần khôi phục này đã hoàn tác.
+restore-trail-missing = PHẦN NHẬT KÝ TRUY CẬP BỊ THIẾU:
+restore-trail-problem = NHẬT KÝ TRUY CẬP: { $problem }

@@ -1,0 +1,171 @@
+//! The task that backs up the audit trail. It is separate from the task that archives the Raft log, so neither waits for the other.
+//!
+//! The task reads the logs from the central nodes, which have copies of all of them, and from this node itself. A provincial node
+//! passes the records through memory, and never stores the logs of other nodes.
+
+use std::collections::BTreeMap;
+use std::sync::Weak;
+use std::time::Duration;
+
+use dancu_proto::cluster::Member;
+use dancu_proto::store::{AuditExcerpt, AuditLogExtent};
+use dancu_sha256::hex;
+use futures::future::join_all;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+use super::Archiving;
+use crate::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
+use crate::backup::{Archive, BackupError};
+use crate::raft::replica::{Replica, upgrade_after};
+use crate::raft::{audit_copies, leader};
+
+/// Timeout for a central node to list its logs. A node that does not respond delays each round by this much.
+const LIST_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Timeout for one excerpt of a few megabytes, which may come over a slow link.
+const READ_TIMEOUT: Duration = Duration::from_mins(2);
+
+/// The nodes that have listed their logs. This node comes first.
+struct Sources<'a> {
+    replica: &'a Replica,
+    /// The member is `None` for this node.
+    lists: Vec<(Option<Member>, Vec<AuditLogExtent>)>,
+    /// Why no central node has listed its logs; `None` if one has.
+    unreached: Option<String>,
+}
+
+pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
+    let (mut archiver, mut pause, mut failing) = (None, every, false);
+    while let Some(replica) = upgrade_after(&replica, pause).await {
+        let begun = Instant::now();
+        let is_running = !replica.stopping.is_cancelled() && replica.in_service().is_ok();
+        let Some(archiving) = replica.archiving.as_ref().filter(|_| is_running) else { return };
+        // The other task opens the location, and reports it if that fails.
+        let Some(place) = archiving.place.get() else { continue };
+        let archiver = archiver.get_or_insert_with(|| {
+            let (cluster_id, key) = (&archiving.owner.cluster_id, &archiving.owner.key);
+            TrailArchiver::new(Archive::of(place, cluster_id, key), *key, archiving.keep_trail_ms)
+        });
+        let outcome = round(&replica, archiving, archiver).await;
+        pause =
+            if matches!(outcome, Ok(false)) { Duration::ZERO } else { every.saturating_sub(begun.elapsed()) };
+        match outcome {
+            Ok(_) if std::mem::take(&mut failing) => {
+                tracing::info!("the backup of the audit trail works again");
+            }
+            Ok(_) => {}
+            Err(error) => {
+                replica.metrics.backup_failures_total.inc();
+                if !std::mem::replace(&mut failing, true) {
+                    tracing::warn!(%error, "archiving the audit trail failed; it will be retried");
+                }
+                archiving.record_trail(error.to_string(), false);
+            }
+        }
+    }
+}
+
+/// Returns false if the archive still lacks records that can be uploaded at once.
+async fn round(
+    replica: &Replica,
+    archiving: &Archiving,
+    archiver: &mut TrailArchiver,
+) -> Result<bool, BackupError> {
+    let agreed_ms = replica.calls.clocks.agreed(&replica.raft);
+    let sources = Sources::list(replica).await;
+    let at_ms = agreed_ms.filter(|_| sources.unreached.is_none());
+    let has_all = archiver.archive(sources.manifest(at_ms.unwrap_or(0))?, &sources).await?;
+    match at_ms {
+        Some(at_ms) if has_all => {
+            replica.metrics.backup_audit_newest_seconds.set(at_ms / 1000);
+            archiving.record_trail(String::new(), true);
+        }
+        Some(_) => archiving.record_trail("older records are still being uploaded".to_owned(), false),
+        None => {
+            let why = sources.unreached.unwrap_or_else(|| "no majority of the voters responds".to_owned());
+            archiving.record_trail(why, false);
+        }
+    }
+    Ok(has_all)
+}
+
+impl<'a> Sources<'a> {
+    async fn list(replica: &'a Replica) -> Self {
+        let is_central = leader::voters(&replica.raft).contains(&replica.identity.node_id);
+        let voters = leader::others(&replica.raft).filter(|(_, is_voter)| *is_voter);
+        let asking: Vec<_> = voters
+            .map(|(voter, _)| async move {
+                let listed = replica.calls.list_audit_logs(&voter, LIST_TIMEOUT).await;
+                (Some(voter), listed)
+            })
+            .collect();
+        let own = (None, audit_copies::list(replica).await);
+        let (mut lists, mut has_central, mut is_old) = (Vec::new(), false, false);
+        for (member, listed) in [own].into_iter().chain(join_all(asking).await) {
+            match listed {
+                Ok(logs) => {
+                    has_central |= member.is_some() || is_central;
+                    lists.push((member, logs));
+                }
+                Err(status) => is_old |= status.code() == Code::Unimplemented,
+            }
+        }
+        let why = if is_old {
+            "the central nodes run a release that cannot send their audit logs: upgrade them"
+        } else {
+            "no central node responds"
+        };
+        Self { replica, lists, unreached: (!has_central).then(|| why.to_owned()) }
+    }
+
+    /// Combines the lists. Has no logs if auditing is off on all these nodes.
+    fn manifest(&self, at_ms: u64) -> Result<Manifest, BackupError> {
+        let mut logs = BTreeMap::<u64, LogState>::new();
+        for copy in self.lists.iter().flat_map(|(_, logs)| logs) {
+            let log = logs.entry(copy.node_id).or_default();
+            if copy.size > 0 {
+                log.first = if log.size == 0 { copy.first } else { log.first.min(copy.first) };
+            }
+            (log.size, log.signed) = (log.size.max(copy.size), log.signed.max(copy.signed));
+            (log.known, log.known_at_ms) = (log.known.max(copy.known), log.known_at_ms.max(copy.known_at_ms));
+        }
+        if !logs.is_empty() {
+            for (member, _) in leader::members(&self.replica.raft) {
+                logs.entry(member.node_id).or_default().is_member = true;
+            }
+        }
+        let state = &self.replica.state;
+        for (node_id, log) in &mut logs {
+            log.name = state.node(*node_id)?.unwrap_or_default().name;
+            log.public_key = hex(&state.audit_checkpoint(*node_id)?.unwrap_or_default().public_key);
+        }
+        Ok(Manifest { origin: self.replica.signs_as().cluster_id, at_ms, logs })
+    }
+}
+
+impl Logs for Sources<'_> {
+    /// Asks the nodes that have the record, beginning with the one whose copy is the most complete.
+    async fn read(&self, node_id: u64, from: u64) -> Result<AuditExcerpt, String> {
+        let mut holders = Vec::new();
+        for (member, logs) in &self.lists {
+            let copy = logs.iter().find(|copy| copy.node_id == node_id && from < copy.size);
+            holders.extend(copy.map(|copy| (member.as_ref(), *copy)));
+        }
+        holders.sort_by_key(|(_, copy)| (copy.first.max(from), std::cmp::Reverse((copy.signed, copy.size))));
+        let mut failure = Status::not_found(format!("no central node has its record {from}"));
+        for (member, _) in holders {
+            let read = match member {
+                Some(member) => {
+                    self.replica.calls.read_audit_excerpt(member, node_id, from, READ_TIMEOUT).await
+                }
+                None => audit_copies::read(self.replica, node_id, from).await,
+            };
+            match read {
+                Ok(excerpt) => return Ok(excerpt),
+                Err(status) => failure = status,
+            }
+        }
+        Err(failure.message().to_owned())
+    }
+}

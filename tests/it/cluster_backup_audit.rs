@@ -1,0 +1,188 @@
+//! Tests that the audit trail survives the loss of all disks, except for the last seconds, which the restore reports.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use dancu::cli::lab::bootstrap;
+use dancu::config::BackupConfig;
+use dancu::proto::registry::{AccessHistoryRequest, ReadPersonRequest};
+use dancu_harness::people::citizen;
+use dancu_harness::{Cluster, TIMEOUT, api, command, eventually};
+use jiff::Timestamp;
+use serde_json::Value;
+use tokio::task::JoinSet;
+
+use crate::cluster_backup::{burn, restore};
+
+/// The provincial node that writes the backup.
+const WRITER: usize = 3;
+
+/// The provincial node that leaves before the backup starts.
+const FORMER: usize = 4;
+
+/// An acknowledged read.
+struct Read {
+    request_id: String,
+    node_id: u64,
+    /// When the response arrived, in milliseconds since 1970.
+    at_ms: u64,
+}
+
+#[expect(clippy::disallowed_methods, reason = "audit records have the time of the wall clock")]
+fn now_ms() -> u64 {
+    Timestamp::now().as_millisecond().unsigned_abs()
+}
+
+fn run(words: &[&str]) -> Value {
+    command::json(command::dancu(words).arg("--json"), 0)
+}
+
+/// Reads a person at node `i`, until the node is gone or has answered `most` times.
+async fn read(address: String, i: usize, uid: u64, most: usize) -> Vec<Read> {
+    let (mut registry, mut reads) = (api::registry(&address), Vec::new());
+    while reads.len() < most {
+        let request_id = format!("read-{i}-{}", reads.len());
+        let (context, options) = (api::context(&request_id), Some(api::stale(60_000)));
+        if registry
+            .read_person(ReadPersonRequest { context, key: Some(api::by_uid(uid)), options })
+            .await
+            .is_err()
+        {
+            break;
+        }
+        reads.push(Read { request_id, node_id: i as u64 + 1, at_ms: now_ms() });
+    }
+    reads
+}
+
+/// The number of records of each request in a person's history. `None` while the node is still fetching logs.
+async fn history(address: &str, uid: u64) -> Option<BTreeMap<String, u32>> {
+    let (mut trail, mut counts) = (api::audit(address), BTreeMap::new());
+    let mut request = AccessHistoryRequest { key: Some(api::by_uid(uid)), limit: 500, ..Default::default() };
+    loop {
+        let page = trail.access_history(request.clone()).await.ok()?.into_inner();
+        page.coverage.iter().all(|of| of.held >= of.known || !of.name.is_empty()).then_some(())?;
+        let ids = page.accesses.into_iter().filter_map(|access| Some(access.context?.request_id));
+        ids.filter(|id| id.starts_with("read-")).for_each(|id| *counts.entry(id).or_default() += 1);
+        request.page = page.next_page;
+        if request.page.is_empty() {
+            return Some(counts);
+        }
+    }
+}
+
+/// Makes one provincial node of a running cluster write a backup.
+async fn start_backup(cluster: &mut Cluster, to: &str, key: &str) {
+    let public = run(&["backup", "key", key])["public_key"].as_str().unwrap().to_owned();
+    let mut config = cluster.node(WRITER).config().clone();
+    config.backup =
+        BackupConfig { to: Some(to.to_owned()), key: Some(public), log_every_ms: 1000, ..Default::default() };
+    cluster.node(WRITER).stop(TIMEOUT).unwrap();
+    std::fs::write(cluster.node(WRITER).config_file(), config.to_toml().unwrap()).unwrap();
+    cluster.restart(WRITER).await;
+}
+
+/// Checks that the logs can be exported and proved at a node, and that the results verify offline.
+fn is_provable(address: &str, folder: &Path) {
+    let file = folder.join("evidence");
+    let name = file.to_str().unwrap();
+    for log in ["1", "2", "3", "4", "5", "writes"] {
+        let (code, _, error) =
+            command::run(["audit", "export", "-e", address, "--node", log, "--output", name]);
+        assert_eq!(code, 0, "log {log}: {error}");
+        assert!(run(&["audit", "verify", name])["report"]["size"].as_u64().unwrap() > 0, "log {log}");
+        std::fs::write(&file, run(&["audit", "prove", "-e", address, &format!("{log}/0")]).to_string())
+            .unwrap();
+        let (code, out, error) = command::run(["audit", "verify", name]);
+        assert_eq!(code, 0, "log {log}: {out}{error}");
+    }
+}
+
+/// Runs reads and writes until they are in the backup, drills, and destroys all disks. Returns the reads and the time of the loss.
+async fn serve_and_burn(cluster: &mut Cluster, uid: u64, [to, key, scratch]: [&str; 3]) -> (Vec<Read>, u64) {
+    let (load, mut readers) = (cluster.load(2), JoinSet::new());
+    for i in 0..=WRITER {
+        readers.spawn(read(cluster.node(i).client_address(), i, uid, usize::MAX));
+    }
+    let goal_ms = now_ms() + 4000;
+    eventually("the backup to have the first seconds", TIMEOUT, async || {
+        let (code, status, _) = command::run(["backup", "status", to, "--json"]);
+        let trail = serde_json::from_str::<Value>(&status).ok()?[0]["audit_trail"].clone();
+        let is_signed = trail["logs"].as_array()?.iter().filter(|log| log["signed"] != 0).count() == 5;
+        (code == 0 && is_signed && trail["newest_ms"].as_u64()? > goal_ms).then_some(())
+    })
+    .await;
+    assert!(cluster.metric(WRITER, "backup_audit_newest_seconds") >= (goal_ms / 1000 - 3) as f64);
+    let address = cluster.node(1).client_address();
+    let drilled = run(&["backup", "drill", to, "--key", key, "-e", &address, "--scratch", scratch]);
+    assert_eq!(drilled["audit_trail"]["logs"].as_array().unwrap().len(), 5, "{drilled}");
+
+    assert!(load.advance(20, TIMEOUT).await);
+    let burnt_ms = now_ms();
+    cluster.node(WRITER).kill().unwrap();
+    burn(cluster);
+    cluster.node(WRITER).wipe().unwrap();
+    drop(load);
+    (readers.join_all().await.into_iter().flatten().collect(), burnt_ms)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_backup_restores_the_audit_trail_except_for_the_reported_last_seconds() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["backup", "backup.key", "."].map(|name| folder.path().join(name));
+    let [to, key, scratch] = paths.each_ref().map(|path| path.to_str().unwrap());
+    std::fs::create_dir(to).unwrap();
+    let mut cluster = Cluster::start_with(3, 2, |config| config.audit.checkpoint_interval_ms = 500).await;
+    let [first, second, former] = [0, 1, FORMER].map(|i| cluster.node(i).client_address());
+    let created = api::registry(&first).create_person(api::create("add", citizen(999_999))).await.unwrap();
+    let uid = created.into_inner().written.unwrap().person_uid;
+
+    let mut reads = eventually("the province to know the person", TIMEOUT, async || {
+        Some(read(former.clone(), FORMER, uid, 1).await).filter(|reads| !reads.is_empty())
+    })
+    .await;
+    run(&["audit", "checkpoint", "-e", &former]);
+    eventually("a central node to have its signed log", TIMEOUT, async || {
+        history(&first, uid).await?;
+        (command::run(["audit", "prove", "-e", &first, "5/0"]).0 == 0).then_some(())
+    })
+    .await;
+    history(&first, uid).await.unwrap();
+    cluster.only(0).remove_node(FORMER as u64 + 1).await.unwrap();
+    cluster.node(FORMER).kill().unwrap();
+    start_backup(&mut cluster, to, key).await;
+    let (later, burnt_ms) = serve_and_burn(&mut cluster, uid, [to, key, scratch]).await;
+    reads.extend(later);
+
+    let restored = restore(&mut cluster, to, key).await;
+    let gaps = restored["audit_trail"]["missing"].as_array().unwrap();
+    let lost_from: BTreeMap<u64, u64> =
+        gaps.iter().map(|gap| (gap["node_id"].as_u64().unwrap(), gap["from_ms"].as_u64().unwrap())).collect();
+    assert!(lost_from.keys().eq(&[1, 2, 3, 4]), "{restored}");
+    assert!(lost_from.values().all(|from_ms| from_ms + 15_000 > burnt_ms), "lost at {burnt_ms}: {restored}");
+    let counts = history(&first, uid).await.unwrap();
+    let is_due = |read: &&Read| lost_from.get(&read.node_id).is_none_or(|from_ms| read.at_ms < *from_ms);
+    for Read { request_id, .. } in reads.iter().filter(is_due) {
+        assert_eq!(counts.get(request_id), Some(&1), "{request_id}: {restored}");
+    }
+    assert!((1..=5).all(|node_id| reads.iter().filter(is_due).any(|read| read.node_id == node_id)));
+
+    // A query says that records may be missing, but only if its period includes the loss.
+    let (code, _, warning) = command::run(["audit", "find", "-e", &first, "--by-agency", "NOBODY"]);
+    assert!(code == 0 && warning.contains("node 4 (province-1)"), "{warning}");
+    let (code, _, warning) = command::run(["audit", "find", "-e", &first, "--until", "2020-01-01"]);
+    assert!(code == 0 && !warning.contains("province-1"), "{warning}");
+
+    // A new central node gets the restored logs.
+    cluster.node(1).start().unwrap();
+    cluster.node(1).wait_serving(TIMEOUT).unwrap();
+    let (admin, peer) = (cluster.only(0), cluster.node(1).peer_address());
+    let member = bootstrap::add(&admin, &peer, TIMEOUT).await.unwrap();
+    cluster.ready(1).await;
+    eventually("its promotion", TIMEOUT, async || admin.promote(member.node_id).await.ok()).await;
+    eventually("its copies", TIMEOUT, async || history(&second, uid).await.filter(|its| *its == counts))
+        .await;
+    for address in [&first, &second] {
+        is_provable(address, folder.path());
+    }
+}
