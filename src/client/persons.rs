@@ -3,7 +3,8 @@
 use dancu_proto::registry::{
     Atomicity, BatchReadPersonsResponse, CheckWriteResponse, CommitBatchResponse, CreatePerson, Event,
     FindPersonsRequest, FindPersonsResponse, MergePersons, PatchPerson, PersonKey, PersonStatus, ReadOptions,
-    ReadPersonHistoryResponse, ReadPersonResponse, SetPersonStatus, UpdatePerson, Write, WriteResponse,
+    ReadPersonHistoryResponse, ReadPersonResponse, SetPersonStatus, SetProtection, UpdatePerson, Write,
+    WriteResponse,
 };
 
 use super::retry::Kind;
@@ -53,6 +54,13 @@ calls! {
         set_person_status(SetPersonStatusRequest {
             set: Some(SetPersonStatus { key: Some(key), status: status.into() }),
         });
+
+    /// Orders or lifts the protection of a person at risk.
+    ///
+    /// # Errors
+    /// `PERSON_NOT_FOUND`, `CLUSTER_STATE` below cluster version 4, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
+    write set_protection(set: SetProtection) -> WriteResponse =
+        set_protection(SetProtectionRequest { set: Some(set) });
 
     /// Merges a duplicate into another record.
     ///

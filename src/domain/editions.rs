@@ -62,18 +62,21 @@ pub fn translated(mut row: PersonRow, level: u32, fields: Fields) -> PersonRow {
     row
 }
 
-/// Whether a write contains a value that cluster version 4 introduced: the date of a permanent move, or a nationality code that
-/// stands for no country.
+/// Whether a write contains a value that cluster version 4 introduced: the date of a permanent move, a nationality code that
+/// stands for no country, a protection, or an unconfirmed province.
 pub fn needs_version_4(write: &Write) -> bool {
     let in_relative = |relative: &RelatedPerson| is_without_country(&relative.nationality);
     let in_person = |person: &Person| {
         person.permanent_residence_since.is_some()
+            || !person.protections.is_empty()
+            || !person.unconfirmed_provinces.is_empty()
             || person.nationalities.iter().any(|code| is_without_country(code))
             || person.relations.iter().any(in_relative)
     };
     match &write.write {
         Some(Kind::Create(create)) => create.person.as_ref().is_some_and(in_person),
         Some(Kind::Update(update)) => update.person.as_ref().is_some_and(in_person),
+        Some(Kind::SetProtection(_)) => true,
         Some(Kind::Patch(patch)) => {
             let mut paths = patch.update_mask.iter().flat_map(|mask| &mask.paths);
             paths.any(|path| path == RESIDENCE_SINCE) || patch.person.as_ref().is_some_and(in_person)

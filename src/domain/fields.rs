@@ -9,10 +9,16 @@ use dancu_proto::registry::PersonField;
 pub const RESIDENCE_SINCE: &str = "permanent_residence_since";
 /// The protobuf number of [`RESIDENCE_SINCE`].
 pub(crate) const RESIDENCE_SINCE_NUMBER: u32 = 35;
+/// The protobuf number of `Person.unconfirmed_provinces`, which qualifies the temporary residences.
+const UNCONFIRMED_PROVINCES_NUMBER: u32 = 37;
 
 /// The number under which the field of `Person` with this number is selected and permitted.
 pub fn of_number(number: u32) -> u32 {
-    if number == RESIDENCE_SINCE_NUMBER { PersonField::PermanentResidence as u32 } else { number }
+    match number {
+        RESIDENCE_SINCE_NUMBER => PersonField::PermanentResidence as u32,
+        UNCONFIRMED_PROVINCES_NUMBER => PersonField::TemporaryResidences as u32,
+        _ => number,
+    }
 }
 
 /// The field to which a path in an update mask belongs; `None` for metadata and unknown paths.
@@ -98,7 +104,8 @@ impl<E: Into<i32>> FromIterator<E> for Set<E> {
 }
 
 impl Fields {
-    /// The fields that identify a record: uid, revision, personal ids and status.
+    /// The fields that identify a record: uid, revision, personal ids and status. They include its protections, which every
+    /// read must honor.
     pub const IDENTITY: Self = Self::of_numbers(&[
         1, // uid
         2, // record_revision
@@ -106,6 +113,7 @@ impl Fields {
         PersonField::CancelledPersonalIds as u32,
         33, // person_status
         34, // merged_into
+        36, // protections
     ]);
 }
 
@@ -117,7 +125,7 @@ mod tests {
     fn set_contains_only_added_fields() {
         let set = Fields::IDENTITY.with(PersonField::Gender);
         let contained: Vec<u32> = (0..100).filter(|&number| set.contain(number)).collect();
-        assert_eq!(contained, [1, 2, 5, 6, 8, 33, 34]);
+        assert_eq!(contained, [1, 2, 5, 6, 8, 33, 34, 36]);
         assert!((0..100).all(|number| Fields::ALL.contain(number)));
     }
 }

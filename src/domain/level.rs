@@ -35,6 +35,8 @@
 //! | | A person can be stateless or of undetermined nationality. A record without a nationality no longer counts as Vietnamese. |
 //! | | A permanent move has an effective date. A newborn inherits nationality and residence. Probable duplicates raise a warning. |
 //! | | A write can be checked without being applied. |
+//! | | Every applied write has an audit record, which is committed with it. |
+//! | | People can be protected. A temporary or current residence that a province records itself gives it no access. |
 //! | | An agency can let gateways call on its behalf. |
 //! | | Officers have certificates. A policy can require one and a case number, and limit the people whom an officer reads in a day. |
 //! | | An operator can lift an agency's failed verification attempts of a period. Each attempt records its time. |
@@ -87,10 +89,12 @@ pub const STATE_MARKS: u32 = 3;
 pub const STANDING: u32 = 4;
 
 /// Operations added after the first release, each with the cluster version that introduced it.
-const NEW_OPERATIONS: [(Operation, u32); 3] = [
+const NEW_OPERATIONS: [(Operation, u32); 5] = [
     (Operation::Statistics, CHANGES),
     (Operation::DiscloseAccesses, CHANGES),
     (Operation::Token, MARRIAGE_DAYS),
+    (Operation::Protect, STANDING),
+    (Operation::SeeProtected, STANDING),
 ];
 
 /// Maximum confirmed plausibility warnings that builds before [`STANDING`] accept in a request context.
@@ -136,11 +140,11 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) })) => of_agency(agency),
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Policy(policy)) })) => of_policy(policy),
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Feed(_) | Item::DeletedFeed(_)) })) => CHANGES,
+        Some(Op::CompactHistory(compact)) => needed_if(compact.write_log_start.is_some(), STANDING),
+        Some(Op::AuditCheckpoint(checkpoint)) => needed_if(checkpoint.signer_node_id != 0, STANDING),
         Some(
             Op::AllocateNode(_)
             | Op::RetireNode(_)
-            | Op::CompactHistory(_)
-            | Op::AuditCheckpoint(_)
             | Op::PutPolicy(_)
             | Op::SuspendAgency(_)
             | Op::WithdrawConsent(_)

@@ -56,6 +56,7 @@
 //! | [`units`] | administrative units before and after July 2025, and which unit contains which |
 //! | [`access`] | reduces a record to the fields that a caller requests or that a government service needs |
 //! | [`policy`] | access control: which agency may read and change which fields |
+//! | [`protection`] | hides the whereabouts or the past of people at risk |
 //! | [`feed`] | change feeds for agencies |
 //! | [`fields`] | sets of fields, for partial reads |
 //! | [`statistics`] | counts of people and events that reveal no individual |
@@ -87,6 +88,7 @@ pub mod matching;
 pub mod other_rules;
 pub mod policy;
 pub mod population;
+pub mod protection;
 pub mod statistics;
 pub mod text;
 pub mod units;

@@ -10,7 +10,7 @@ use crate::error::doubt_text;
 use crate::json::{Words, named, word};
 use crate::registry::{
     BloodType, Doubt, EidLevel, Gender, HouseholdRole, LegalBasis, MaritalStatus, PersonStatus,
-    PhysicalStatusKind, ResidenceKind, UnitEdition,
+    PhysicalStatusKind, ProtectionKind, ResidenceKind, UnitEdition,
 };
 
 /// Implements `ValueEnum` for enums, using their JSON names as the option values.
@@ -33,6 +33,7 @@ macro_rules! options {
 
 options! {
     Gender UnitEdition PhysicalStatusKind BloodType MaritalStatus HouseholdRole EidLevel ResidenceKind PersonStatus Doubt LegalBasis
+    ProtectionKind
 }
 
 /// The help text for a value whose name is not self-explanatory.

@@ -18,6 +18,7 @@ pub mod officer;
 pub mod options;
 pub mod output;
 pub mod policy;
+pub mod protection;
 pub mod readiness;
 pub mod signal;
 pub mod standing;

@@ -22,10 +22,11 @@ use dancu::proto::registry::{
     PatchPerson, PatchPersonRequest, Person, PersonField, PersonStatus, ReadAttributeSetRequest,
     ReadCredentialsRequest, ReadEidRequest, ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest,
     ReadPersonHistoryRequest, ReadPersonRequest, RequestContext, ResolveIdentifierRequest,
-    SetEidLevelRequest, SetPersonStatus, SetPersonStatusRequest, Subject, SuspendAgencyRequest,
-    UnlockEidRequest, UpdateCredentialRequest, UpdatePerson, UpdatePersonRequest, Verdict,
-    VerifyCredentialRequest, VerifyHouseholdRequest, VerifyIdentifierLinkRequest, VerifyPermission,
-    VerifyRequest, VerifyStreamRequest, WithdrawConsentRequest, Write,
+    SetEidLevelRequest, SetPersonStatus, SetPersonStatusRequest, SetProtection, SetProtectionRequest,
+    Subject, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest, UpdatePerson,
+    UpdatePersonRequest, Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
+    VerifyIdentifierLinkRequest, VerifyPermission, VerifyRequest, VerifyStreamRequest,
+    WithdrawConsentRequest, Write,
 };
 use dancu::storage::sealing::{Keyring, Masters};
 use dancu::tls::authority::Authority;
@@ -126,6 +127,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
         ("PopulationRegistry/CommitEvent", CommitEventRequest { context: context(), event: Some(death()) }.encode_to_vec().into()),
         ("PopulationRegistry/Import", ImportRequest { context: context(), chunk: 1, persons: vec![citizen(901)] }.encode_to_vec().into()),
         ("PopulationRegistry/SetPersonStatus", SetPersonStatusRequest { context: context(), set: Some(SetPersonStatus { key: key(), status: PersonStatus::Active.into() }) }.encode_to_vec().into()),
+        ("PopulationRegistry/SetProtection", SetProtectionRequest { context: context(), set: Some(SetProtection { key: key(), kind: 1, decision: "1/QĐ".to_owned(), until: None, lift: true }) }.encode_to_vec().into()),
         ("PopulationRegistry/MergePersons", MergePersonsRequest { context: context(), merge: Some(MergePersons { survivor: key(), duplicate: Some(api::by_uid(uid + 1)) }) }.encode_to_vec().into()),
         ("PopulationRegistry/ReadPerson", ReadPersonRequest { context: context(), key: key(), options: options() }.encode_to_vec().into()),
         ("PopulationRegistry/BatchReadPersons", BatchReadPersonsRequest { context: context(), keys: vec![api::by_uid(uid)], options: options() }.encode_to_vec().into()),
@@ -186,8 +188,10 @@ fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
     match kind.name {
         // Feeds are created by operators, and there is none.
         _ if method == "ChangeFeed/Follow" => &["FEED_UNKNOWN"],
-        // "*" does not include it.
-        "everything" if method == "Audit/DiscloseAccesses" => &["OPERATION_NOT_PERMITTED"],
+        // "*" does not include them.
+        "everything" if matches!(method, "Audit/DiscloseAccesses" | "PopulationRegistry/SetProtection") => {
+            &["OPERATION_NOT_PERMITTED"]
+        }
         "everything" => &[],
         "none" => &["AGENCY_UNKNOWN"],
         "suspended" => &["AGENCY_SUSPENDED"],

@@ -90,6 +90,8 @@ pub fn full_person() -> Person {
         person_status: 0,
         merged_into: 0,
         permanent_residence_since: None,
+        protections: Vec::new(),
+        unconfirmed_provinces: Vec::new(),
     }
 }
 

@@ -26,6 +26,7 @@ pub mod history;
 mod household;
 mod options;
 mod person;
+mod protect;
 mod record;
 mod uin;
 

@@ -11,10 +11,10 @@ use dancu_ui::connect;
 use dancu_ui::failure::malformed;
 use dancu_ui::language::tr;
 use dancu_ui::output::Output;
-use dancu_ui::{Failure, json, standing};
+use dancu_ui::{Failure, json, protection, standing, time};
 use serde_json::{Value, json};
 
-use super::{Ask, Edit, Submit, argument, find, history, record};
+use super::{Ask, Edit, Submit, argument, find, history, protect, record};
 use crate::m;
 
 /// The subcommands.
@@ -47,6 +47,8 @@ pub enum Command {
         #[arg(help = tr(m::HELP_PERSON_STATUS_STATUS))]
         status: PersonStatus,
     },
+    #[command(about = tr(m::HELP_PERSON_PROTECT))]
+    Protect(protect::Args),
     #[command(about = tr(m::HELP_PERSON_MERGE))]
     Merge {
         #[command(flatten)]
@@ -86,6 +88,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Status { edit, status } => {
             edit.run(output, async |client, context, key| client.set_status(context, key, status).await).await
         }
+        Command::Protect(args) => protect::run(args, output).await,
         Command::Merge { submit, survivor, duplicate } => {
             submit.run(output, async |client, context| client.merge(context, survivor, duplicate).await).await
         }
@@ -118,7 +121,9 @@ pub fn print_person(
     let (person, how) = (person.unwrap_or_default(), how.unwrap_or_default());
     let json =
         || json!({ "person": person, "resolution": json::whole(&how), "standing": json::word(standing) });
-    let notice = standing::notice(standing).map(|notice| format!("{}\n", tr(notice))).unwrap_or_default();
+    let notices = standing::notice(standing).map(|notice| tr(notice).to_owned()).into_iter();
+    let notice: String =
+        notices.chain(protection::warnings(&person, &time::today())).map(|it| it + "\n").collect();
     answer::print(output, meta, &(notice + &resolution_text(&how)), json, || text(&person))
 }
 

@@ -166,6 +166,13 @@ impl PopulationRegistry for Fake {
         Err(Status::unimplemented(""))
     }
 
+    async fn set_protection(
+        &self,
+        _: Request<dancu_proto::registry::SetProtectionRequest>,
+    ) -> Result<Response<WriteResponse>, Status> {
+        Err(Status::unimplemented(""))
+    }
+
     async fn merge_persons(
         &self,
         _: Request<MergePersonsRequest>,

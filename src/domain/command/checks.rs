@@ -30,7 +30,7 @@ use dancu_proto::registry::{
 
 use super::drafts::{Draft, Drafts};
 use super::links::{has_link, is_link, linked};
-use super::{Alias, Step, Stop, View, annul, plates};
+use super::{Step, Stop, View, annul, plates};
 use crate::credential::{has_ended, is_for_citizens, is_ruled_out, issued_after, may_be_citizen};
 use crate::date;
 use crate::fields::RESIDENCE_SINCE;
@@ -268,7 +268,7 @@ fn households<V: View>(people: &Drafts<'_, V>) -> Step<V> {
 /// Checks a household that people are joining or in which their role changes.
 fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -> Step<V> {
     // Reading all members is bounded, because the rules limit the size of a household.
-    let held = people.view.holders(&Alias::Household(file.to_owned()), usize::MAX).map_err(Stop::View)?;
+    let held = people.view.all_members(file).map_err(Stop::View)?;
     let mut members: BTreeSet<u64> = held.into_iter().collect();
     for (&uid, draft) in people.drafts() {
         if draft.after.residence_file_no == file {

@@ -109,6 +109,8 @@ impl<'a, V: View> Drafts<'a, V> {
     pub(super) fn add(&mut self, mut person: Person, path: &str) -> u64 {
         let uid = next(self.stamp.counters.next_person_uid);
         (person.uid, person.record_revision) = (uid, 0);
+        // An imported record carries the revisions of another registry.
+        person.protections.iter_mut().for_each(|protection| protection.since_revision = 0);
         self.insert(uid, Draft { path: path.to_owned(), row: None, reworded: None, after: person });
         uid
     }

@@ -120,11 +120,12 @@ fn first<V: View>(
     Ok(None)
 }
 
-/// Whether the writer may know of a person: one who lives in its provinces, or whom it recorded.
+/// Whether the writer may know of a person: one who lives in its provinces, or whom it recorded. Recording a stay of a
+/// person from elsewhere does not count.
 fn may_know<V: View>(people: &Drafts<'_, V>, person: &Person, row: &PersonRow) -> bool {
     let origin = &people.stamp.origin;
     let is_own = row.written_by.as_ref().is_some_and(|by| by.agency_id == origin.context.agency_id);
-    is_own || origin.licence.covers(person)
+    (is_own && person.unconfirmed_provinces.is_empty()) || origin.licence.covers(person)
 }
 
 /// Whether two children have the same gender and mother. A mother does not use a name twice, so if their names are equal too,

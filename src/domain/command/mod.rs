@@ -52,6 +52,7 @@
 //! | `mod.rs` | the interface and the counters |
 //! | `set.rs` | write sets |
 //! | `check_write.rs` | evaluates a write without applying it |
+//! | `trail.rs` | the audit record of the applied writes |
 //! | `write.rs` | dispatches one write to its operation |
 //! | `create.rs`, `replace.rs`, `patch.rs` | add a record, replace it, or replace the fields in an update mask |
 //! | `birth.rs`, `death.rs`, `marriage.rs`, `residence.rs`, `correction.rs`, `adoption.rs` | life events |
@@ -61,6 +62,8 @@
 //! | `annul/` | annuls a death, a marriage or a merge, and revives a personal id |
 //! | `merge.rs`, `status.rs` | merge duplicate records; deactivate or reactivate a record |
 //! | `numbers.rs`, `credential.rs`, `eid.rs` | generated personal ids, credentials, and electronic identity accounts |
+//! | `protection.rs` | orders and lifts the protections of people at risk |
+//! | `veiled.rs` | hides protected data from the rules, and keeps it in the rows to write |
 //! | `context.rs` | the inputs and the result of evaluating a write |
 //! | `drafts.rs` | working copies of the records that a write changes |
 //! | `finish.rs` | checks those copies and turns them into effects |
@@ -142,8 +145,13 @@ mod policy_tests;
 #[cfg(test)]
 mod properties;
 mod protected_fields;
+mod protection;
+#[cfg(test)]
+mod protection_tests;
 #[cfg(test)]
 mod random_events;
+#[cfg(test)]
+mod reach_tests;
 mod receipt_key;
 mod recovery;
 mod replace;
@@ -154,8 +162,12 @@ mod spouse;
 mod status;
 #[cfg(test)]
 mod tests;
+mod trail;
+#[cfg(test)]
+mod trail_tests;
 #[cfg(test)]
 mod unusual_tests;
+mod veiled;
 #[cfg(test)]
 mod view_tests;
 mod write;
@@ -175,10 +187,12 @@ pub use numbers::entropy_bytes;
 pub use overlay::{Layer, Overlay};
 pub use recovery::SKIPPED_UIDS;
 pub use shared_key::SharedKey;
+use trail::Trail;
+use veiled::Veiled;
 
 use dancu_messages::{Message, api};
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, Person, Rejection, RequestContext};
+use dancu_proto::registry::{AccessRecord, ErrorReason, Person, Rejection, RequestContext};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{
     AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, reply,
@@ -202,6 +216,11 @@ pub trait View {
     /// The first `limit` holders of an alias, in ascending order. The number of holders of one CMND number is
     /// unbounded.
     fn holders(&self, alias: &Alias, limit: usize) -> Result<Vec<u64>, Self::Error>;
+    /// The members of a household, in ascending order, including those whom a protection hides from [`View::holders`]. Only the
+    /// limit on a household's size may depend on them.
+    fn all_members(&self, file: &str) -> Result<Vec<u64>, Self::Error> {
+        self.holders(&Alias::Household(file.to_owned()), usize::MAX)
+    }
     /// People who have lost an alias. The list includes at least those whose last version with the alias is still in the history.
     /// It may include others, so a decision must check that version. The default suits a view without a history.
     fn former_holders(&self, _alias: &Alias) -> Result<Vec<u64>, Self::Error> {
@@ -313,6 +332,27 @@ pub struct Decision {
 /// Decides a command. The same rows, counters and command produce the same decision on every node. A malformed command is
 /// rejected. An error is returned only if the view fails.
 pub fn decide<V: View>(view: &V, counters: Counters, command: &Command) -> Result<Decision, V::Error> {
+    decide_into(view, counters, command, &mut Trail::default())
+}
+
+/// Like [`decide`], but also returns the audit record of the writes that the command applies. The caller assigns its position.
+pub fn decide_with_record<V: View>(
+    view: &V,
+    counters: Counters,
+    command: &Command,
+) -> Result<(Decision, Option<AccessRecord>), V::Error> {
+    let mut trail = Trail::at(counters.level);
+    let decision = decide_into(view, counters, command, &mut trail)?;
+    let record = trail.into_record(command, decision.counters);
+    Ok((decision, record))
+}
+
+fn decide_into<V: View>(
+    view: &V,
+    counters: Counters,
+    command: &Command,
+    trail: &mut Trail,
+) -> Result<Decision, V::Error> {
     let known = annul::as_decoded_by_oldest_build(command, counters.level);
     let command = known.as_ref();
     let mut context = command.context.as_ref().map(Cow::Borrowed).unwrap_or_default();
@@ -320,9 +360,10 @@ pub fn decide<V: View>(view: &V, counters: Counters, command: &Command) -> Resul
         // Builds that predate plausibility warnings do not store confirmations with a version.
         context.to_mut().confirmed.clear();
     }
-    match try_decide(view, counters, command, &context) {
+    match try_decide(view, counters, command, &context, trail) {
         Ok(decision) => Ok(decision),
         Err(Stop::Rejected(rejection)) => {
+            trail.abort();
             Ok(decision(Vec::new(), reply::Reply::Rejected(rejection), counters))
         }
         Err(Stop::View(error)) => Err(error),
@@ -351,6 +392,7 @@ fn try_decide<V: View>(
     counters: Counters,
     command: &Command,
     context: &RequestContext,
+    trail: &mut Trail,
 ) -> Step<V, Decision> {
     let is_known = |op: &&Op| match op {
         Op::LiftGuesses(_) | Op::ApplyPolicies(_) => counters.level > 0,
@@ -362,12 +404,15 @@ fn try_decide<V: View>(
         return Stop::rejected(ErrorReason::FieldInvalid, "op", api::COMMAND_EMPTY);
     };
     let licence = policy::licence(view, counters, context, command.licensed)?;
+    trail.under(&licence, counters.time_ms);
     let origin = Origin { context, entropy: &command.entropy, licence: &licence };
-    let at = &CommandContext { view, counters, origin };
+    // Each write gets a veiled view of its own, over the effects of the earlier writes of its set.
+    let stored = &CommandContext { view, counters, origin };
+    let at = &CommandContext { view: &Veiled::new(view, &licence, counters), counters, origin };
     match op {
-        Op::Write(write) => set::one(at, write),
-        Op::WriteSet(set) => set::several(at, set),
-        Op::CheckWrite(write) => check_write::decide(at, write),
+        Op::Write(write) => set::one(stored, write, trail),
+        Op::WriteSet(set) => set::several(stored, set, trail),
+        Op::CheckWrite(write) => check_write::decide(stored, write),
         Op::GrantConsent(grant) => policy::grant(at, grant),
         Op::WithdrawConsent(id) => policy::withdraw(at, id),
         Op::PutPolicy(put) => policy::put(at, put),

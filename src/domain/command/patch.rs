@@ -69,8 +69,16 @@ mod tests {
     use crate::fields::{RESIDENCE_SINCE, RESIDENCE_SINCE_NUMBER};
 
     /// Fields of `Person` that the registry or other operations write.
-    const KEPT: [&str; 6] =
-        ["uid", "record_revision", "credentials", "eid_account", "person_status", "merged_into"];
+    const KEPT: [&str; 8] = [
+        "uid",
+        "record_revision",
+        "credentials",
+        "eid_account",
+        "person_status",
+        "merged_into",
+        "protections",
+        "unconfirmed_provinces",
+    ];
 
     /// Names and numbers of the fields of `Person` in the .proto file.
     fn fields() -> Vec<(String, i32)> {
@@ -92,8 +100,16 @@ mod tests {
     #[test]
     fn person_field_enum_matches_the_fields_of_a_person() {
         // Fields about the record itself have no source, and the date of a move belongs to the permanent residence.
-        let no_value =
-            ["uid", "record_revision", "provenance", "person_status", "merged_into", RESIDENCE_SINCE];
+        let no_value = [
+            "uid",
+            "record_revision",
+            "provenance",
+            "person_status",
+            "merged_into",
+            "protections",
+            "unconfirmed_provinces",
+            RESIDENCE_SINCE,
+        ];
         let fields = fields();
         assert!(fields.contains(&(RESIDENCE_SINCE.to_owned(), RESIDENCE_SINCE_NUMBER as i32)));
         for (name, number) in &fields {

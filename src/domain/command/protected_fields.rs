@@ -37,6 +37,11 @@ pub(super) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection>
     if after.eid_account != before.eid_account {
         return refuse("eid_account");
     }
+    if !after.protections.is_empty() && after.protections != before.protections {
+        return refuse("protections");
+    }
+    after.protections.clone_from(&before.protections);
+    after.unconfirmed_provinces.clone_from(&before.unconfirmed_provinces);
     keep_links(before, after)?;
     default_physical_status(Some(before), after)
 }
@@ -89,6 +94,8 @@ pub(super) fn stated(person: &Person) -> Person {
         relations: person.relations.iter().filter(|relation| !is_link(relation)).cloned().collect(),
         credentials: Vec::new(),
         eid_account: None,
+        protections: Vec::new(),
+        unconfirmed_provinces: Vec::new(),
         ..person.clone()
     }
 }

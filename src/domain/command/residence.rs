@@ -14,6 +14,9 @@
 //! A permanent move also stores the date on which it took effect, by default today. A move to the same home keeps the stored date,
 //! or corrects it if the request specifies one. A move that precedes the stored date is rejected, because it would replace a later
 //! address.
+//!
+//! A province may record a move of anybody into its territory. Only a permanent move, which takes the person away from the former
+//! province, gives it access to the person. See `Person.unconfirmed_provinces`.
 
 use std::collections::BTreeSet;
 
@@ -56,6 +59,13 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     let today = day_of(counters.time_ms);
     if change.to.as_ref().is_some_and(|to| !exists_today(to, &today)) {
         people.doubts.push((Doubt::FormerUnit, "move.to"));
+    }
+    if counters.level >= STANDING
+        && change.kind() != ResidenceKind::Permanent
+        && let Some(to) = &change.to
+    {
+        let licence = people.stamp.origin.licence;
+        movers.iter().for_each(|(uid, _)| licence.vouch_for(people.edit(*uid), to));
     }
     match change.kind() {
         ResidenceKind::Permanent => move_permanently(people, change, &movers)?,

@@ -8,15 +8,17 @@ use dancu_proto::registry::{ErrorReason, Event, Person, Write};
 
 use super::context::{Applied, WriteContext};
 use super::drafts::Drafts;
+use super::veiled::Veiled;
 use super::{
     Step, Stop, View, adoption, annul, birth, correction, create, credential, death, eid, finish, marriage,
-    merge, numbers, replace, residence, status,
+    merge, numbers, protection, replace, residence, status,
 };
 use crate::validate;
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
 pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
-    let mut people = Drafts::new(view, stamp);
+    let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
+    let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
     match validate::frame(write, stamp.counters.level)? {
         Kind::Create(c) => create::create(&mut people, c)?,
@@ -29,11 +31,12 @@ pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write)
         Kind::CancelPersonalId(c) => numbers::cancel(&mut people, c)?,
         Kind::Credential(c) => credential::change(&mut people, c)?,
         Kind::Eid(e) => eid::change(&mut people, e)?,
+        Kind::SetProtection(s) => protection::set(&mut people, s)?,
     }
-    finish::finish(people)
+    view.settle(finish::finish(people)?).map_err(Stop::View)
 }
 
-/// Decides on adding a person, like a `CreatePerson` that accepts existing people.
+/// Decides on adding a person for an unrestricted writer, like a `CreatePerson` that accepts existing people.
 pub(super) fn add<V: View>(view: &V, stamp: &WriteContext<'_>, person: Person) -> Step<V, Applied> {
     let mut people = Drafts::new(view, stamp);
     validate::new_record(Some(&person), "person")?;

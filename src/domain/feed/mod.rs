@@ -21,6 +21,9 @@
 //! or end without any change to the person's record, for example by expiring. The feed therefore checks the consents
 //! periodically (`consents.rs`). In place of a version that was written before the consent began, it sends the current one.
 //!
+//! The scope gets its versions with protected data already hidden. When a protection begins or ends, those versions can be equal
+//! although the consumer's copy is out of date. [`crate::protection::Resend`] says what to send then.
+//!
 //! # Known limit
 //!
 //! A person may be in scope only because they have a temporary residence in a permitted province. When that residence expires,

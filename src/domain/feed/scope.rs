@@ -17,6 +17,7 @@ use crate::access;
 use crate::fields::Fields;
 use crate::level::STANDING;
 use crate::policy::Licence;
+use crate::protection::Resend;
 
 /// The people and fields that a feed's agency may receive. See the documentation of the `feed` module.
 #[derive(Clone, Debug)]
@@ -86,6 +87,10 @@ impl Scope {
         if self.fields.contains(&PersonField::Nationalities) && self.level >= STANDING {
             digest.update(STANDING.to_be_bytes());
         }
+        // Unauthenticated consumers have always seen everything, and their cursors stay valid.
+        if self.licence.sees_protected() && self.licence.agency().is_some() {
+            digest.update(b"sees protected");
+        }
         digest.finalize().first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
     }
 
@@ -126,6 +131,19 @@ impl Scope {
     /// # Errors
     /// Any read error of `sight`.
     pub fn item<S: Sight>(&self, change: Cow<PersonChange>, sight: &S) -> Result<Option<FeedItem>, S::Error> {
+        self.item_or_resent(change, Resend::NOTHING, sight)
+    }
+
+    /// Like [`Scope::item`], for a change that a protection may affect.
+    ///
+    /// # Errors
+    /// Any read error of `sight`.
+    pub fn item_or_resent<S: Sight>(
+        &self,
+        change: Cow<PersonChange>,
+        resend: Resend,
+        sight: &S,
+    ) -> Result<Option<FeedItem>, S::Error> {
         let written_at_ms = change.after.written_at_ms;
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
         let Some(after) = change.after.person.as_ref() else { return Ok(None) };
@@ -137,10 +155,11 @@ impl Scope {
         let is_in = self.has(after) && self.is_currently_covered(after.uid, sight)?;
         if !is_in {
             let was_in = |before: &Person| before.merged_into == 0 && self.ever.covers(before);
-            let left = before.is_some_and(was_in);
+            let left = resend.withdraws || before.is_some_and(was_in);
             return if left { self.left(after, written_at_ms, sight).map(Some) } else { Ok(None) };
         }
-        let held = before.filter(|before| self.has(before));
+        let is_outdated = resend != Resend::NOTHING && resend.fields.only(self.looks_at()) != Fields::NONE;
+        let held = before.filter(|before| !is_outdated && self.has(before));
         let mut changed = held.map(|held| access::changed(held, after, &fields)).unwrap_or_default();
         changed.retain(|field| {
             *field != PersonField::Credentials

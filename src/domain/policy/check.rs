@@ -72,7 +72,8 @@ pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
     provinces(&agency.provinces, "agency.provinces")
 }
 
-fn provinces(codes: &[String], field: &str) -> Checked {
+/// Validates a list of province codes.
+pub(crate) fn provinces(codes: &[String], field: &str) -> Checked {
     count(field, codes.len(), 0, 34)?;
     let is_province = |code: &String| {
         code.len() == 2 && units::find(UnitEdition::V34, code).is_some_and(|unit| unit.province_code == *code)

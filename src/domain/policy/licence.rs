@@ -158,6 +158,11 @@ impl Licence {
         self.does(Operation::History)
     }
 
+    /// Whether the caller sees through protections. Never true for a call that relies on a consent. See [`crate::protection`].
+    pub fn sees_protected(&self) -> bool {
+        self.does(Operation::SeeProtected)
+    }
+
     /// Checks that these fields may be read. `at` is the path of the request field that names them.
     ///
     /// # Errors
@@ -327,24 +332,36 @@ impl Licence {
     }
 
     /// Whether a person lives, or may live, in a permitted province. The answer can be uncertain because a record may refer to a
-    /// unit that was split.
+    /// unit that was split. In an unconfirmed province, only the permanent residence counts.
     pub fn covers(&self, person: &Person) -> bool {
         let has_ended = |until: &PartialDate| date::surely_before(until, &self.today);
         let temporary = person.temporary_residences.iter();
         let temporary = temporary.filter(|residence| !residence.until.as_ref().is_some_and(has_ended));
         let temporary = temporary.filter_map(|residence| residence.address.as_ref());
-        let mut homes = [&person.permanent_residence, &person.current_residence]
-            .into_iter()
-            .filter_map(Option::as_ref)
-            .chain(temporary);
-        !self.is_of_provinces() || homes.any(|home| self.covers_address(home))
+        let is_confirmed = |province: &&Address| !person.unconfirmed_provinces.contains(&province.unit_code);
+        let gives_access = |stay| self.provinces.iter().filter(is_confirmed).any(|it| may_contain(it, stay));
+        !self.is_of_provinces()
+            || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
+            || person.current_residence.iter().chain(temporary).any(gives_access)
+    }
+
+    /// Updates a person's unconfirmed provinces before this writer records a temporary or current residence at `stay`. A writer
+    /// that has access to the person confirms the province of the stay. Any other writer must not give itself access.
+    pub(crate) fn vouch_for(&self, person: &mut Person, stay: &Address) {
+        if self.covers(person) {
+            person.unconfirmed_provinces.retain(|code| !may_contain(&province(code), stay));
+            return;
+        }
+        for own in self.provinces.iter().filter(|own| may_contain(own, stay)) {
+            if !person.unconfirmed_provinces.contains(&own.unit_code) {
+                person.unconfirmed_provinces.push(own.unit_code.clone());
+            }
+        }
     }
 
     /// Whether an address is, or may be, in a permitted province.
     pub fn covers_address(&self, address: &Address) -> bool {
-        let within = |province: &Address| units::covers(province, address) != Coverage::Apart;
-        let placed = !address.unit_code.is_empty();
-        !self.is_of_provinces() || (placed && self.provinces.iter().any(within))
+        !self.is_of_provinces() || self.provinces.iter().any(|province| may_contain(province, address))
     }
 
     /// Whether the call relies on a person's consent.
@@ -363,6 +380,11 @@ impl Licence {
         let detail = api::CONSENT_OTHER_PERSON;
         Err(reject(ErrorReason::ConsentMissing, at, detail))
     }
+}
+
+/// Whether an address is, or may be, in a province.
+fn may_contain(province: &Address, address: &Address) -> bool {
+    !address.unit_code.is_empty() && units::covers(province, address) != Coverage::Apart
 }
 
 /// A province of the current edition.

@@ -334,6 +334,7 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
         Some(Kind::Update(it)) => vec![("key", it.key.clone())],
         Some(Kind::Patch(it)) => vec![("key", it.key.clone())],
         Some(Kind::SetStatus(it)) => vec![("key", it.key.clone())],
+        Some(Kind::SetProtection(it)) => vec![("key", it.key.clone())],
         Some(Kind::Merge(it)) => vec![("survivor", it.survivor.clone()), ("duplicate", it.duplicate.clone())],
         Some(Kind::AssignPersonalId(it)) => vec![("key", it.key.clone())],
         Some(Kind::CancelPersonalId(it)) => vec![("personal_id", number(&it.personal_id))],

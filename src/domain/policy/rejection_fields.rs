@@ -42,7 +42,7 @@ const PERSONAL_ID_FIELDS: &[F] = &[F::PersonalId, F::CancelledPersonalIds, F::Bi
 pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
     let is_dated = |person: Option<&Person>| person.is_some_and(|it| it.permanent_residence_since.is_some());
     match &write.write {
-        None | Some(Kind::SetStatus(_)) => &[],
+        None | Some(Kind::SetStatus(_) | Kind::SetProtection(_)) => &[],
         Some(Kind::Patch(patch)) => {
             let paths = patch.update_mask.iter().flat_map(|mask| &mask.paths);
             let mut written = paths.map(|path| fields::of_path(path));

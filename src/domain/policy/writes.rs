@@ -19,6 +19,7 @@ pub fn needs_of(write: &Write) -> Option<Operation> {
         Kind::Update(_) => Operation::Update,
         Kind::Patch(_) => Operation::Patch,
         Kind::SetStatus(_) => Operation::SetStatus,
+        Kind::SetProtection(_) => Operation::Protect,
         Kind::Merge(_) => Operation::Merge,
         Kind::AssignPersonalId(_) | Kind::CancelPersonalId(_) => Operation::PersonalId,
         Kind::Credential(_) => Operation::Credential,
@@ -44,11 +45,16 @@ impl Licence {
     pub fn may_do(&self, write: &Write, at: &str) -> Result<(), Rejection> {
         let Some(operation) = needs_of(write) else { return Ok(()) };
         self.may(operation, at)?;
+        if operation == Operation::Protect {
+            // Otherwise the writer would replace or lift a protection that it cannot see.
+            self.may(Operation::SeeProtected, at)?;
+        }
         if let Some((person, field)) = added(write) {
-            // Credentials and an account in a new record need the same permissions as adding them to an existing record.
+            // Credentials, an account and protections in a new record need the same permissions as adding them later.
             let papers = [
                 (!person.credentials.is_empty(), Operation::Credential, "credentials"),
                 (person.eid_account.is_some(), Operation::Eid, "eid_account"),
+                (!person.protections.is_empty(), Operation::Protect, "protections"),
             ];
             for (_, operation, part) in papers.into_iter().filter(|(is_given, ..)| *is_given) {
                 self.may(operation, &joined(at, &format!("{field}.{part}")))?;

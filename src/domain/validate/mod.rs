@@ -10,6 +10,7 @@
 //! * `person/`: a record and its parts.
 //! * `write.rs`: one write, or a batch of them.
 //! * `event.rs`, `annulment.rs`: a life event, such as a birth, and the annulment of a mistaken event.
+//! * `protection.rs`: the protections of people at risk.
 //! * `query.rs`: read requests.
 //!
 //! The public checks apply the rules of the highest [cluster version](crate::level). `decide` calls their variants whose names end
@@ -21,6 +22,7 @@ mod annulment;
 mod event;
 mod parts;
 mod person;
+mod protection;
 mod query;
 mod request;
 #[cfg(test)]

@@ -51,6 +51,7 @@ pub(crate) fn frame(write: &Write, level: u32) -> Result<&Kind, Rejection> {
         Kind::Patch(p) => patch(p, level),
         Kind::Event(e) => event(e, level),
         Kind::SetStatus(s) => set_status(s, level),
+        Kind::SetProtection(s) => super::protection::set(s, level),
         Kind::Merge(m) => key_in(m.survivor.as_ref(), "survivor", level)
             .and_then(|()| key_in(m.duplicate.as_ref(), "duplicate", level)),
         Kind::AssignPersonalId(a) => assign(a, level),

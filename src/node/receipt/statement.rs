@@ -234,7 +234,9 @@ fn field_values(
     let mut values: Map<String, Value> =
         requested.map(|field| (word(field).to_owned(), Value::Null)).collect();
     if let Value::Object(fields) = json!(person) {
-        values.extend(fields.into_iter().filter(|(name, _)| name != "uid" && name != "record_revision"));
+        // A receipt is shown to third parties, who must not learn of a protection.
+        let is_attested = |name: &str| !["uid", "record_revision", "protections"].contains(&name);
+        values.extend(fields.into_iter().filter(|(name, _)| is_attested(name)));
     }
     values.into_iter().collect()
 }

@@ -1,10 +1,12 @@
 //! Parses the read mode of a request, and provides [`LicensedView`], a consistent view of the registry. The view enforces the
-//! caller's permissions, and adds each person that it returns to the call's audit record.
+//! caller's permissions, and adds each person that it returns to the call's audit record. It reads people only through
+//! `records`, which hides protected data.
 
 mod counts;
 mod directory;
 mod fetch;
 mod past;
+mod records;
 mod shown;
 
 use std::sync::Arc;
@@ -14,11 +16,14 @@ use dancu_messages::{Text, api};
 use tonic::Status;
 
 pub(super) use self::fetch::Fetched;
+pub(super) use self::records::Changes;
+use self::records::Records;
 pub(super) use self::shown::shown;
 use dancu_domain::command::Alias;
 use dancu_domain::feed::Sight;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::Licence;
+use dancu_domain::protection::Veil;
 use dancu_domain::validate;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
@@ -32,18 +37,16 @@ use dancu_runtime::machine::now_ms;
 use super::access_record::AccessRecordBuilder;
 use super::status;
 use super::uncounted::Uncounted;
-use crate::raft::{
-    AsOf, ChangeScan, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView,
-};
+use crate::raft::{AsOf, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView};
 use crate::testing::defect::{self, Defect};
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
 /// the only way for a method to read a person.
 pub(super) struct LicensedView {
     /// The rows.
-    state: StateView,
+    state: Records,
     /// The current rows, if `state` is a historical view.
-    now: Option<StateView>,
+    now: Option<Records>,
     /// The read mode that was served.
     pub served: Consistency,
     /// Upper bound of the view's age; `u32::MAX` when unknown.
@@ -153,6 +156,7 @@ impl LicensedView {
             );
             return Err(refused.into());
         }
+        let view = Records::new(view, &licence);
         let now = at.map(|_| view.clone());
         let state = match at {
             None => view,
@@ -230,7 +234,7 @@ impl LicensedView {
         let row = self.records().person(uid).map_err(|error| self.failed(&error))?;
         let person = row.and_then(|row| row.person);
         let person = person.ok_or_else(|| self.refusal(&self.person_not_found(field)))?;
-        self.access_record.add_person(person.uid, 0);
+        self.record_shown_person(person.uid);
         let seen = self.may_see(&person, field)?.and_then(|()| self.may_see_version(&person, field));
         seen.map_err(|refused| self.refusal(&refused))?;
         Ok(person)
@@ -275,6 +279,10 @@ impl LicensedView {
     /// # Errors
     /// See [`LicensedView::failed`].
     fn may_see(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
+        Ok(self.check_access(person, field)?.inspect_err(|_| self.access_record.mark_unseen(person.uid)))
+    }
+
+    fn check_access(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
         if let Err(refused) = self.licence.of_person(person.uid, field) {
             return Ok(Err(refused));
         }
@@ -317,7 +325,7 @@ impl LicensedView {
         let mut persons = Vec::with_capacity(rows.len());
         for person in rows.into_iter().filter_map(|row| row.person) {
             if self.may_see(&person, "")?.is_ok() {
-                self.access_record.add_person(person.uid, 0);
+                self.record_shown_person(person.uid);
                 persons.push(person);
             }
         }
@@ -373,7 +381,7 @@ impl LicensedView {
     /// # Errors
     /// See [`LicensedView::failed`].
     pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, Status> {
-        self.state.consent(id).map_err(|error| self.failed(&error.into()))
+        self.state.consent(id).map_err(|error| self.failed(&error))
     }
 
     /// The current state of all consents of a person.
@@ -381,7 +389,7 @@ impl LicensedView {
     /// # Errors
     /// See [`LicensedView::failed`].
     pub fn consents_of(&self, uid: u64) -> Result<Vec<ConsentRecord>, Status> {
-        self.state.consents_of(uid).map_err(|error| self.failed(&error.into()))
+        self.state.consents_of(uid).map_err(|error| self.failed(&error))
     }
 
     /// Returns an agency's failed verification attempts about a person.
@@ -389,7 +397,7 @@ impl LicensedView {
     /// # Errors
     /// See [`LicensedView::failed`].
     pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, Status> {
-        self.state.guesses(agency, uid).map_err(|error| self.failed(&error.into()))
+        self.state.guesses(agency, uid).map_err(|error| self.failed(&error))
     }
 
     /// False if the agency has certainly not exhausted its guess budget for a person. See [`StateView::may_have_spent`].
@@ -399,7 +407,28 @@ impl LicensedView {
 
     /// Adds a person found by [`LicensedView::named`] or through a consent to the audit record, as part of the response.
     pub fn record_shown_person(&self, uid: u64) {
-        self.access_record.add_person(uid, 0);
+        self.record_person(uid, 0);
+    }
+
+    /// Adds a person whose record has been read to the audit record, and marks the access if it saw through a protection.
+    fn record_person(&self, uid: u64, merged_from: u64) {
+        self.access_record.add_person(uid, merged_from);
+        if self.state.saw_through(uid)
+            && let Some(person) = self.access_record.record().persons.last_mut()
+        {
+            person.through_protection = true;
+        }
+    }
+
+    /// What protections hide of a person from this caller, for data that is kept outside the record.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn veil(&self, uid: u64) -> Result<Veil, Status> {
+        if self.licence.sees_protected() {
+            return Ok(Veil::default());
+        }
+        self.state.veil(uid).map_err(|error| self.failed(&error))
     }
 
     /// Builds the result of a lookup. Hides the parts of the resolution that the caller may not see, and adds the caller's token.
@@ -459,7 +488,7 @@ impl LicensedView {
                 let person = row
                     .person
                     .ok_or_else(|| status::internal_bug("a row of the person table has no person"))?;
-                self.access_record.add_person(person.uid, resolution.merged_from);
+                self.record_person(person.uid, resolution.merged_from);
                 match self.may_see(&person, field)? {
                     Ok(()) => self.found(person, resolution, field)?,
                     Err(hidden) => Err(hidden),
@@ -495,7 +524,7 @@ impl LicensedView {
     ///
     /// # Errors
     /// See [`ReadError`].
-    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Arc<ChangeScan>, ReadError> {
+    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Changes, ReadError> {
         self.state.changes_after(revision, limit)
     }
 
@@ -522,12 +551,12 @@ impl LicensedView {
         limit: ScanLimit,
         is_wanted: impl Fn(&ConsentRecord) -> bool,
     ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
-        Ok(self.state.consenting_from(uid, limit, is_wanted)?)
+        self.state.consenting_from(uid, limit, is_wanted)
     }
 
     /// Index and time of the last log entry of this view.
     pub fn log_position(&self) -> (u64, u64) {
-        (self.state.log_index(), self.state.time_ms())
+        self.state.log_position()
     }
 }
 
@@ -539,7 +568,7 @@ impl Sight for LicensedView {
     }
 
     fn consents(&self, uid: u64) -> Result<Vec<ConsentRecord>, ReadError> {
-        Ok(self.state.consents_of(uid)?)
+        self.state.consents_of(uid)
     }
 }
 

@@ -59,6 +59,10 @@ pub enum Defect {
     TokenOnMismatch,
     /// After a merge, the keys of both records yield the token of the surviving record.
     TokenOfSurvivor,
+    /// A protection does not apply to the versions from before it.
+    UnveiledPast,
+    /// A household lists the members whose whereabouts are protected.
+    UnveiledHousehold,
 }
 
 #[cfg(any(test, feature = "seeded-defects"))]
@@ -93,6 +97,8 @@ impl Defect {
             Self::StandingForAll => "standing-for-all",
             Self::TokenOnMismatch => "token-on-mismatch",
             Self::TokenOfSurvivor => "token-of-survivor",
+            Self::UnveiledPast => "unveiled-past",
+            Self::UnveiledHousehold => "unveiled-household",
         }
     }
 }

@@ -111,6 +111,15 @@ pub fn banner(name: &str, standing: Standing) -> Markup {
     }
 }
 
+/// The banners for a person's protections. Only an agency that sees through them receives them.
+pub fn protections(person: &Person) -> Markup {
+    html! {
+        @for warning in dancu_ui::protection::warnings(person, &dancu_ui::time::today()) {
+            p.finding.standing.bad { strong { (warning) } }
+        }
+    }
+}
+
 /// The badge that follows a name in a table, unless the person is alive.
 pub fn badge(standing: Standing) -> Markup {
     html! {

@@ -41,6 +41,7 @@ pub const GROUPS: [(Text, &[&str]); 4] = [
             "temporary_residences",
             "current_residence",
             "absence",
+            "unconfirmed_provinces",
             "residence_file_no",
             "household_role",
             "phone_numbers",
@@ -48,7 +49,7 @@ pub const GROUPS: [(Text, &[&str]); 4] = [
         ],
     ),
     (m::RECORD_FAMILY, &["marital_status", "relations"]),
-    (m::RECORD_OTHER, &["eid_account", "extensions", "provenance"]),
+    (m::RECORD_OTHER, &["eid_account", "extensions", "provenance", "protections"]),
 ];
 
 /// Fields that no group shows: internal ones, and the documents, which have their own table.
@@ -92,6 +93,7 @@ pub fn body(context: &Context, record: &Record, relatives: &People, card: Option
     let seen = answer.meta.as_ref().map_or(0, |meta| meta.revision);
     html! {
         (people::banner("", standing))
+        (people::protections(person))
         (stale_read_warning(answer.meta.as_ref()))
         @if !how.is_empty() { p.finding.warning.sentence { (how) } }
         div.card {
@@ -191,6 +193,7 @@ pub fn changes(answer: &ReadPersonHistoryResponse, relatives: &People, ends: &Ma
         relatives.iter().map(|(uid, named)| (*uid, people::display_name(&named.person))).collect();
     html! {
         (people::banner("", people::standing_of(answer.standing(), &person)))
+        (people::protections(&person))
         (stale_read_warning(answer.meta.as_ref()))
         div.card {
             h2 { (people::display_name(&person)) }

@@ -87,6 +87,10 @@ pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &st
     if changed!(credentials, eid_account, provenance) {
         papers::papers(p, prefix, level)?;
     }
+    super::protection::all(&p.protections, || at(prefix, "protections"))?;
+    if !p.unconfirmed_provinces.is_empty() {
+        crate::policy::check::provinces(&p.unconfirmed_provinces, &at(prefix, "unconfirmed_provinces"))?;
+    }
     person_status(p, prefix)?;
     if p.encoded_len() > RECORD_BYTES {
         return refuse(ErrorReason::TooLarge, prefix, api::RecordTooLarge { max: RECORD_BYTES });

@@ -11,9 +11,31 @@ use crate::raft::{AsOf, ChangeScan, ReadError, ScanLimit};
 const MAX_VERSIONS: usize = 10_000;
 
 impl LicensedView {
+    /// The view for counts. Exact counts of single revisions would reveal a protected person's province, so they place the person
+    /// nowhere unless the caller sees through protections. Rounded and suppressed counts include everybody, because a cell that
+    /// changed with a protection would reveal more than one that stays the same.
+    pub fn for_counts(self, is_exact: bool) -> Self {
+        let is_veiled = is_exact && !self.licence.sees_protected();
+        let (state, now) = (self.state.for_counts(is_veiled), self.now.map(|now| now.for_counts(is_veiled)));
+        Self { state, now, ..self }
+    }
+
+    /// Whether counts in this view leave out the whereabouts of protected people.
+    pub fn veils_counts(&self) -> bool {
+        self.state.veils_counts()
+    }
+
+    /// The revision, after `after`, up to which no protection has changed; `None` if one has.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn same_veils_until(&self, after: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
+        self.state.same_veils_until(after, limit)
+    }
+
     /// The current revision, which may be later than the one that this view reads at.
     pub fn newest_revision(&self) -> u64 {
-        self.current().revision()
+        self.state.newest_revision()
     }
 
     /// Returns the changes after revision `after`, up to `until`. The registry must have reached `until` when this view
@@ -27,7 +49,7 @@ impl LicensedView {
         until: u64,
         limit: ScanLimit,
     ) -> Result<Arc<ChangeScan>, ReadError> {
-        self.current().clone().at(AsOf::Revision(until))?.changes_after(after, limit)
+        Ok(self.state.clone().at_newest().at(AsOf::Revision(until))?.changes_after(after, limit)?.scan)
     }
 
     /// Returns the versions of a record before a revision, newest first, as far as they have not been compacted.

@@ -13,7 +13,7 @@ use dancu_runtime::reads;
 use tonic::Status;
 
 use super::{LicensedView, ResolvedPerson};
-use crate::raft::{ReadError, Resolved, StateView};
+use crate::raft::{ReadError, Resolved};
 use crate::service::lookup::Lookup;
 use crate::service::status;
 
@@ -59,7 +59,7 @@ impl LicensedView {
         let fetch_some = move || {
             let some: Vec<_> = keys.by_ref().take(KEYS_AT_ONCE).map(to_fetch).collect();
             let valid = some.iter().flatten().map(|key| &**key);
-            let mut resolved = self.records().read_each(valid, StateView::resolve).into_iter();
+            let mut resolved = self.records().resolve_each(valid).into_iter();
             let mut next = |_| resolved.next().expect("there is a result for each valid key");
             let fetched: Vec<_> = some.into_iter().map(|key| Fetched(key.map(&mut next))).collect();
             (!fetched.is_empty()).then_some(fetched)

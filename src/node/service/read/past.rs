@@ -21,8 +21,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{Consistency, ErrorReason, Person, Rejection};
 use tonic::Status;
 
-use super::LicensedView;
-use crate::raft::StateView;
+use super::{LicensedView, Records};
 use crate::testing::defect::{self, Defect};
 
 impl LicensedView {
@@ -32,12 +31,12 @@ impl LicensedView {
     }
 
     /// The current rows.
-    pub(super) fn current(&self) -> &StateView {
+    pub(super) fn current(&self) -> &Records {
         self.now.as_ref().unwrap_or(&self.state)
     }
 
     /// The rows in which people are looked up. Check each result with [`LicensedView::may_see_version`].
-    pub(super) fn records(&self) -> &StateView {
+    pub(super) fn records(&self) -> &Records {
         if self.shows_history() { &self.state } else { self.current() }
     }
 

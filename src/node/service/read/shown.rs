@@ -20,6 +20,11 @@ impl LicensedView {
         shown(self.licence.visible(person), options)
     }
 
+    /// See [`StateView::keeps_versions_before`](crate::raft::StateView::keeps_versions_before).
+    pub fn keeps_versions_before(&self, revision: u64) -> bool {
+        self.state.keeps_versions_before(revision)
+    }
+
     /// The versions of a record: see [`StateView::history`](crate::raft::StateView::history).
     ///
     /// # Errors
@@ -31,9 +36,9 @@ impl LicensedView {
         limit: usize,
         max_bytes: usize,
     ) -> Result<(Vec<PersonRow>, bool), Status> {
-        self.access_record.add_person(uid, 0);
         let read = self.state.history(uid, before_revision, limit, max_bytes);
         let (mut rows, more) = read.map_err(|error| self.failed(&error))?;
+        self.record_shown_person(uid);
         for row in &mut rows {
             row.person = row.person.take().map(|person| self.licence.visible(person));
         }

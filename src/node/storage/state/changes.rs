@@ -21,11 +21,13 @@
 //! their rows were computed (an [`Account`]). Nodes that run the same build as the leader evaluate those commands against their
 //! own database, and compare the result with the leader's rows.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use dancu_domain::command::Overlay;
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::store::row_change::Change;
-use dancu_proto::store::{Account, Changes, LogId, PolicyRow, RowChange};
+use dancu_proto::store::{Account, Changes, LogId, PersonRow, PolicyRow, RowChange};
 
 use super::StateStore;
 use super::commands::{Commands, undecodable};
@@ -66,6 +68,15 @@ impl StateStore {
         for (key, row) in rows {
             all.put(&policy_key(&key), &row);
         }
+        encode(&position, &position, all, earliest_expiry, None)
+    }
+
+    /// Like [`StateStore::put_policy_rows`], for current records by uid. It creates no versions, so the records must keep their
+    /// revisions and everything that is indexed.
+    pub(crate) fn overwrite_records(&self, rows: &BTreeMap<u64, PersonRow>) -> Changes {
+        let (position, earliest_expiry) = self.position_to_decide_on();
+        let mut all = Rows::default();
+        rows.iter().for_each(|(uid, row)| all.put(&id_key(*uid), row));
         encode(&position, &position, all, earliest_expiry, None)
     }
 }

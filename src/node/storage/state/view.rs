@@ -244,6 +244,11 @@ impl StateView {
         Self { fields, ..self }
     }
 
+    /// The fields that this view decodes.
+    pub(crate) fn fields(&self) -> Fields {
+        self.fields
+    }
+
     /// Returns the result of a read, unless compaction may have deleted something that this view needs.
     pub(super) fn unless_compacted<T>(&self, found: T) -> Result<T, ReadError> {
         self.check_not_compacted()?;

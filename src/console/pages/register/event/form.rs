@@ -236,7 +236,7 @@ fn choices(choices: Vec<(String, String)>, pick: &str) -> Markup {
 
 /// The banners for the people in a form who are not known to be alive.
 pub fn banners(found: &Matches) -> Markup {
-    html! { @for named in found.people() { (people::banner(&people::display_name(&named.person), named.standing)) } }
+    html! { @for named in found.people() { (people::banner(&people::display_name(&named.person), named.standing)) (people::protections(&named.person)) } }
 }
 
 /// The notice on the earlier pages of an event that has been sent.

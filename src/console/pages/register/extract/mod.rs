@@ -230,6 +230,7 @@ fn form(request: &PersonRequest, record: &Record, mistakes: &[Mistake]) -> Marku
         (request.back_to_record())
         (field::summary(mistakes, &fields))
         (people::banner("", people::standing_of(answer.standing(), &person)))
+        (people::protections(&person))
         form.card.column method="post" action=(PAPER) {
             (visits::origin(key)) (hidden("key", visit.entries.get("key"))) (request.context.hidden())
             h2 { (people::display_name(&person)) }

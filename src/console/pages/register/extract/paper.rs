@@ -92,7 +92,7 @@ impl Section {
 fn fields(person: &Person, standing: Standing) -> Markup {
     let values = json::fields(person);
     let names = Person::MESSAGE.fields.iter().map(|field| field.name);
-    let names = names.filter(|name| !["uid", "record_revision"].contains(name));
+    let names = names.filter(|name| !["uid", "record_revision", "protections"].contains(name));
     html! {
         dl.facts {
             @for (name, value) in names.filter_map(|name| Some((name, values.get(name)?))) {

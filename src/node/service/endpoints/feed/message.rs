@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 
 use dancu_domain::feed::{PersonChange, Scope, holds_for, may_have_changed};
+use dancu_domain::protection::Resend;
 use dancu_proto::registry::{
     ConsentRecord, FeedCursor, FeedItem, FeedMoment, FollowRequest, FollowResponse, SnapshotReason,
 };
@@ -19,7 +20,7 @@ use tonic::Status;
 
 use crate::raft::{AsOfError, ReadError, ScanLimit};
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::{Changes, LicensedView};
 
 /// The limits on a message, in people and in bytes. A single revision may exceed them.
 const PEOPLE: usize = 1000;
@@ -123,16 +124,16 @@ impl Page<'_> {
         if cursor.next_consent_uid != 0 || cursor.consents.as_ref().is_some_and(is_due) {
             return self.consents(cursor);
         }
-        let scan = self.view.changes_after(cursor.revision, self.limit)?;
-        Ok(self.response(
-            self.items(scan.changes.iter().map(Cow::Borrowed))?,
-            FeedCursor { revision: scan.through, ..cursor },
-        ))
+        let changes: Changes = self.view.changes_after(cursor.revision, self.limit)?;
+        let items = self.items(changes.iter().map(|(change, resend)| (Cow::Borrowed(change), resend)))?;
+        Ok(self.response(items, FeedCursor { revision: changes.scan.through, ..cursor }))
     }
 
     fn snapshot(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
         let (people, next) = self.view.people_as_of(cursor.revision, cursor.next_uid, self.limit)?;
-        let versions = people.into_iter().map(|after| Cow::Owned(PersonChange { before: None, after }));
+        let versions = people
+            .into_iter()
+            .map(|after| (Cow::Owned(PersonChange { before: None, after }), Resend::NOTHING));
         Ok(self.response(self.items(versions)?, FeedCursor { next_uid: next.unwrap_or(0), ..cursor }))
     }
 
@@ -172,11 +173,11 @@ impl Page<'_> {
     /// Builds the feed items for these record versions, and adds each included person to the audit record.
     fn items<'a>(
         &self,
-        versions: impl Iterator<Item = Cow<'a, PersonChange>>,
+        versions: impl Iterator<Item = (Cow<'a, PersonChange>, Resend)>,
     ) -> Result<Vec<FeedItem>, ReadError> {
         let mut items = Vec::new();
-        for change in versions {
-            if let Some(item) = self.scope.item(change, self.view)? {
+        for (change, resend) in versions {
+            if let Some(item) = self.scope.item_or_resent(change, resend, self.view)? {
                 self.view.record_shown_person(item.person_uid);
                 items.push(item);
             }

@@ -2,7 +2,8 @@
 //!
 //! | file | methods |
 //! |---|---|
-//! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons, CommitBatch, CheckWrite |
+//! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons |
+//! | | SetProtection, CommitBatch, CheckWrite |
 //! | `import` | Import |
 //! | `read` | ReadPerson, BatchReadPersons, ReadPersonHistory |
 //! | `find`, `page` | FindPersons and its page tokens |
@@ -36,6 +37,8 @@ service! {
         |it| Ok(Op::Event(required(it.event, "event")?.into()));
     write set_person_status(SetPersonStatusRequest) -> WriteResponse =
         |it| Ok(Op::SetStatus(required(it.set, "set")?));
+    write set_protection(SetProtectionRequest) -> WriteResponse =
+        |it| Ok(Op::SetProtection(required(it.set, "set")?));
     write merge_persons(MergePersonsRequest) -> WriteResponse =
         |it| Ok(Op::Merge(required(it.merge, "merge")?));
     call commit_batch(CommitBatchRequest) -> CommitBatchResponse = write::batch;

@@ -81,7 +81,11 @@ pub async fn history(
         .run_batch(move || {
             let before = request.before_revision;
             let (rows, more) = view.history(person.uid, before, limit, max_bytes)?;
-            let (versions, cut) = fitting(rows, max_bytes, request.options.as_ref());
+            let (mut versions, cut) = fitting(rows, max_bytes, request.options.as_ref());
+            if let Some(oldest) = versions.last_mut().filter(|_| !more && !cut) {
+                let revision = oldest.person.as_ref().map_or(0, |person| person.record_revision);
+                oldest.created = view.keeps_versions_before(revision);
+            }
             Ok((versions, more || cut))
         })
         .await?;
@@ -107,6 +111,7 @@ fn fitting(
             written_at_ms: row.written_at_ms,
             written_by: row.written_by,
             annuls: row.annuls,
+            created: false,
         });
     }
     let cut = versions.len() < total;

@@ -3,6 +3,9 @@
 //! A request is served from the cache if possible. Otherwise the request's scan is queued, and later runs page by page on
 //! background threads. If the result is not ready after one second, the response reports only the progress. The scan continues,
 //! so a later request finds the result in the cache.
+//!
+//! Counts that hide the whereabouts of protected people have caches of their own. A protection applies to all earlier versions of
+//! a record, so these caches are emptied whenever one changes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -43,11 +46,42 @@ pub(in crate::service) struct Counting {
     /// Has one permit, because running two counts concurrently would not finish either of them sooner.
     turn: Arc<Semaphore>,
     progress: Progress,
+    whole: Caches,
+    veiled: Caches,
+    /// The revision whose protections the counts in `veiled` reflect; `None` before the first count.
+    veiled_at: Mutex<Option<u64>>,
+}
+
+/// The cached results of one kind of view.
+struct Caches {
     populations: ResultCache<u64, Population>,
     /// The events recorded in months that are over.
     events: ResultCache<Month, Events>,
     /// The events recorded in the month of the latest change, up to a revision.
     open_events: ResultCache<(Month, u64), Events>,
+}
+
+impl Caches {
+    fn new() -> Self {
+        Self {
+            populations: ResultCache::new(POPULATIONS),
+            events: ResultCache::new(MONTHS),
+            open_events: ResultCache::new(OPEN_MONTHS),
+        }
+    }
+
+    fn clear(&self) {
+        self.populations.results.lock().clear();
+        self.events.results.lock().clear();
+        self.open_events.results.lock().clear();
+    }
+
+    /// The latest cached count of the open month up to a revision. Without it, a retry would start again after every write.
+    fn open_events_before(&self, month: Month, revision: u64) -> Option<(u64, Arc<Events>)> {
+        let behind = |(of, known): (Month, u64)| revision.checked_sub(known).filter(|_| of == month);
+        let (key, events) = self.open_events.nearest(|key| behind(key).unwrap_or(u64::MAX))?;
+        behind(key).map(|_| (key.1, events))
+    }
 }
 
 impl Counting {
@@ -56,10 +90,36 @@ impl Counting {
         Arc::new(Self {
             turn: Arc::new(Semaphore::new(1)),
             progress: Progress { stopping, metrics, read: AtomicU64::new(0) },
-            populations: ResultCache::new(POPULATIONS),
-            events: ResultCache::new(MONTHS),
-            open_events: ResultCache::new(OPEN_MONTHS),
+            whole: Caches::new(),
+            veiled: Caches::new(),
+            veiled_at: Mutex::new(None),
         })
+    }
+
+    /// The caches from which a view may be served; `None` if they may predate one of its protections.
+    fn cached(&self, view: &LicensedView) -> Option<&Caches> {
+        if !view.veils_counts() {
+            return Some(&self.whole);
+        }
+        (*self.veiled_at.lock() >= Some(view.newest_revision())).then_some(&self.veiled)
+    }
+
+    /// The caches to which a count in this view adds, brought up to date; `None` if they are ahead of the view, so that the caller
+    /// must ask again. Only the running count calls this.
+    fn refreshed(&self, view: &LicensedView) -> Result<Option<&Caches>, Status> {
+        if !view.veils_counts() {
+            return Ok(Some(&self.whole));
+        }
+        let newest = view.newest_revision();
+        let checked = self.veiled_at.lock().unwrap_or(newest);
+        if checked > newest {
+            return Ok(None);
+        }
+        if !scan::has_same_veils(view, checked, &self.progress).map_err(|why| why.status(view))? {
+            self.veiled.clear();
+        }
+        *self.veiled_at.lock() = Some(newest);
+        Ok(Some(&self.veiled))
     }
 
     /// Counts the population at a view's revision. Starts from the nearest cached count if that is cheaper than a full scan.
@@ -71,14 +131,16 @@ impl Counting {
         view: LicensedView,
     ) -> Result<ResultOrProgress<Arc<Population>>, Status> {
         let (revision, counting) = (view.revision(), self.clone());
-        let view = view.of_fields(scan::fields());
+        let asked = Arc::new(view.of_fields(scan::fields()));
+        let view = asked.clone();
         let count = move || {
-            let nearest = counting.populations.nearest(|known| known.abs_diff(revision));
+            let Some(caches) = counting.refreshed(&view)? else { return Ok(()) };
+            let nearest = caches.populations.nearest(|known| known.abs_diff(revision));
             let people = scan::population(&view, nearest, &counting.progress);
-            counting.populations.keep(revision, people.map_err(|why| why.status(&view))?);
+            caches.populations.keep(revision, people.map_err(|why| why.status(&view))?);
             Ok(())
         };
-        self.run(|| self.populations.get(revision), count).await
+        self.run(|| self.cached(&asked)?.populations.get(revision), count).await
     }
 
     /// Counts the events recorded in each month. A month that is over must end no later than the view.
@@ -93,37 +155,28 @@ impl Counting {
         // The log's time decides which months are over, because the leader's clock may be behind this node's.
         let (open, revision) = (Month::of_change(view.log_position().1), view.revision());
         months.retain(|month| *month <= open);
-        let cached = move |counting: &Self, month: Month| {
-            if month < open {
-                counting.events.get(month)
-            } else {
-                counting.open_events.get((month, revision))
-            }
+        let cached = move |caches: &Caches, month: Month| {
+            if month < open { caches.events.get(month) } else { caches.open_events.get((month, revision)) }
         };
-        let (counting, asked) = (self.clone(), months.clone());
+        let (counting, asked, served) = (self.clone(), months.clone(), view.clone());
         let count = move || {
+            let Some(caches) = counting.refreshed(&view)? else { return Ok(()) };
             let scan = |month, known| {
                 scan::events(&view, month, known, &counting.progress).map_err(|why| why.status(&view))
             };
-            for month in asked.into_iter().filter(|month| cached(&counting, *month).is_none()) {
+            for month in asked.into_iter().filter(|month| cached(caches, *month).is_none()) {
                 if month < open {
-                    counting.events.keep(month, scan(month, None)?);
+                    caches.events.keep(month, scan(month, None)?);
                 } else {
-                    let known = counting.open_events_before(month, revision);
-                    counting.open_events.keep((month, revision), scan(month, known)?);
+                    let known = caches.open_events_before(month, revision);
+                    caches.open_events.keep((month, revision), scan(month, known)?);
                 }
             }
             Ok(())
         };
-        let known = || months.iter().map(|month| Some((*month, cached(self, *month)?))).collect();
+        let known =
+            || months.iter().map(|month| Some((*month, cached(self.cached(&served)?, *month)?))).collect();
         self.run(known, count).await
-    }
-
-    /// The latest cached count of the open month up to a revision. Without it, a retry would start again after every write.
-    fn open_events_before(&self, month: Month, revision: u64) -> Option<(u64, Arc<Events>)> {
-        let behind = |(of, known): (Month, u64)| revision.checked_sub(known).filter(|_| of == month);
-        let (key, events) = self.open_events.nearest(|key| behind(key).unwrap_or(u64::MAX))?;
-        behind(key).map(|_| (key.1, events))
     }
 
     /// Returns the cached result, or runs `count`. After [`WAIT`], returns the progress and lets the count continue.

@@ -148,7 +148,7 @@ impl CountQuery {
             (true, Ok(())) => Figures::Exact(provinces()),
             (true, Err(_)) => Figures::Large(provinces()),
         };
-        Ok((view, figures))
+        Ok((view.for_counts(matches!(figures, Figures::Exact(_))), figures))
     }
 
     /// Two exact counts on either side of a single change reveal what changed, and for whom. A caller may therefore choose an

@@ -130,6 +130,25 @@ fn apply_changes(
     Ok(people)
 }
 
+/// Whether no protection has changed after a revision. False if those changes are no longer known.
+pub(super) fn has_same_veils(
+    view: &LicensedView,
+    mut after: u64,
+    progress: &Progress,
+) -> Result<bool, Interrupted> {
+    let mut pace = Pace::default();
+    while after < view.newest_revision() {
+        pace.rest_blocking();
+        after = match pace.piece(|| view.same_veils_until(after, PAGE)) {
+            Ok(Some(through)) => through,
+            Ok(None) | Err(ReadError::AsOf(_)) => return Ok(false),
+            Err(error) => return Err(error.into()),
+        };
+        progress.add(0)?;
+    }
+    Ok(true)
+}
+
 /// The events recorded during a month, as far as the view includes them. Continues from `known`, the count up to an earlier
 /// revision.
 pub(super) fn events(

@@ -56,8 +56,8 @@ const TRAIL: [&str; 8] = [
     "Audit/Query",
 ];
 
-/// The methods that write, or check a write. Their changes are in each record's history. See also `write_audit.rs`.
-const WRITES: [&str; 30] = [
+/// The methods that write, or check a write. See `write_log.rs` and `write_audit.rs`.
+const WRITES: [&str; 31] = [
     "ChangeFeed/DeleteFeed",
     "ChangeFeed/PutFeed",
     "Consent/Grant",
@@ -84,6 +84,7 @@ const WRITES: [&str; 30] = [
     "PopulationRegistry/MergePersons",
     "PopulationRegistry/PatchPerson",
     "PopulationRegistry/SetPersonStatus",
+    "PopulationRegistry/SetProtection",
     "PopulationRegistry/UpdatePerson",
     "UinManagement/CancelUin",
     "UinManagement/GenerateUin",
@@ -208,7 +209,7 @@ pub(super) fn key(uid: u64) -> Option<PersonKey> {
 async fn audit_record_names_caller_person_and_fields_but_no_values() {
     let server = Server::ready(LimitsConfig::default()).await;
     let (uid, _) = server.create("w-1", lan()).await.unwrap();
-    assert!(server.accesses().is_empty(), "a write stands in the history");
+    assert!(server.accesses().is_empty(), "an applied write is in the write log");
 
     let claim = Claim {
         attribute: Attribute::Gender.into(),
@@ -325,7 +326,8 @@ async fn merge_keeps_the_access_history() {
     let mut trail = AuditClient::new(server.channel.clone());
     let history = AccessHistoryRequest { key: key(stays), ..AccessHistoryRequest::default() };
     let seen = trail.access_history(history).await.unwrap().into_inner().accesses;
-    let seen: Vec<_> = seen.iter().map(|access| access.persons[0].uid).collect();
+    let reads = seen.iter().filter(|access| access.persons[0].write.is_none());
+    let seen: Vec<_> = reads.map(|access| access.persons[0].uid).collect();
     assert_eq!(seen, [stays, goes]);
     server.shutdown().await;
 }
@@ -362,11 +364,11 @@ async fn access_history_is_returned_with_proofs() {
     );
     assert_eq!(first.accesses[0].persons, [AccessedPerson { uid, ..AccessedPerson::default() }]);
     assert_eq!(first.accesses[1].context, Some(asked("r-6")));
-    let [coverage] = &first.coverage[..] else { panic!("one node") };
+    let [coverage, _writes] = &first.coverage[..] else { panic!("one node") };
     assert_eq!((coverage.node_id, coverage.name.as_str(), coverage.held), (1, "node1", coverage.known));
     history.page = first.next_page;
     let second = trail.access_history(history).await.unwrap().into_inner();
-    assert_eq!(second.accesses.len(), 3);
+    assert_eq!(second.accesses.len(), 4, "three reads and the creation");
     assert!(second.next_page.is_empty());
     let history = AccessHistoryRequest { key: key(99), ..AccessHistoryRequest::default() };
     assert_eq!(trail.access_history(history).await.unwrap_err().code(), Code::NotFound);

@@ -7,6 +7,7 @@ mod gateway;
 mod messages;
 mod officers;
 mod past;
+mod protection;
 mod questions;
 mod search;
 mod tokens;

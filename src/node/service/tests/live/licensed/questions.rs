@@ -218,7 +218,11 @@ fn last(of: &About) -> Vec<Question> {
     let merge = MergePersonsRequest { context: fresh(), merge: Some(merge) };
     let set = SetPersonStatus { key: by_uid(of.uid), status: PersonStatus::Active.into() };
     let set = SetPersonStatusRequest { context: fresh(), set: Some(set) };
+    let (kind, until) = (ProtectionKind::Whereabouts.into(), Some(PartialDate { year: 2399, ..TODAY }));
+    let protect = SetProtection { key: by_uid(of.uid), kind, decision: "12/QĐ".into(), until, lift: false };
+    let protect = SetProtectionRequest { context: fresh(), set: Some(protect) };
     vec![
+        ("PopulationRegistry/SetProtection", protect.encode_to_vec()),
         patch(Person { gender: Gender::Male.into(), ..Person::default() }, "gender"),
         patch(Person { birth_date: Some(TODAY), ..Person::default() }, "birth_date"),
         ("PopulationRegistry/SetPersonStatus", set.encode_to_vec()),

@@ -16,7 +16,9 @@
 //!
 //! After such a difference the registries have diverged, so the run for that seed ends. If the field is the physical status, the
 //! responses may also differ in the standing. `secrets` tests who gets the standing, and also covers former values and tokens.
+//! `protected` covers the data of protected people.
 
+mod protected;
 mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -86,7 +88,7 @@ struct Case {
 }
 
 impl Registers {
-    async fn ready() -> Self {
+    async fn without_people() -> Self {
         let ready = || Server::ready(LimitsConfig::default());
         let servers: [Server; 2] = tokio::join!(ready(), ready()).into();
         let agencies = [servers[0].licensed().await, servers[1].licensed().await];
@@ -108,6 +110,11 @@ impl Registers {
             let feed = Some(Feed { name, agency_id, purpose, fields: everything, ..Feed::default() });
             ChangeFeedClient::new(server.channel.clone()).put_feed(PutFeedRequest { feed }).await.unwrap();
         }
+        registers
+    }
+
+    async fn ready() -> Self {
+        let registers = Self::without_people().await;
         // Statistics suppress small groups, so add enough people.
         for n in 0..CROWD.len() as u64 * 11 {
             let person = of_crowd(PEOPLE - 1 - n, CROWD[n as usize % CROWD.len()]);
@@ -501,7 +508,9 @@ fn search_finds_seeded_defects() {
     let of_fields = of_fields.map(|defect| (defect, "licence_tells_no_field_that_it_does_not_name"));
     let of_secrets = of_secrets
         .map(|defect| (defect, "secrets::licence_tells_no_past_standing_or_token_that_it_does_not_cover"));
-    for (defect, test) in of_fields.into_iter().chain(of_secrets) {
+    let of_protections = [Defect::UnveiledPast, Defect::UnveiledHousehold]
+        .map(|defect| (defect, "protected::licence_tells_no_protected_data_without_the_right"));
+    for (defect, test) in of_fields.into_iter().chain(of_secrets).chain(of_protections) {
         let mut search = std::process::Command::new(std::env::current_exe().unwrap());
         search.args([&format!("service::tests::live::licensed::search::{test}"), "--exact"]);
         let found = search.env("DANCU_DEFECT", defect.name()).env_remove("DANCU_SEED").output().unwrap();

@@ -1,0 +1,199 @@
+//! Tests protections in writes. The service's search for leaks checks that no outcome depends on a hidden value; these tests check
+//! what is stored.
+
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    AnnulMerge, Birth, Death, ErrorReason, Gender, Grounds, HouseholdRole, Operation, PartialDate, Person,
+    ProtectionKind, ResidenceKind, SetProtection, Write, WriteOutcome,
+};
+
+use super::event_tests::{TODAY, event, key, merge, of, run};
+use super::model::Register;
+use super::reach_tests::{home, moves, register, send};
+use super::tests::{applied, create, patch, record, refused, update};
+use super::*;
+use crate::access;
+use crate::level::{STANDING, needed};
+use crate::protection::{Veil, WHEREABOUTS};
+
+const LAST_DAY: PartialDate = PartialDate { year: 2030, ..TODAY };
+
+fn order(uid: u64, kind: ProtectionKind) -> SetProtection {
+    SetProtection {
+        key: key(uid),
+        kind: kind.into(),
+        decision: "12/QĐ".into(),
+        until: Some(LAST_DAY),
+        lift: false,
+    }
+}
+
+fn hide(uid: u64) -> Kind {
+    Kind::SetProtection(order(uid, ProtectionKind::Whereabouts))
+}
+
+fn kind(write: Write) -> Kind {
+    write.write.unwrap()
+}
+
+/// A woman at risk, who heads a household, and a woman without a home. The agency has no provinces and no right to protected data.
+fn protected() -> Register {
+    let at_risk = Person {
+        permanent_residence: home("79"),
+        current_residence: home("46"),
+        residence_file_no: "HS1".into(),
+        household_role: HouseholdRole::Head.into(),
+        phone_numbers: vec!["0901111111".into()],
+        ..of(Gender::Female, 1990)
+    };
+    let mut register = register([at_risk, of(Gender::Female, 1990)], &[], &[]);
+    applied(&run(&mut register, hide(1)));
+    register
+}
+
+fn veil(register: &Register, uid: u64) -> Veil {
+    Veil::of(&record(register, uid), &TODAY)
+}
+
+fn members(register: &Register, file: &str) -> Vec<u64> {
+    let Ok(members) = register.all_members(file);
+    members
+}
+
+#[test]
+fn protection_holds_through_its_last_day_or_until_it_is_lifted() {
+    let mut r = protected();
+    assert!(!applied(&run(&mut r, hide(1))).2, "a repeated order changes nothing");
+    let on = |day| Veil::of(&record(&r, 1), &day).hides_whereabouts();
+    assert_eq!([on(LAST_DAY), on(PartialDate { day: 16, ..LAST_DAY })], [true, false]);
+    let lift = |kind| SetProtection { decision: "13/QĐ".into(), until: None, lift: true, ..order(1, kind) };
+    assert!(!applied(&run(&mut r, Kind::SetProtection(lift(ProtectionKind::Past)))).2);
+    assert!(applied(&run(&mut r, Kind::SetProtection(lift(ProtectionKind::Whereabouts)))).2);
+    assert!(!veil(&r, 1).is_drawn());
+    let mut shown = record(&r, 1);
+    assert_eq!(shown.protections[0].lifted_by, "13/QĐ");
+    veil(&r, 1).hide_values(&mut shown);
+    assert!(shown.protections.is_empty() && shown.permanent_residence.is_some(), "the mark stays secret");
+}
+
+#[test]
+fn order_needs_a_decision_a_last_day_and_cluster_version_4() {
+    let (mut r, valid) = (protected(), || order(2, ProtectionKind::Past));
+    for (set, expected) in [
+        (SetProtection { decision: " ".into(), ..valid() }, (ErrorReason::FieldInvalid, "decision")),
+        (SetProtection { kind: 9, ..valid() }, (ErrorReason::FieldInvalid, "kind")),
+        (SetProtection { until: None, ..valid() }, (ErrorReason::FieldInvalid, "until")),
+        (
+            SetProtection { until: Some(PartialDate { day: 0, ..LAST_DAY }), ..valid() },
+            (ErrorReason::FieldInvalid, "until"),
+        ),
+        (
+            SetProtection { until: Some(PartialDate { day: 14, ..TODAY }), ..valid() },
+            (ErrorReason::DateInvalid, "until"),
+        ),
+        (SetProtection { lift: true, ..valid() }, (ErrorReason::FieldInvalid, "until")),
+    ] {
+        assert_eq!(refused(&run(&mut r, Kind::SetProtection(set))), expected);
+    }
+    for write in [Write { write: Some(hide(2)) }, create(record(&r, 1))] {
+        assert_eq!(needed(&Command { op: Some(Op::Write(write)), ..Command::default() }), STANDING);
+    }
+}
+
+#[test]
+fn ordering_and_importing_a_protection_need_explicit_rights() {
+    use Operation::{Protect, SeeProtected};
+    let imported = || {
+        kind(create(Person { protections: record(&protected(), 1).protections, ..of(Gender::Male, 1970) }))
+    };
+    for (rights, is_permitted) in
+        [(&[][..], false), (&[SeeProtected], false), (&[Protect], false), (&[Protect, SeeProtected], true)]
+    {
+        let mut r = register([of(Gender::Female, 1990)], &[], rights);
+        let outcome = send(&mut r, hide(1));
+        assert_eq!(outcome.rejection().is_none(), is_permitted, "{rights:?}");
+        assert_eq!(send(&mut r, imported()).rejection().is_none(), rights.contains(&Protect), "{rights:?}");
+    }
+}
+
+#[test]
+fn writer_without_the_right_never_erases_hidden_values() {
+    let mut r = protected();
+    let before = record(&r, 1);
+    let renamed = Person { other_names: vec!["Bé".into()], ..of(Gender::Female, 1990) };
+    let changed = |outcome: WriteOutcome| applied(&outcome).2;
+    assert!(changed(send(&mut r, kind(update(Key::PersonUid(1), renamed, 0)))));
+    let paths = ["phone_numbers", "permanent_residence", "residence_file_no", "household_role"];
+    assert!(!changed(send(&mut r, kind(patch(Key::PersonUid(1), &paths, Person::default(), 0)))));
+    let after = record(&r, 1);
+    assert_eq!(access::changed(&before, &after, &WHEREABOUTS), []);
+    assert_eq!(
+        (after.protections, after.other_names.len(), members(&r, "HS1")),
+        (before.protections, 1, vec![1])
+    );
+}
+
+#[test]
+fn values_from_a_writer_without_the_right_are_stored_and_hidden() {
+    let mut r = protected();
+    for phone in ["0901111111", "0902222222"] {
+        let person = Person { phone_numbers: vec![phone.into()], ..Person::default() };
+        let outcome = send(&mut r, kind(patch(Key::PersonUid(1), &["phone_numbers"], person, 0)));
+        assert!(applied(&outcome).2, "a right guess must look like a wrong one");
+    }
+    assert_eq!(record(&r, 1).phone_numbers, ["0901111111", "0902222222"]);
+    for file in ["HS1", "HS2"] {
+        applied(&send(&mut r, moves(1, ResidenceKind::Permanent, "01", file)));
+        assert_eq!(members(&r, file), [1]);
+    }
+    assert!(members(&r, "HS1").is_empty() && veil(&r, 1).hides_whereabouts());
+    assert_eq!(
+        (record(&r, 1).permanent_residence, record(&r, 1).current_residence),
+        (home("01"), home("46"))
+    );
+    applied(&send(&mut r, event(Life::Death(Death { person: key(1), on: Some(TODAY), missing: false }))));
+    assert!(members(&r, "HS2").is_empty() && record(&r, 1).residence_file_no.is_empty());
+}
+
+#[test]
+fn newborn_inherits_the_protection_but_no_hidden_address() {
+    for (is_by_agency, address) in [(true, None), (false, home("79"))] {
+        let mut r = protected();
+        let child = Some(Person { birth_date: Some(TODAY), ..of(Gender::Male, 0) });
+        let birth = event(Life::Birth(Birth { child, mother: key(1), ..Birth::default() }));
+        let (child, ..) = applied(&if is_by_agency { send(&mut r, birth) } else { run(&mut r, birth) });
+        assert!(veil(&r, child).hides_whereabouts());
+        assert_eq!(
+            (record(&r, child).permanent_residence, record(&r, 1).permanent_residence),
+            (address, home("79"))
+        );
+    }
+}
+
+#[test]
+fn merge_and_its_annulment_leave_both_records_protected() {
+    for (survivor, duplicate) in [(1, 2), (2, 1)] {
+        let mut r = protected();
+        applied(&send(&mut r, merge(survivor, duplicate)));
+        assert!(veil(&r, survivor).hides_whereabouts(), "{survivor}");
+        assert_eq!(members(&r, "HS1").len(), usize::from(survivor == 1));
+        let grounds = Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() });
+        let annul = AnnulMerge { duplicate: key(duplicate), grounds, ..AnnulMerge::default() };
+        applied(&send(&mut r, event(Life::AnnulMerge(annul))));
+        assert!(veil(&r, 1).hides_whereabouts() && veil(&r, 2).hides_whereabouts());
+        assert_eq!(record(&r, 1).phone_numbers, ["0901111111"]);
+    }
+}
+
+#[test]
+fn seal_hides_earlier_versions_but_never_an_imported_record() {
+    let mut r = protected();
+    let (_, sealed_at, _) = applied(&run(&mut r, Kind::SetProtection(order(2, ProtectionKind::Past))));
+    assert_eq!([sealed_at - 1, sealed_at].map(|revision| veil(&r, 2).seals(revision)), [true, false]);
+    let exported = record(&r, 2);
+    let mut other = register([], &[], &[]);
+    let (uid, revision, _) = applied(&run(&mut other, kind(create(exported))));
+    assert!(veil(&other, uid).is_drawn() && !veil(&other, uid).seals(revision));
+}

@@ -1,0 +1,334 @@
+//! Enforces protections for reads. See [`dancu_domain::protection`].
+//!
+//! [`Records`] keeps the state private, and veils every row that it returns. No other code in the service can reach a stored
+//! record, so a new method cannot forget a protection.
+//!
+//! A current record carries its own protections, so reading it takes no other row. An earlier version takes the current record too,
+//! and the record of each relative to whom it has a link that the current record lacks.
+
+mod scans;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use dancu_domain::command::{Alias, leads_to};
+use dancu_domain::date::day_in_viet_nam;
+use dancu_domain::fields::Fields;
+use dancu_domain::policy::{Licence, Policies};
+use dancu_domain::protection::Veil;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{ConsentRecord, KeyResolution, PartialDate, Person, PersonField, PersonKey};
+use dancu_proto::store::{GuessRow, PersonRow};
+use dancu_runtime::machine::now_ms;
+use parking_lot::Mutex;
+
+pub(in crate::service) use self::scans::Changes;
+use crate::raft::{AsOf, NameCursor, ReadError, Resolved, StateView};
+use crate::testing::defect::{self, Defect};
+
+/// The state at one revision, without what protections hide from the caller. Its methods are those of [`StateView`].
+#[derive(Clone)]
+pub(super) struct Records {
+    state: StateView,
+    /// The newest state, if `state` has been moved from it.
+    newest: Option<StateView>,
+    sight: Sight,
+    /// The day on which protections must be in force.
+    today: PartialDate,
+}
+
+/// What the caller gets of a protected person.
+#[derive(Clone)]
+enum Sight {
+    /// What the veil leaves.
+    Veiled,
+    /// Everything. The set collects the people for whom that makes a difference, for the audit record.
+    Through(Arc<Mutex<BTreeSet<u64>>>),
+    /// Input for statistics, without the whereabouts.
+    CountedVeiled,
+    /// Input for statistics that are rounded, or whose caller sees through protections.
+    CountedWhole,
+}
+
+/// What protections hide of one version.
+#[derive(Default, PartialEq)]
+struct Hidden {
+    veil: Veil,
+    /// The former relatives whose past is sealed.
+    links: Vec<u64>,
+}
+
+impl Records {
+    /// The newest state, for a caller with these permissions.
+    pub fn new(state: StateView, licence: &Licence) -> Self {
+        let sight = if licence.sees_protected() { Sight::Through(Arc::default()) } else { Sight::Veiled };
+        Self { state, newest: None, sight, today: day_in_viet_nam(now_ms()) }
+    }
+
+    /// The same state for statistics. Their results are cached, so they ignore the expiry of protections.
+    pub fn for_counts(self, is_veiled: bool) -> Self {
+        let sight = if is_veiled { Sight::CountedVeiled } else { Sight::CountedWhole };
+        Self { sight, today: PartialDate::default(), ..self }
+    }
+
+    /// Whether these records are for statistics, and hide the whereabouts of protected people.
+    pub fn veils_counts(&self) -> bool {
+        matches!(self.sight, Sight::CountedVeiled)
+    }
+
+    /// Whether a version of this person has been read that other callers would not have got.
+    pub fn saw_through(&self, uid: u64) -> bool {
+        matches!(&self.sight, Sight::Through(people) if people.lock().contains(&uid))
+    }
+
+    pub fn at(self, point: AsOf) -> Result<Self, ReadError> {
+        let newest = Some(self.newest().clone());
+        Ok(Self { state: self.state.at(point)?, newest, ..self })
+    }
+
+    /// Moves back to the newest state, with the same fields.
+    pub fn at_newest(self) -> Self {
+        Self { state: self.newest().clone().of_fields(self.state.fields()), newest: None, ..self }
+    }
+
+    pub fn of_fields(self, fields: Fields) -> Self {
+        Self { state: self.state.of_fields(fields.and(Fields::IDENTITY)), ..self }
+    }
+
+    /// The revision of the newest state.
+    pub fn newest_revision(&self) -> u64 {
+        self.newest().revision()
+    }
+
+    fn newest(&self) -> &StateView {
+        self.newest.as_ref().unwrap_or(&self.state)
+    }
+
+    fn is_newest(&self) -> bool {
+        self.state.revision() == self.newest().revision()
+    }
+
+    /// The parts of a person's current record that determine what is hidden.
+    fn current_record(&self, uid: u64) -> Result<Person, ReadError> {
+        let newest = self.newest().clone().of_fields(Fields::IDENTITY.with(PersonField::Relations));
+        Ok(newest.person(uid)?.and_then(|row| row.person).unwrap_or_default())
+    }
+
+    /// The veil over a person, whether or not the caller sees through it.
+    pub fn veil(&self, uid: u64) -> Result<Veil, ReadError> {
+        self.veil_of(&self.current_record(uid)?)
+    }
+
+    fn veil_of(&self, current: &Person) -> Result<Veil, ReadError> {
+        match current.merged_into {
+            0 => Ok(Veil::of(current, &self.today)),
+            survivor => self.veil(survivor),
+        }
+    }
+
+    fn hidden(&self, version: &Person, current: &Person) -> Result<Hidden, ReadError> {
+        let mut hidden = Hidden { veil: self.veil_of(current)?, links: Vec::new() };
+        if version.record_revision == current.record_revision || self.veils_counts() {
+            return Ok(hidden);
+        }
+        if defect::has(Defect::UnveiledPast) {
+            return Ok(Hidden { veil: self.veil_of(version)?, ..hidden });
+        }
+        for relative in version.relations.iter().map(|relation| relation.person_uid).filter(|uid| *uid != 0) {
+            if current.relations.iter().all(|kept| kept.person_uid != relative)
+                && self.veil(relative)?.seals(version.record_revision)
+            {
+                hidden.links.push(relative);
+            }
+        }
+        Ok(hidden)
+    }
+
+    /// Removes what is hidden from a version, or notes that the caller sees it.
+    fn without(&self, hidden: &Hidden, mut row: PersonRow) -> Option<PersonRow> {
+        match &self.sight {
+            Sight::Veiled => {
+                row.person.as_mut()?.relations.retain(|it| !hidden.links.contains(&it.person_uid));
+                hidden.veil.over(row)
+            }
+            Sight::Through(people) => {
+                if *hidden != Hidden::default() {
+                    people.lock().extend(row.person.as_ref().map(|person| person.uid));
+                }
+                Some(row)
+            }
+            Sight::CountedVeiled => Some(hidden.veil.over_counted(row)),
+            Sight::CountedWhole => Some(row),
+        }
+    }
+
+    /// The version at this revision as the caller gets it; `None` if it is sealed. It carries the current protections.
+    fn shown(&self, mut row: PersonRow) -> Result<Option<PersonRow>, ReadError> {
+        let Some(version) = &mut row.person else { return Ok(Some(row)) };
+        let current = if self.is_newest() {
+            Cow::Borrowed(&*version)
+        } else {
+            Cow::Owned(self.current_record(version.uid)?)
+        };
+        let hidden = self.hidden(version, &current)?;
+        if let Cow::Owned(current) = current {
+            version.protections = current.protections;
+        }
+        Ok(self.without(&hidden, row))
+    }
+
+    fn all_shown(&self, rows: Vec<PersonRow>) -> Result<Vec<PersonRow>, ReadError> {
+        rows.into_iter().filter_map(|row| self.shown(row).transpose()).collect()
+    }
+
+    pub fn person(&self, uid: u64) -> Result<Option<PersonRow>, ReadError> {
+        self.state.person(uid)?.map_or(Ok(None), |row| self.shown(row))
+    }
+
+    pub fn resolve(&self, key: &PersonKey) -> Result<Resolved, ReadError> {
+        self.resolved(key, self.state.resolve(key)?)
+    }
+
+    /// Resolves several keys, with many disk reads in flight. Blocks.
+    pub fn resolve_each<'k>(
+        &self,
+        keys: impl Iterator<Item = &'k PersonKey> + Clone,
+    ) -> Vec<Result<Resolved, ReadError>> {
+        let stored = self.state.read_each(keys.clone(), StateView::resolve);
+        keys.zip(stored).map(|(key, stored)| self.resolved(key, stored?)).collect()
+    }
+
+    fn resolved(&self, key: &PersonKey, stored: Resolved) -> Result<Resolved, ReadError> {
+        let (row, resolution) = match (stored, &key.key) {
+            (Resolved::Found { row, resolution }, _) if self.is_plain(&row) => {
+                return Ok(Resolved::Found { row, resolution });
+            }
+            (Resolved::Found { row, resolution }, _) => (self.shown(*row)?, resolution),
+            // Some of the holders may be sealed.
+            (Resolved::Ambiguous, Some(Key::OldIdNumber(number))) if !self.is_newest() => {
+                let alias = Alias::OldId(number.clone());
+                let mut holders = self.holders(&alias, 2)?;
+                if holders.len() > 1 {
+                    return Ok(Resolved::Ambiguous);
+                }
+                let holder = holders.first().and_then(|row| row.person.as_ref()).map_or(0, |it| it.uid);
+                (
+                    holders.pop(),
+                    KeyResolution { merged_from: self.handed_on(&alias, holder)?, ..Default::default() },
+                )
+            }
+            (other, _) => return Ok(other),
+        };
+        Ok(row.map_or(Resolved::NotFound, |row| Resolved::Found { row: Box::new(row), resolution }))
+    }
+
+    /// Whether a row is current and has nothing to hide, as in nearly all lookups.
+    fn is_plain(&self, row: &PersonRow) -> bool {
+        self.is_newest()
+            && row.person.as_ref().is_some_and(|it| it.protections.is_empty() && it.merged_into == 0)
+    }
+
+    pub fn holders(&self, alias: &Alias, limit: usize) -> Result<Vec<PersonRow>, ReadError> {
+        let may_hide = !self.is_newest() || matches!(alias, Alias::Household(_));
+        let mut rows =
+            self.all_shown(self.state.holders(alias, if may_hide { usize::MAX } else { limit })?)?;
+        let is_found = |person: &Person| leads_to(alias, person) || defect::has(Defect::UnveiledHousehold);
+        rows.retain(|row| row.person.as_ref().is_some_and(is_found));
+        rows.truncate(limit);
+        Ok(rows)
+    }
+
+    pub fn named(
+        &self,
+        folded: &str,
+        born: Option<PartialDate>,
+        mut after: Option<NameCursor>,
+        limit: usize,
+    ) -> Result<(Vec<PersonRow>, Option<NameCursor>), ReadError> {
+        let mut found = Vec::new();
+        // The cursor ends up in a page token, so a page must not stop at a sealed version.
+        loop {
+            let (rows, next) = self.state.named(folded, born, after, limit.saturating_sub(found.len()))?;
+            let expected = found.len() + rows.len();
+            found.extend(self.all_shown(rows)?);
+            if found.len() == expected || next.is_none() {
+                return Ok((found, next));
+            }
+            after = next;
+        }
+    }
+
+    pub fn history(
+        &self,
+        uid: u64,
+        before_revision: u64,
+        limit: usize,
+        max_bytes: usize,
+    ) -> Result<(Vec<PersonRow>, bool), ReadError> {
+        let (stored, mut more) = self.state.history(uid, before_revision, limit, max_bytes)?;
+        if matches!(self.sight, Sight::CountedWhole) {
+            return Ok((stored, more));
+        }
+        let (current, mut versions) = (self.current_record(uid)?, Vec::new());
+        for row in stored {
+            let Some(version) = &row.person else { continue };
+            let hidden = self.hidden(version, &current)?;
+            if matches!(self.sight, Sight::Veiled)
+                && hidden.veil.seals(version.record_revision.saturating_sub(1))
+            {
+                more = false;
+            }
+            versions.extend(self.without(&hidden, row));
+        }
+        Ok((versions, more))
+    }
+}
+
+/// Reads that return no record.
+impl Records {
+    pub fn revision(&self) -> u64 {
+        self.state.revision()
+    }
+
+    pub fn level(&self) -> u32 {
+        self.state.level()
+    }
+
+    /// Index and time of the last log entry.
+    pub fn log_position(&self) -> (u64, u64) {
+        (self.state.log_index(), self.state.time_ms())
+    }
+
+    pub fn keeps_versions_before(&self, revision: u64) -> bool {
+        self.state.keeps_versions_before(revision)
+    }
+
+    pub fn policies(&self) -> &Arc<Policies> {
+        self.state.policies()
+    }
+
+    pub fn merged_into(&self, person: &Person) -> Result<Vec<u64>, ReadError> {
+        self.state.merged_into(person)
+    }
+
+    pub fn handed_on(&self, alias: &Alias, holder: u64) -> Result<u64, ReadError> {
+        self.state.handed_on(alias, holder)
+    }
+
+    pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, ReadError> {
+        Ok(self.state.consent(id)?)
+    }
+
+    pub fn consents_of(&self, uid: u64) -> Result<Vec<ConsentRecord>, ReadError> {
+        Ok(self.state.consents_of(uid)?)
+    }
+
+    pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, ReadError> {
+        Ok(self.state.guesses(agency, uid)?)
+    }
+
+    pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {
+        self.state.may_have_spent(agency, uid)
+    }
+}

@@ -1,0 +1,162 @@
+//! Veils the scans behind feeds and statistics. Reading all people takes no more rows than without protections, and neither does
+//! a feed that is up to date. A scan of older changes also reads the current record of each person.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use dancu_domain::feed::PersonChange;
+use dancu_domain::fields::Fields;
+use dancu_domain::protection::Resend;
+use dancu_proto::registry::{ConsentRecord, Person, PersonField};
+use dancu_proto::store::PersonRow;
+
+use super::{Hidden, Records, Sight};
+use crate::raft::{ChangeScan, ReadError, ScanLimit};
+
+/// Changes as the caller may see them.
+pub(in crate::service) struct Changes {
+    pub scan: Arc<ChangeScan>,
+    /// By position in the scan.
+    resends: BTreeMap<usize, Resend>,
+}
+
+impl Changes {
+    /// Each change, with what a feed must send for it in any case.
+    pub fn iter(&self) -> impl Iterator<Item = (&PersonChange, Resend)> {
+        let resend = |position| self.resends.get(&position).copied().unwrap_or(Resend::NOTHING);
+        self.scan.changes.iter().enumerate().map(move |(position, change)| (change, resend(position)))
+    }
+}
+
+impl Records {
+    pub fn people_from(
+        &self,
+        uid: u64,
+        limit: ScanLimit,
+    ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
+        if matches!(self.sight, Sight::CountedWhole) {
+            return self.state.people_from(uid, limit);
+        }
+        let (rows, next) = self.clone().at_newest().state.people_from(uid, limit)?;
+        let mut people = Vec::with_capacity(rows.len());
+        for row in rows {
+            let Some(current) = &row.person else { continue };
+            let (hidden, row) = if current.record_revision <= self.revision() {
+                (self.hidden(current, current)?, row)
+            } else {
+                // Without a version, this person was added after the revision, and so were all that follow.
+                let Some(earlier) = self.state.person(current.uid)? else { return Ok((people, None)) };
+                (self.hidden(earlier.person.as_ref().unwrap_or(current), current)?, earlier)
+            };
+            people.extend(self.without(&hidden, row));
+        }
+        Ok((people, next))
+    }
+
+    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Changes, ReadError> {
+        let (scan, mut resends) = (self.state.changes_after(revision, limit)?, BTreeMap::new());
+        let mut affected = self.affected(&scan)?;
+        if affected.is_empty() {
+            return Ok(Changes { scan, resends });
+        }
+        // Other callers share the scan, so it must be copied.
+        let mut changes = Vec::with_capacity(scan.changes.len());
+        for (position, change) in scan.changes.iter().enumerate() {
+            let Some(hidden) = affected.remove(&position) else {
+                changes.push(change.clone());
+                continue;
+            };
+            if let Some(shown) = self.shown_change(change, &hidden) {
+                resends.insert(changes.len(), self.resend(change, &hidden));
+                changes.push(shown);
+            }
+        }
+        Ok(Changes { scan: Arc::new(ChangeScan { changes, through: scan.through }), resends })
+    }
+
+    /// The changes of a scan that involve a protection, by position, with what is hidden before and after each.
+    fn affected(&self, scan: &ChangeScan) -> Result<BTreeMap<usize, [Hidden; 2]>, ReadError> {
+        let mut affected = BTreeMap::new();
+        if matches!(self.sight, Sight::CountedWhole) {
+            return Ok(affected);
+        }
+        // If the scan reaches the newest state, each person's last version in it is the current one.
+        let complete = scan.changes.iter().filter(|_| scan.through == self.newest().revision());
+        let latest: HashMap<u64, &Person> =
+            complete.filter_map(|change| change.after.person.as_ref()).map(|it| (it.uid, it)).collect();
+        for (position, change) in scan.changes.iter().enumerate() {
+            let Some(after) = &change.after.person else { continue };
+            let before = change.before.as_ref().and_then(|row| row.person.as_ref()).unwrap_or(after);
+            let current = match latest.get(&after.uid) {
+                Some(current) => Cow::Borrowed(*current),
+                None => Cow::Owned(self.current_record(after.uid)?),
+            };
+            let hidden = [self.hidden(before, &current)?, self.hidden(after, &current)?];
+            if !after.protections.is_empty() || hidden.iter().any(|it| *it != Hidden::default()) {
+                affected.insert(position, hidden);
+            }
+        }
+        Ok(affected)
+    }
+
+    /// `None` if the new version is sealed. Of a sealed record that is merged, only that fact remains, so that it leaves the feeds.
+    fn shown_change(&self, change: &PersonChange, [before, after]: &[Hidden; 2]) -> Option<PersonChange> {
+        let merged = || {
+            let Person { uid, record_revision, merged_into, .. } = *change.after.person.as_ref()?;
+            let person = Some(Person { uid, record_revision, merged_into, ..Person::default() });
+            let row = PersonRow { person, written_at_ms: change.after.written_at_ms, ..PersonRow::default() };
+            (merged_into != 0).then_some(row)
+        };
+        Some(PersonChange {
+            before: change.before.clone().and_then(|row| self.without(before, row)),
+            after: self.without(after, change.after.clone()).or_else(merged)?,
+        })
+    }
+
+    fn resend(&self, change: &PersonChange, [before, after]: &[Hidden; 2]) -> Resend {
+        if !matches!(self.sight, Sight::Veiled) {
+            let fields = if has_other_protections(change) { Fields::ALL } else { Fields::NONE };
+            return Resend { fields, withdraws: false };
+        }
+        let mut resend = after.veil.resend(change);
+        // The consumer may have received a link before it was hidden.
+        if before.links.iter().any(|link| !after.links.contains(link)) {
+            resend.fields = resend.fields.with(PersonField::Relations);
+        }
+        resend
+    }
+
+    /// Scans the changes after `revision` for one that alters the veil over a person's earlier versions. Returns the revision up to
+    /// which there is none, or `None` if it finds one.
+    pub fn same_veils_until(&self, revision: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
+        let scan = self.newest().clone().of_fields(Fields::IDENTITY).changes_after(revision, limit)?;
+        for change in &scan.changes {
+            let before = change.before.as_ref().and_then(|row| row.person.as_ref());
+            let Some((before, after)) = before.zip(change.after.person.as_ref()) else { continue };
+            let changes_hands = before.merged_into != after.merged_into
+                && (!after.protections.is_empty() || self.veil(after.uid)?.is_drawn());
+            if changes_hands || has_other_protections(change) {
+                return Ok(None);
+            }
+        }
+        Ok(Some(scan.through))
+    }
+
+    pub fn consenting_from(
+        &self,
+        uid: u64,
+        limit: ScanLimit,
+        is_wanted: impl Fn(&ConsentRecord) -> bool,
+    ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
+        Ok(self.state.consenting_from(uid, limit, is_wanted)?)
+    }
+}
+
+/// Whether a change alters the protections of an existing record.
+fn has_other_protections(change: &PersonChange) -> bool {
+    let before = change.before.as_ref().and_then(|row| row.person.as_ref());
+    before
+        .zip(change.after.person.as_ref())
+        .is_some_and(|(before, after)| before.protections != after.protections)
+}
