@@ -67,10 +67,11 @@ pub fn fields(named: &[i32]) -> Result<Vec<PersonField>, Rejection> {
     named.iter().enumerate().map(field).collect()
 }
 
-/// The record reduced to these fields, its uid and record_revision.
+/// The record reduced to these fields, its uid, its record_revision and its protections.
 pub fn part(person: Person, fields: &[PersonField]) -> Person {
     let mut from = person;
     let mut part = Person { uid: from.uid, record_revision: from.record_revision, ..Person::default() };
+    part.protections = std::mem::take(&mut from.protections);
     for (i, field) in fields.iter().enumerate() {
         if !fields[..i].contains(field) {
             swap(*field, &mut part, &mut from);
@@ -89,14 +90,19 @@ fn swap(field: PersonField, one: &mut Person, other: &mut Person) {
 
 /// Which of these fields differ between two versions of a record.
 pub fn changed(before: &Person, after: &Person, fields: &[PersonField]) -> Vec<PersonField> {
-    let (mut before, mut after) = (before.clone(), after.clone());
-    let differs = |field: &PersonField| {
-        let (mut one, mut other) = (Person::default(), Person::default());
-        swap(*field, &mut one, &mut before);
-        swap(*field, &mut other, &mut after);
-        one != other
-    };
-    fields.iter().copied().filter(differs).collect()
+    let mut found = Vec::new();
+    for field in fields {
+        if differs(*field, before, after) && !found.contains(field) {
+            found.push(*field);
+        }
+    }
+    found
+}
+
+/// True if anything that belongs to a field differs between two records.
+pub(crate) fn differs(field: PersonField, one: &Person, other: &Person) -> bool {
+    one.differs_in_field(field as u32, other)
+        || (field == PersonField::PermanentResidence && one.differs_in_field(RESIDENCE_SINCE_NUMBER, other))
 }
 
 #[cfg(test)]

@@ -76,6 +76,11 @@ pub const CLUSTER_ID: &str = "dancu-cluster-id";
 /// The metadata key for the leader's client address. Set in the response to a write that was sent to another node.
 pub const LEADER_ADDRESS: &str = "dancu-leader-address";
 
+/// The node id of the write log: the audit log of applied writes, which belongs to the whole cluster.
+pub const WRITE_LOG: u64 = u32::MAX as u64;
+/// The name of the write log, where other audit logs have the name of their node.
+pub const WRITE_LOG_NAME: &str = "writes";
+
 /// All descriptors, for reflection and for the tests that walk the API.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/dancu.descriptors.bin"));
 

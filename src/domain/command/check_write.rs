@@ -7,11 +7,12 @@ use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{Write, Written};
 
 use super::context::CommandContext;
+use super::trail::Trail;
 use super::{Decision, Step, View, set};
 
 /// Decides a write, and returns a decision that has no effects and leaves the counters as they are.
 pub(super) fn decide<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Decision> {
-    let mut reply = set::one(at, write)?.reply;
+    let mut reply = set::one(at, write, &mut Trail::default())?.reply;
     reply.revision = at.counters.revision;
     for outcome in reply.outcomes_mut() {
         if let Some(Outcome::Written(written)) = &mut outcome.outcome {

@@ -4,13 +4,18 @@
 //! A node's first checkpoint also registers the public key for all of that node's later checkpoints. Storing a checkpoint does
 //! not verify its signature. Whoever verifies an audit log later checks the signatures against the registered key. Nor does this
 //! module check that each checkpoint extends the previous one, because that requires the audit log itself.
+//!
+//! Each central node also signs checkpoints of the write log, with the same key. They are stored with the signer's row, so a
+//! faulty node cannot block the checkpoints of the others.
 
 use dancu_messages::{Message, api};
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{Checkpoint, ErrorReason};
+use dancu_proto::store::Blank;
 use dancu_proto::store::reply::Reply;
-use dancu_proto::store::{AuditLogRow, Blank};
 
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
+use crate::level::STANDING;
 
 /// Records a checkpoint. Repeating the latest checkpoint changes nothing.
 pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) -> Step<V, Decision> {
@@ -29,32 +34,34 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
     if given.size == 0 {
         return Stop::rejected(ErrorReason::FieldInvalid, "size", api::CHECKPOINT_EMPTY_LOG);
     }
-    let id = given.node_id;
+    let is_of_writes = given.node_id == WRITE_LOG && counters.level >= STANDING;
+    let id = if is_of_writes { given.signer_node_id } else { given.node_id };
     if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
         return Stop::rejected(ErrorReason::ClusterState, "node_id", api::NODE_ID_NOT_MEMBER);
     }
-    let last = view.audit_log(id).map_err(Stop::View)?.and_then(|row| row.checkpoint);
-    let refused = last.as_ref().and_then(|last| contradiction(last, given));
-    if let Some((field, detail)) = refused {
+    let mut row = view.audit_log(id).map_err(Stop::View)?.unwrap_or_default();
+    if row.checkpoint.iter().chain(&row.of_writes).any(|signed| signed.public_key != given.public_key) {
+        return Stop::rejected(ErrorReason::ClusterState, "public_key", api::CHECKPOINT_OTHER_KEY);
+    }
+    let last = if is_of_writes { &mut row.of_writes } else { &mut row.checkpoint };
+    if let Some((field, detail)) = last.as_ref().and_then(|last| contradiction(last, given)) {
         return Stop::rejected(ErrorReason::ClusterState, field, detail);
     }
-    let effects = if last.is_some_and(|last| last.size == given.size) {
+    let effects = if last.as_ref().is_some_and(|last| last.size == given.size) {
         Vec::new()
     } else {
         let mut kept = given.clone();
         if counters.level == 0 {
             kept.note_signature.clear();
         }
-        vec![Effect::PutAuditLog { id, row: AuditLogRow { checkpoint: Some(kept) } }]
+        *last = Some(kept);
+        vec![Effect::PutAuditLog { id, row }]
     };
     Ok(decision(effects, Reply::Checkpointed(Blank {}), counters))
 }
 
 /// If a checkpoint contradicts the previous one, returns the field at fault and an explanation.
 fn contradiction(last: &Checkpoint, given: &Checkpoint) -> Option<(&'static str, Message)> {
-    if last.public_key != given.public_key {
-        return Some(("public_key", api::CHECKPOINT_OTHER_KEY.into()));
-    }
     if given.size < last.size {
         let detail = api::CheckpointLogShorter { size: last.size };
         return Some(("size", detail.into()));
@@ -110,6 +117,33 @@ mod tests {
             given.signature = vec![0; 63].into();
         }
         assert_eq!(refused(&mut register, short), "signature");
+    }
+
+    #[test]
+    fn each_node_commits_to_the_write_log_with_its_own_key() {
+        let mut register = Register::default();
+        for name in ["central-1", "central-2"] {
+            register.run(Op::AllocateNode(AllocateNode { name: name.into() }));
+        }
+        register.run(checkpoint(7, 1, 1));
+        #[rustfmt::skip]
+        let cases = [
+            (STANDING - 1, (1, 5, 2, 1), "node_id"), (STANDING, (1, 5, 2, 2), "public_key"), (STANDING, (1, 5, 2, 1), ""),
+            (STANDING, (1, 4, 2, 1), "size"), (STANDING, (1, 5, 3, 1), "root"), (STANDING, (2, 4, 9, 2), ""),
+            (STANDING, (3, 9, 2, 1), "node_id"),
+        ];
+        for (level, (signer_node_id, size, root, key), field) in cases {
+            register.counters.level = level;
+            let Op::AuditCheckpoint(given) = checkpoint(size, root, key) else { panic!("a checkpoint") };
+            let given = Checkpoint { node_id: WRITE_LOG, signer_node_id, ..given };
+            let refused = match register.run(Op::AuditCheckpoint(given)).reply {
+                Some(Reply::Rejected(rejection)) => rejection.field,
+                _ => String::new(),
+            };
+            assert_eq!(refused, field, "{signer_node_id} {size} {root} {key}");
+        }
+        let row = register.audit_logs[&1].clone();
+        assert_eq!([row.checkpoint, row.of_writes].map(|kept| kept.unwrap().size), [7, 5]);
     }
 
     /// A member of the first release drops fields that it does not know, and the rows of all members must be equal.

@@ -231,7 +231,7 @@ mod tests {
             context: Some(context()),
             op: Some(op),
             entropy: vec![7; ENTROPY_BYTES].into(),
-            licensed: false,
+            ..Command::default()
         };
         let Ok(decision) = decide(&Full(register), Counters::default(), &command);
         let Some(Reply::Write(outcome)) = decision.reply.reply else { panic!("not a write's reply") };

@@ -92,7 +92,7 @@ pub(super) fn outcome(
     let op = Op::Write(foreseen.write.clone());
     let entropy = [&seed.to_be_bytes()[..], &(n as u64).to_be_bytes()].concat().into();
     let context = RequestContext { confirmed: Events::confirmed(), ..context() };
-    let command = Command { context: Some(context), op: Some(op), entropy, licensed: false };
+    let command = Command { context: Some(context), op: Some(op), entropy, ..Command::default() };
     let Ok(decision) = decide(register, register.counters, &command);
     register.execute(&decision);
     let Some(reply::Reply::Write(outcome)) = decision.reply.reply else {

@@ -10,27 +10,36 @@ use dancu_proto::store::{WriteSet, WriteSetReply};
 use prost::Message;
 
 use super::context::{Applied, CommandContext, WriteContext};
+use super::trail::Trail;
 use super::{Counters, Decision, Effect, Overlay, Step, Stop, View, decision, next, write};
 use crate::validate;
 
 /// Decides a single write. A rejected write is reported as the write's outcome. An invalid context rejects the whole command.
-pub(super) fn one<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Decision> {
+pub(super) fn one<V: View>(
+    at: &CommandContext<'_, V>,
+    write: &Write,
+    trail: &mut Trail,
+) -> Step<V, Decision> {
     validate::context_for_write(at.origin.context)?;
     at.origin.licence.may_do(write, "")?;
-    let (outcome, effects, counters) = single(at, 0, write)?;
+    let (outcome, effects, counters) = single(at, 0, write, trail)?;
     Ok(decision(effects, Reply::Write(outcome), counters))
 }
 
 /// Decides a write set. An empty or oversized one is rejected as a whole.
-pub(super) fn several<V: View>(at: &CommandContext<'_, V>, set: &WriteSet) -> Step<V, Decision> {
+pub(super) fn several<V: View>(
+    at: &CommandContext<'_, V>,
+    set: &WriteSet,
+    trail: &mut Trail,
+) -> Step<V, Decision> {
     validate::context_for_write(at.origin.context)?;
     validate::writes(&set.writes)?;
     for (position, write) in set.writes.iter().enumerate() {
         at.origin.licence.may_do(write, &format!("writes[{position}]"))?;
     }
     let (outcomes, effects, counters) = match Atomicity::try_from(set.atomicity) {
-        Ok(Atomicity::Each) => each(at, &set.writes)?,
-        Ok(Atomicity::AllOrNothing | Atomicity::Unspecified) => all(at, &set.writes)?,
+        Ok(Atomicity::Each) => each(at, &set.writes, trail)?,
+        Ok(Atomicity::AllOrNothing | Atomicity::Unspecified) => all(at, &set.writes, trail)?,
         Err(_) => return Stop::rejected(ErrorReason::FieldInvalid, "atomicity", api::UNKNOWN_ATOMICITY),
     };
     Ok(decision(effects, Reply::WriteSet(WriteSetReply { outcomes }), counters))
@@ -42,10 +51,12 @@ fn single<V: View>(
     at: &CommandContext<'_, V>,
     position: usize,
     write: &Write,
+    trail: &mut Trail,
 ) -> Step<V, Decided<WriteOutcome>> {
     let stamp = at.write_context(position);
     match write::decide(at.view, &stamp, write) {
         Ok(applied) => {
+            trail.add(write, &applied);
             let counters = count(at.counters, &applied, stamp.revision);
             Ok((applied.written.into(), applied.effects, counters))
         }
@@ -54,7 +65,11 @@ fn single<V: View>(
     }
 }
 
-fn each<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decided<Vec<WriteOutcome>>> {
+fn each<V: View>(
+    at: &CommandContext<'_, V>,
+    writes: &[Write],
+    trail: &mut Trail,
+) -> Step<V, Decided<Vec<WriteOutcome>>> {
     let (mut overlay, mut counters) = (Overlay::new(at.view), at.counters);
     let (mut outcomes, mut effects) = (Vec::with_capacity(writes.len()), Vec::new());
     let mut bytes = 0;
@@ -64,7 +79,7 @@ fn each<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decide
             continue;
         }
         let now = CommandContext { view: &overlay, counters, origin: at.origin };
-        let (outcome, rows, after) = single(&now, position, write)?;
+        let (outcome, rows, after) = single(&now, position, write, trail)?;
         overlay.apply(&rows);
         bytes += row_bytes(&rows);
         effects.extend(rows);
@@ -74,27 +89,30 @@ fn each<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decide
     Ok((outcomes, effects, counters))
 }
 
-fn all<V: View>(at: &CommandContext<'_, V>, writes: &[Write]) -> Step<V, Decided<Vec<WriteOutcome>>> {
+fn all<V: View>(
+    at: &CommandContext<'_, V>,
+    writes: &[Write],
+    trail: &mut Trail,
+) -> Step<V, Decided<Vec<WriteOutcome>>> {
     let (mut overlay, mut counters) = (Overlay::new(at.view), at.counters);
     let mut named = BTreeSet::new();
     let (mut outcomes, mut effects) = (Vec::with_capacity(writes.len()), Vec::new());
     let mut bytes = 0;
     for (position, write) in writes.iter().enumerate() {
+        let mut abort = |culprit| {
+            trail.abort();
+            (WriteOutcome::aborted(writes.len(), position, culprit), Vec::new(), at.counters)
+        };
         if bytes > validate::BATCH_ROW_BYTES {
-            return Ok((
-                WriteOutcome::aborted(writes.len(), position, batch_too_large()),
-                Vec::new(),
-                at.counters,
-            ));
+            return Ok(abort(batch_too_large()));
         }
         let stamp = WriteContext { counters, named: Some(&named), ..at.write_context(position) };
         let applied = match write::decide(&overlay, &stamp, write) {
             Ok(applied) => applied,
-            Err(Stop::Rejected(culprit)) => {
-                return Ok((WriteOutcome::aborted(writes.len(), position, culprit), Vec::new(), at.counters));
-            }
+            Err(Stop::Rejected(culprit)) => return Ok(abort(culprit)),
             Err(fault) => return Err(fault),
         };
+        trail.add(write, &applied);
         counters = count(counters, &applied, stamp.revision);
         named.extend(&applied.drafted);
         overlay.apply(&applied.effects);

@@ -6,6 +6,8 @@
 //! either node fails between fetches. The copy must match the originating node's *checkpoints*, which are signed statements of
 //! the size and Merkle root of its log.
 
+mod transfer;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,6 +16,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dancu_encryption::Files;
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::Checkpoint;
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
@@ -29,6 +32,7 @@ use super::{ClosedReason, folder, logs, record};
 pub use crate::storage::audit_index::RecordPosition;
 use crate::storage::audit_index::{AuditIndex, Rows};
 use crate::storage::error::StorageError;
+use crate::storage::files::remove;
 
 /// The directory of the index.
 const INDEX: &str = "seen";
@@ -160,13 +164,13 @@ impl Archive {
         Ok(LogCopy { disk, kept, known: 0, asked_at_ms: 0, bad: None })
     }
 
-    /// Returns the ids of the other nodes whose logs have a copy here.
+    /// Returns the ids of the other nodes whose logs have a copy here. The write log is not among them.
     ///
     /// # Errors
     /// Disk failures.
     pub fn nodes(&self) -> Result<Vec<u64>, StorageError> {
         let mut nodes = logs(&self.data)?;
-        nodes.retain(|node| *node != self.owner.node_id);
+        nodes.retain(|node| ![self.owner.node_id, WRITE_LOG].contains(node));
         Ok(nodes)
     }
 
@@ -239,6 +243,16 @@ impl Archive {
             .ok_or_else(|| AuditError::Closed("the number of its hashes is wrong".to_owned()))?;
         let copy = self.copy(node_id)?;
         copy.lock().disk.begin_after(&before)
+    }
+
+    /// Deletes a copy, which is created anew on its next use. Blocks.
+    pub(super) fn discard(&self, node_id: u64) -> Result<(), AuditError> {
+        let mut copies = self.copies.lock();
+        if let Some(Ok(copy)) = copies.remove(&node_id) {
+            let reason = "it has been replaced".to_owned();
+            copy.lock().bad = Some(ClosedReason { reason, is_full: false });
+        }
+        Ok(remove(&folder(&self.data, node_id))?)
     }
 
     /// Deletes the segments of a copy that contain only records before `position`. See [`super::Audit::retain`].
@@ -316,8 +330,8 @@ pub(super) fn has_index(data: &Path) -> bool {
 pub(super) fn open_index(data: &Path, files: &Files) -> Result<AuditIndex, StorageError> {
     let audit = data.join("audit");
     for earlier in LEGACY_INDEXES {
-        // The old index can be rebuilt from the logs.
-        let _ = std::fs::remove_dir_all(audit.join(earlier));
+        // The index can be rebuilt from the logs. An old one is in plaintext, so it must not stay behind unnoticed.
+        remove(&audit.join(earlier))?;
     }
     AuditIndex::open_with(&audit.join(INDEX), files)
 }
@@ -389,6 +403,34 @@ mod tests {
         let left: Vec<_> =
             std::fs::read_dir(&audit).unwrap().map(|entry| entry.unwrap().file_name()).collect();
         assert_eq!(left, [INDEX]);
+    }
+
+    #[test]
+    fn failure_to_delete_an_old_index_is_reported() {
+        for earlier in LEGACY_INDEXES {
+            // Permissions cannot stop the root user, so the path is made too long for the system instead. It has just enough room
+            // for the shorter name of the current index.
+            let root = tempfile::tempdir().unwrap();
+            let mut data = root.path().to_owned();
+            let length = 4_096 - "/audit/".len() - earlier.len();
+            while data.as_os_str().len() < length {
+                let left = length - data.as_os_str().len();
+                data.push("d".repeat(if left > 250 { 200 } else { left - 1 }));
+            }
+            std::fs::create_dir_all(data.join("audit")).unwrap();
+            let error = open_index(&data, &Files::default()).err().unwrap().to_string();
+            assert!(error.contains(&format!("audit/{earlier}")), "{error}");
+        }
+    }
+
+    #[test]
+    fn old_index_is_deleted_even_if_it_is_a_file() {
+        let data = tempfile::tempdir().unwrap();
+        let old = data.path().join("audit").join(LEGACY_INDEXES[0]);
+        std::fs::create_dir_all(data.path().join("audit")).unwrap();
+        std::fs::write(&old, "plaintext").unwrap();
+        open_index(data.path(), &Files::default()).unwrap();
+        assert!(!old.exists());
     }
 
     #[test]

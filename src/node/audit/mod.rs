@@ -17,6 +17,9 @@
 //! | `checkpoint` | signed root hashes of a log, and the node's signing key |
 //! | `note` | checkpoints in the format that independent cosigning services (witnesses) use |
 //! | `archive` | on central (voting) nodes, copies of the other nodes' logs and the index over all logs |
+//! | `writes` | on central nodes, the write log, which has the records of applied writes |
+//! | `excerpt` | a part of a log that can be verified alone, for backups and for new central nodes |
+//! | `gaps` | the lost parts of the logs of former members |
 //! | `stale` | rewriting files under the active data key |
 //! | `verify` | offline verification of a log |
 //! | `error` | the errors of a log |
@@ -32,7 +35,7 @@
 //!
 //! Deliberately absent:
 //!
-//! * Audit records for successful writes, because those writes already appear in the change history of the person's record.
+//! * Audit records for people who were loaded offline, before the cluster existed. A search reports that it does not cover them.
 //! * Audit records for requests that were rejected before they were decoded (overload, malformed protobuf), because those
 //!   requests revealed no data.
 //! * The identity numbers by which people were looked up, which are personal data.
@@ -40,6 +43,8 @@
 pub mod archive;
 pub mod checkpoint;
 pub mod error;
+pub(crate) mod excerpt;
+pub(crate) mod gaps;
 pub mod log;
 pub mod merkle;
 pub mod note;
@@ -48,6 +53,7 @@ pub(crate) mod stale;
 #[cfg(test)]
 mod tests;
 pub mod verify;
+pub(crate) mod writes;
 
 use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
@@ -63,6 +69,7 @@ pub use self::log::segments::Segments;
 pub use self::log::{Log, Owner};
 use crate::storage::error::StorageError;
 use dancu_encryption::Files;
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{AccessRecord, Checkpoint};
 use dancu_runtime::config::AuditConfig;
 use dancu_runtime::machine::{self, disk_space, now_ms};
@@ -307,7 +314,7 @@ impl Audit {
     /// See [`Archive::index_new_records`].
     pub fn index_new_records(&self) -> Result<(), AuditError> {
         let mut outcome = Ok(());
-        for node_id in self.archive.nodes()?.into_iter().chain([self.owner.node_id]) {
+        for node_id in self.archive.nodes()?.into_iter().chain([self.owner.node_id, WRITE_LOG]) {
             // A damaged log must not prevent indexing the others.
             let gone_through = self.segments_of(node_id).and_then(|segments| match segments {
                 Some(segments) => self.archive.index_new_records(node_id, &segments),
@@ -343,7 +350,7 @@ impl Audit {
             log.forget(before(log.segments()).min(safe))?;
         }
         let mut outcome = Ok(());
-        for node_id in self.archive.nodes()? {
+        for node_id in self.archive.nodes()?.into_iter().chain([WRITE_LOG]) {
             // An unusable log must not prevent deletions in the others.
             let forgotten = self.archive.segments(node_id).and_then(|segments| match segments {
                 Some(segments) => self.archive.forget(node_id, before(&segments)).map(drop),

@@ -5,6 +5,8 @@
 //! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records, verifies them against that node's
 //!   checkpoint, and indexes them for searches.
 //!
+//! The same tasks maintain the audit log of applied writes (see `write_log`).
+//!
 //! Responses to clients wait for their audit records, but not for a checkpoint, so a partitioned node can keep serving.
 //!
 //! If the cluster rejects a checkpoint, or if this node's audit log does not match its last checkpoint, audit records have been
@@ -32,9 +34,9 @@ use tonic::Status;
 use crate::audit::log::frame;
 use crate::audit::{self, Audit, AuditError};
 use crate::raft::error::Error;
-use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::replica::{Replica, upgrade_after};
+use crate::raft::{audit_copies, leader, write_log};
 use crate::receipt::Keyring;
 use crate::storage::encryption::Rewrite;
 use crate::storage::error::StorageError;
@@ -78,6 +80,14 @@ async fn sign(replica: Weak<Replica>, interval: Duration) {
         if let Err(error) = checkpoint(&replica, audit, Instant::now() + TIMEOUT).await {
             tracing::debug!(%error, "signing a checkpoint of the audit log failed; it will be retried");
         }
+        if !is_central(&replica) {
+            continue;
+        }
+        match write_log::checkpoint(&replica, audit, Instant::now() + TIMEOUT).await {
+            Ok(_) => {}
+            Err(Error::Fault(error)) => tracing::warn!(%error, "this node cannot sign the write log"),
+            Err(error) => tracing::debug!(%error, "signing the write log failed; it will be retried"),
+        }
     }
 }
 
@@ -97,14 +107,24 @@ pub async fn checkpoint(
     let before = last.clone();
     let signed = audit::blocking(move || signer.checkpoint(before.as_ref())).await?;
     let Some(signed) = signed.map_err(|error| closed(replica, audit, &error))? else { return Ok(last) };
+    commit(replica, signed, known, deadline).await.map(Some)
+}
+
+/// Commits a checkpoint and returns it, or a newer one. `known` reads the signer's last accepted checkpoint of that log.
+pub(super) async fn commit(
+    replica: &Replica,
+    signed: Checkpoint,
+    known: impl Fn() -> Result<Option<Checkpoint>, StorageError>,
+    deadline: Instant,
+) -> Result<Checkpoint, Error> {
     let op = Some(Op::AuditCheckpoint(signed.clone()));
     let reply = replica.write(Command { op, ..Command::default() }, deadline).await?;
     match reply.reply {
-        Some(reply::Reply::Checkpointed(_)) => Ok(Some(signed)),
+        Some(reply::Reply::Checkpointed(_)) => Ok(signed),
         refused => {
             // The cluster may have accepted another checkpoint of this node meanwhile.
             let newer = known()?.filter(|newer| newer.size >= signed.size);
-            newer.map(Some).ok_or_else(|| Error::refused(refused))
+            newer.ok_or_else(|| Error::refused(refused))
         }
     }
 }
@@ -146,7 +166,7 @@ pub fn is_central(replica: &Replica) -> bool {
     leader::voters(&replica.raft).contains(&replica.identity.node_id)
 }
 
-/// Fetches new records from the other members that can be reached by `deadline`.
+/// Fetches new records, also of former members, from the other members that can be reached by `deadline`.
 pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
     let Ok(_one_at_a_time) = tokio::time::timeout_at(deadline, replica.locks.fetching.lock()).await else {
         return;
@@ -159,7 +179,8 @@ pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
             }
         }
     });
-    futures::future::join_all(fetching).await;
+    let former = Box::pin(audit_copies::fetch_former(replica, audit, deadline));
+    tokio::join!(futures::future::join_all(fetching), former);
     let (audit, metrics) = (audit.clone(), replica.metrics.clone());
     // Must not run on a runtime worker, because a copy stays locked while its disk hangs.
     let publishing = audit::blocking(move || {
@@ -218,8 +239,10 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
         let reopening = audit.clone();
         drop(audit::blocking(move || reopening.reopen()).await);
         let central = is_central(&replica);
+        let mut maintained = Ok(());
         if central {
             fetch(&replica, &audit, Instant::now() + FETCH_TIMEOUT).await;
+            maintained = maintain_write_log(&replica, &audit, retention_days).await;
         }
         let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
         let tidying = audit::blocking(move || {
@@ -231,12 +254,12 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
             };
             indexed.and(retained)
         });
-        match tidying.await {
+        match tidying.await.map(|tidied| maintained.and(tidied.map_err(Error::from))) {
             Ok(Ok(())) => last_error.clear(),
             Err(_) => {}
             Ok(Err(error)) => {
                 if last_error != error.to_string() {
-                    tracing::warn!(%error, "indexing the audit logs failed; it will be retried");
+                    tracing::warn!(%error, "maintaining the audit logs failed; it will be retried");
                     last_error = error.to_string();
                 }
             }
@@ -244,14 +267,31 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
     }
 }
 
+/// Copies the new records of the write log, and deletes those past the retention period, for a limited time.
+async fn maintain_write_log(replica: &Replica, audit: &Arc<Audit>, retention_days: u64) -> Result<(), Error> {
+    let deadline = Instant::now() + FETCH_TIMEOUT;
+    write_log::copy(replica, audit, deadline).await?;
+    while retention_days > 0 && write_log::retain(replica, retention_days * 86_400_000).await? {
+        if Instant::now() >= deadline {
+            break;
+        }
+    }
+    Ok(())
+}
+
 impl Node {
-    /// Fetches new audit records from the other nodes that can be reached by `deadline`, and returns how much of each log is
-    /// indexed here.
+    /// This node's newest checkpoint of the write log, which covers all acknowledged writes if they can be copied in time.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] if this node has no audit log, or is a learner and therefore has only its own; [`Error::Fault`] if
-    /// the disk fails.
-    pub async fn fetch_audit(&self, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
+    /// As [`Node::fetch_audit`] and [`Replica::write`].
+    pub(super) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
+        let (replica, audit) = self.central_audit()?;
+        write_log::catch_up(replica, audit, deadline.min(Instant::now() + FETCH_TIMEOUT)).await;
+        write_log::checkpoint(replica, audit, deadline).await
+    }
+
+    /// The replica and the audit trail of a central node.
+    fn central_audit(&self) -> Result<(&Arc<Replica>, &Arc<Audit>), Error> {
         let replica = self.replica()?;
         let Some(audit) = &replica.audit else {
             return Err(Error::ClusterState("this node has no audit log".to_owned()));
@@ -262,19 +302,37 @@ impl Node {
             let names = names.join(", ");
             return Err(Error::ClusterState(format!("this node has only its own log: ask one of {names}")));
         }
-        fetch(replica, audit, deadline).await;
+        Ok((replica, audit))
+    }
+
+    /// Fetches new audit records from the other nodes that can be reached by `deadline`, and returns how much of each log is
+    /// indexed here. The write log is the last one.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] if this node has no audit log, or is a learner and therefore has only its own; [`Error::Fault`] if
+    /// the disk fails.
+    pub async fn fetch_audit(&self, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
+        let (replica, audit) = self.central_audit()?;
+        // Boxed, because these futures are too deeply nested for the compiler to lay them out within a call.
+        let (reads, writes) = (
+            Box::pin(fetch(replica, audit, deadline)),
+            Box::pin(write_log::catch_up(replica, audit, deadline)),
+        );
+        let ((), writes) = tokio::join!(reads, writes);
         let members =
             leader::members(&replica.raft).into_iter().map(|(member, _)| (member.node_id, member.name));
         let names: BTreeMap<u64, String> = members.collect();
-        let audit = audit.clone();
+        let logs = audit.clone();
         let looked = audit::blocking(move || {
-            if let Err(error) = audit.index_new_records() {
+            if let Err(error) = logs.index_new_records() {
                 // The coverage of that node then stops growing, which the response shows.
                 tracing::warn!(%error, "indexing an audit log failed");
             }
-            coverage(&audit, names)
+            coverage(&logs, names)
         });
-        Ok(looked.await??)
+        let mut coverage = audit_copies::with_gaps(replica, audit, looked.await??).await?;
+        coverage.push(write_log::coverage(replica, audit, writes).await?);
+        Ok(coverage)
     }
 }
 
@@ -296,7 +354,7 @@ fn coverage(audit: &Audit, mut names: BTreeMap<u64, String>) -> Result<Vec<LogCo
                 Err(_) => (0, through, 0),
             }
         };
-        Ok(LogCoverage { node_id, name, held, known: known.max(held), asked_at_ms })
+        Ok(LogCoverage { node_id, name, held, known: known.max(held), asked_at_ms, ..LogCoverage::default() })
     };
     names.into_iter().map(of).collect()
 }

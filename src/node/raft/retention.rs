@@ -60,7 +60,11 @@ async fn step(replica: &Replica, retention_ms: u64) -> bool {
             return false;
         }
     }
-    let op = Op::CompactHistory(CompactHistory { superseded_before_ms, max_versions: STEP });
+    let op = Op::CompactHistory(CompactHistory {
+        superseded_before_ms,
+        max_versions: STEP,
+        write_log_start: None,
+    });
     match replica.proposer.propose_own(op).await.map(|reply| reply.reply) {
         Ok(Some(reply::Reply::Compacted(versions))) => {
             tracing::debug!(versions, "compacted the history");

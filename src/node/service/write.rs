@@ -110,7 +110,9 @@ pub async fn decided(
 pub fn validated_context(call: &Call, context: Option<RequestContext>) -> Result<RequestContext, Status> {
     let mut context = context.unwrap_or_default();
     validate::context_for_write(&context)?;
-    let identified = call.identify(&context).and_then(|_| call.shared.identify_officer(&call.connection, &mut context));
-    identified.inspect_err(|why| call.shared.record_mismatch(call.method, &call.connection, &context, why))?;
+    let identified =
+        call.identify(&context).and_then(|_| call.shared.identify_officer(&call.connection, &mut context));
+    identified
+        .inspect_err(|why| call.shared.record_mismatch(call.method, &call.connection, &context, why))?;
     Ok(context)
 }

@@ -1,26 +1,29 @@
 //! Audit records for writes.
 //!
-//! An applied write needs no audit record, because it appears in the history of the person records that it changed. This module
-//! audits four other kinds of writes:
+//! The record of an applied write is committed together with the write (see `audit::writes`). This module describes the sender
+//! for that record, and audits four other kinds of writes in this node's own log:
 //!
 //! - Rejected writes, because a rejection also reveals something to the caller.
 //! - Checks of writes, whatever their outcome, because they leave no history. Like a read, a check gets no response unless its
 //!   record can be written.
 //! - Changes to policies, permissions and consents, because the registry does not keep their earlier versions.
-//! - Writes through a gateway, because the history names only the agency.
+//! - Before cluster version 4, writes through a gateway, because the history names only the agency.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use dancu_domain::level::STANDING;
 use dancu_domain::policy::needs_of;
+use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, ErrorReason, LiftGuessesRequest, RequestContext, SuspendAgencyRequest,
     WriteOutcome,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::put_policy_item::Item;
-use dancu_proto::store::{Command, Reply, reply};
+use dancu_proto::store::{Command, Reply, Sender, reply};
 use dancu_runtime::machine::now_ms;
 use serde::Serialize;
 use tonic::{Code, Status};
@@ -125,6 +128,24 @@ impl WriteAudit {
     }
 }
 
+impl ConnectionContext {
+    /// The sender of a write that arrives on this connection.
+    pub(super) fn sender(&self, method: &str) -> Sender {
+        Sender { method: method.to_owned(), caller: self.name.clone(), certificate: self.certificate.clone() }
+    }
+}
+
+/// Removes the people whom the write log names from `seen`, if every write of the reply was applied. The request then has a second
+/// record only if its reply reveals something about other people.
+fn leave_to_write_log(seen: &mut AccessRecord, reply: &Reply) {
+    let mut written = BTreeSet::new();
+    for outcome in reply.outcomes() {
+        let Some(Outcome::Written(applied)) = &outcome.outcome else { return };
+        written.extend(applied.others.iter().copied().chain([applied.person_uid]));
+    }
+    seen.persons.retain(|person| !written.contains(&person.uid));
+}
+
 /// Serializes the full content of a change that has no other history.
 fn in_full(what: &str, item: &impl Serialize) -> String {
     serde_json::to_string(item).map_or_else(|why| format!("{what}: {why}"), |item| format!("{what} {item}"))
@@ -170,17 +191,29 @@ impl Shared {
         method: &str,
         connection: &ConnectionContext,
         asked: WriteAudit,
-        seen: AccessRecord,
+        mut seen: AccessRecord,
         outcome: Result<&Reply, &Status>,
     ) -> Result<(), Status> {
         let is_check = asked.is_check;
+        if let Ok(reply) = outcome
+            && !seen.persons.is_empty()
+            && !is_check
+            && self.has_write_log()
+        {
+            leave_to_write_log(&mut seen, reply);
+        }
         let Some(record) = asked.record(seen, outcome) else { return Ok(()) };
         let recorded = self.record_as(AccessRecord { method: method.to_owned(), ..record }, connection);
         if is_check { recorded } else { Ok(()) }
     }
 
-    /// Audits a write that comes through a gateway, because the history of a record names only the agency. This happens before the
-    /// write is proposed, so that a gateway cannot avoid it by disconnecting.
+    /// True if the cluster version records applied writes.
+    fn has_write_log(&self) -> bool {
+        self.node.replica().is_ok_and(|replica| replica.state.level() >= STANDING)
+    }
+
+    /// Audits a write that comes through a gateway if there is no write log, because the history of a record names only the agency.
+    /// This happens before the write is proposed, so that a gateway cannot avoid it by disconnecting.
     ///
     /// # Errors
     /// `AUDIT_UNAVAILABLE`.
@@ -190,7 +223,7 @@ impl Shared {
         connection: &ConnectionContext,
         asked: &WriteAudit,
     ) -> Result<(), Status> {
-        if connection.gateway.is_none() || asked.is_check || asked.has_no_history {
+        if connection.gateway.is_none() || asked.is_check || asked.has_no_history || self.has_write_log() {
             return Ok(());
         }
         let (method, context, result) = (method.to_owned(), asked.context.clone(), "SUBMITTED".to_owned());
@@ -199,7 +232,34 @@ impl Shared {
 
     /// Audits a call that was rejected before its request was read.
     pub(super) fn record_refusal(&self, method: &str, connection: &ConnectionContext, why: &Status) {
-        let mut record = AccessRecord { method: method.to_owned(), ..AccessRecord::default() };
+        let context = connection.officer.is_some().then(RequestContext::default);
+        self.record_denial(method, connection, context, why);
+    }
+
+    /// Audits a write whose valid context was rejected, if the reason is that it names another agency or officer.
+    pub(super) fn record_mismatch(
+        &self,
+        method: &str,
+        connection: &ConnectionContext,
+        context: &RequestContext,
+        why: &Status,
+    ) {
+        if status::reason_of(why) == Some(ErrorReason::AgencyMismatch) {
+            self.record_denial(method, connection, Some(context.clone()), why);
+        }
+    }
+
+    fn record_denial(
+        &self,
+        method: &str,
+        connection: &ConnectionContext,
+        mut context: Option<RequestContext>,
+        why: &Status,
+    ) {
+        if let Some(context) = &mut context {
+            connection.attribute(context);
+        }
+        let mut record = AccessRecord { method: method.to_owned(), context, ..AccessRecord::default() };
         refuse(&mut record, why);
         // The call is rejected whether or not it can be recorded.
         drop(self.record_as(record, connection));
@@ -207,8 +267,11 @@ impl Shared {
 
     fn record_as(&self, record: AccessRecord, connection: &ConnectionContext) -> Result<(), Status> {
         let Some(audit) = self.node.audit() else { return Ok(()) };
-        let recorded =
-            audit.record(AccessRecord { caller: connection.name.clone(), ..record }).map_err(|error| {
+        let certificate =
+            connection.officer.as_ref().map(|_| connection.certificate.clone()).unwrap_or_default();
+        let recorded = audit
+            .record(AccessRecord { caller: connection.name.clone(), certificate, ..record })
+            .map_err(|error| {
                 tracing::debug!(%error, "a write was not recorded");
                 status::audit_unavailable()
             })?;

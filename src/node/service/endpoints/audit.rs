@@ -14,6 +14,7 @@ mod history;
 use std::sync::Arc;
 
 use dancu_messages::{Text, api};
+use dancu_proto::WRITE_LOG;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Checkpoint, ErrorReason, ExportAccessesRequest, ExportAccessesResponse, GetCheckpointRequest,
@@ -71,6 +72,10 @@ async fn newest(call: &Lookup, node_id: u64) -> Result<Checkpoint, Status> {
 /// Returns a node's log and its newest checkpoint. Fails unless this node has all records that the checkpoint covers.
 async fn provable(call: &Lookup, node_id: u64) -> Result<(Arc<Segments>, Checkpoint), Status> {
     let audit = call.audit()?.clone();
+    if node_id == WRITE_LOG {
+        // This brings the copy up to date, and may create it.
+        newest(call, node_id).await?;
+    }
     let segments = read_log_blocking(move || audit.segments_of(node_id)).await?;
     let segments = segments.ok_or_else(|| unknown("node_id", api::AUDIT_COPY_NOT_FOUND))?;
     let checkpoint = newest(call, node_id).await?;

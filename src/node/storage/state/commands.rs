@@ -1,10 +1,10 @@
 //! The commands of a log entry, kept in both encoded and decoded form.
 //!
 //! The encoded form is needed for hashing. The request table, which deduplicates retries, stores a hash of each command in order
-//! to reject a request id that is reused with different content. The hash covers the command's encoded bytes, except for two
-//! fields that may differ in a retry: `context` (the request's metadata) and `entropy` (random bytes that the leader adds). The
-//! leader encodes a command once, with its fields in field number order. Nodes keep these bytes, because encoding the command
-//! again would take longer than hashing it.
+//! to reject a request id that is reused with different content. The hash covers the command's encoded bytes, except for three
+//! fields that may differ in a retry: `context` (the request's metadata), `entropy` (random bytes that the leader adds) and
+//! `sender` (the method and the certificate). The leader encodes a command once, with its fields in field number order. Nodes keep
+//! these bytes, because encoding the command again would take longer than hashing it.
 
 use bytes::Bytes;
 use dancu_proto::store::{Batch, Command, LogId};
@@ -18,6 +18,8 @@ use crate::storage::error::StorageError;
 const CONTEXT: u32 = 1;
 /// The field number of `Command.entropy`.
 const ENTROPY: u32 = 6;
+/// The field number of `Command.sender`.
+const SENDER: u32 = 23;
 
 /// A `store::Batch` with its commands still encoded.
 #[derive(Clone, PartialEq, Message)]
@@ -81,7 +83,7 @@ pub(super) fn op_sha256(encoded: &[u8]) -> Result<[u8; 32], DecodeError> {
         let field = rest;
         let (tag, wire_type) = decode_key(&mut rest)?;
         skip_field(wire_type, tag, &mut rest, DecodeContext::default())?;
-        if !matches!(tag, CONTEXT | ENTROPY) {
+        if !matches!(tag, CONTEXT | ENTROPY | SENDER) {
             hash.update(&field[..field.len() - rest.len()]);
         }
     }
@@ -98,7 +100,7 @@ mod tests {
     use dancu_proto::registry::write::Write as Kind;
     use dancu_proto::registry::{CreatePerson, Write};
     use dancu_proto::store::command::Op;
-    use dancu_proto::store::{AllocateNode, Batch};
+    use dancu_proto::store::{AllocateNode, Batch, Sender};
     use dancu_testkit::fixtures::{context, full_person};
 
     use super::*;
@@ -119,7 +121,8 @@ mod tests {
             let alone = Command { op, ..Command::default() };
             let expected = Sha256::digest(alone.encode_to_vec());
             let asked = Command { context: Some(context()), entropy: vec![7; 16].into(), ..alone };
-            for command in [asked.clone(), Command { entropy: Bytes::new(), ..asked }] {
+            let sender = Some(Sender { certificate: "0a".into(), ..Sender::default() });
+            for command in [asked.clone(), Command { entropy: Bytes::new(), sender, ..asked }] {
                 assert_eq!(op_sha256(&command.encode_to_vec()).unwrap(), expected);
             }
         }

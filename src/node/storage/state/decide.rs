@@ -27,7 +27,6 @@ use dancu_proto::store::{
 };
 
 use super::commands::{Commands, op_sha256, undecodable};
-use super::compact;
 use super::generation::Generation;
 use super::position::Position;
 use super::requests::Requests;
@@ -37,6 +36,7 @@ use super::tables::{
     receipt_keys_key, request_key, superseded_key,
 };
 use super::view::{Tables, record, version_of};
+use super::{compact, writes};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -125,7 +125,12 @@ impl<'a, 't> EntryBuilder<'a, 't> {
     }
 
     fn compact(&mut self, request: &CompactHistory) -> Result<Reply, StorageError> {
-        let deleted = compact::compact(self.generation, &mut self.rows, &mut self.position.first, request)?;
+        let mut deleted = 0;
+        if let Some(start) = &request.write_log_start {
+            writes::forget(self.generation, &mut self.rows, &self.position, start)?;
+        } else {
+            deleted = compact::compact(self.generation, &mut self.rows, &mut self.position.first, request)?;
+        }
         self.compacted += deleted;
         let revision = self.position.counters.revision;
         Ok(Reply { reply: Some(reply::Reply::Compacted(deleted)), revision })
@@ -176,9 +181,12 @@ impl<'a, 't> EntryBuilder<'a, 't> {
 
     fn decide(&mut self, command: &Command) -> Result<Reply, StorageError> {
         self.apply_pending();
-        let decision = command::decide(&self.view, self.position.counters, command)?;
+        let (decision, record) = command::decide_with_record(&self.view, self.position.counters, command)?;
         self.position.counters = decision.counters;
         self.execute(decision.effects)?;
+        if let Some(record) = record {
+            writes::add(&mut self.rows, &mut self.position, record);
+        }
         Ok(decision.reply)
     }
 

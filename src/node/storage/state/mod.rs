@@ -138,6 +138,7 @@ mod view;
 mod warm_up;
 mod withdrawn;
 mod write;
+mod writes;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -176,6 +177,7 @@ pub use self::replaced::replaced_by;
 pub use self::resolve::Resolved;
 pub use self::snapshot::{Frozen, Snapshot};
 pub use self::view::{AsOf, AsOfError, ReadError, StateView};
+pub use self::writes::WriteRecords;
 
 /// The observable position of the state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

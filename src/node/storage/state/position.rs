@@ -41,6 +41,8 @@ pub(super) struct Position {
     pub point: Option<(u64, [u8; 32])>,
     /// The dancu release that raised the cluster version; empty if unknown.
     pub raised_by: Arc<str>,
+    /// The number of records in the write log (see `writes`).
+    pub recorded_writes: u64,
 }
 
 impl Position {
@@ -80,6 +82,7 @@ impl Position {
             },
             first: FirstRevision { revision: applied.first_revision, at_ms: applied.first_revision_at_ms },
             raised_by: applied.raised_by.into(),
+            recorded_writes: applied.recorded_writes,
             point: applied.compared_hash.as_ref().try_into().ok().map(|hash| (applied.compared_index, hash)),
             chain_hash: chain_hash
                 .map_err(|_| StorageError::corrupt(Table::Meta.row(), "the chain hash is not 32 bytes"))?,
@@ -101,6 +104,7 @@ impl Position {
             first_revision: self.first.revision,
             first_revision_at_ms: self.first.at_ms,
             raised_by: self.raised_by.to_string(),
+            recorded_writes: self.recorded_writes,
             compared_index: self.point.map_or(0, |(index, _)| index),
             compared_hash: self.point.map_or_else(Default::default, |(_, hash)| hash.to_vec().into()),
         }
@@ -119,6 +123,7 @@ impl Position {
             first_revision: self.first.revision,
             first_revision_at_ms: self.first.at_ms,
             raised_by: self.raised_by.to_string(),
+            recorded_writes: self.recorded_writes,
         }
     }
 
@@ -149,6 +154,7 @@ impl Position {
             (new.time_ms < now.time_ms, "the time would go back"),
             (new.level < now.level, "the level would fall"),
             (new.first_revision < now.first_revision, "the history would begin earlier"),
+            (new.recorded_writes < now.recorded_writes, "an audit record would be overwritten"),
         ] {
             if decreases {
                 return Err(why);
@@ -157,6 +163,7 @@ impl Position {
         let store::Counters { revision, next_person_uid, next_node_id, time_ms, persons, level, .. } = *new;
         self.counters = Counters { revision, next_person_uid, next_node_id, time_ms, persons, level };
         self.first = FirstRevision { revision: new.first_revision, at_ms: new.first_revision_at_ms };
+        self.recorded_writes = new.recorded_writes;
         if *new.raised_by != *self.raised_by {
             self.raised_by = new.raised_by.as_str().into();
         }

@@ -8,7 +8,7 @@ use dancu_domain::command::Alias;
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::store::{
     self, AuditLogRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, RequestRow,
-    StoredMembership, SupersededRow,
+    StoredMembership, SupersededRow, WriteLogStart,
 };
 use prost::Message;
 
@@ -33,7 +33,8 @@ pub(super) enum Table {
     /// Node id -> the node's name at assignment.
     Node = 6,
     /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also holds the nodes'
-    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision.
+    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision, and
+    /// the records of the write log (see `writes`).
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
@@ -130,7 +131,7 @@ rows! {
     Request: RequestRow;
     Node: NodeRow;
     Policy: PolicyRow;
-    Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow;
+    Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart;
 }
 
 /// Row of the meta table: the last entry applied and the counters, without the membership.
@@ -145,6 +146,18 @@ pub(super) fn audit_log_key(node_id: u64) -> Vec<u8> {
     [b"audit/", &node_id.to_be_bytes()[..]].concat()
 }
 
+/// Key prefix of the records of the write log. It sorts before the other keys of the meta table, which are rewritten all the time.
+/// A new table file therefore overlaps only the newest records, and RocksDB need not compact the older ones again.
+pub(super) const WRITE_RECORDS: &[u8] = b"a/";
+
+/// Row of the meta table: the oldest record of the write log that has not been deleted.
+pub(super) const WRITE_LOG_START_KEY: &[u8] = b"write_log_start";
+
+/// Key of the row of the meta table for a record of the write log.
+pub(super) fn write_record_key(position: u64) -> Vec<u8> {
+    [WRITE_RECORDS, &position.to_be_bytes()].concat()
+}
+
 /// The key of a row in the policy table. Where a uid follows a string, a zero byte separates them, which is unambiguous because
 /// all strings are printable.
 pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
@@ -156,6 +169,9 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::ConsentOf(uid, id) => [&consents_of(*uid), id.as_bytes()].concat(),
         PolicyKey::Guesses(agency, uid) => [GUESSES, agency.as_bytes(), b"\0", &uid.to_be_bytes()].concat(),
         PolicyKey::Calls(agency) => [b"n", agency.as_bytes()].concat(),
+        PolicyKey::OfficerReads { agency, officer, policy } => {
+            format!("o{agency}\0{officer}\0{policy}").into_bytes()
+        }
         PolicyKey::Feed(name) => [b"f", name.as_bytes()].concat(),
         PolicyKey::TokenKey(agency) => [b"t", agency.as_bytes()].concat(),
         PolicyKey::Recovery => b"l".to_vec(),

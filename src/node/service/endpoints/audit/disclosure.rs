@@ -1,16 +1,17 @@
-//! DiscloseAccesses, which lists the accesses that agencies have made to a person's data, for disclosure to that person.
+//! DiscloseAccesses, which lists the agencies' reads and writes of a person's data, for disclosure to that person.
 //!
 //! An access can be hidden from the person for a time. A hidden access leaves no trace in the response: each page of results has
 //! as many entries as if the access had never happened, and the next-page token refers to the last access shown.
 
+use dancu_domain::protection::Veil;
 use dancu_proto::registry::{
-    AccessRecord, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess, Operation,
-    RequestContext,
+    AccessRecord, AccessedPerson, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess,
+    Operation, RequestContext, WriteKind,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
-use super::history::{fetch_all_logs, limit, limit_to, place, read, records_of, token};
+use super::history::{fetch_all_logs, limit, limit_to, mark_undone, place, read, records_of, token};
 use super::read_log_blocking;
 use crate::audit::archive::RecordPosition;
 use crate::audit::{Audit, AuditError};
@@ -29,16 +30,22 @@ pub async fn to_person(
     let (limit, after) = (limit(request.limit)?, place(&request.page)?);
     let view = call.read(None, |licence| licence.may(Operation::DiscloseAccesses, "")).await?;
     let uids = records_of(&view, &key)?;
+    let veil = uids.last().map_or(Ok(Veil::default()), |uid| view.veil(*uid))?;
+    let asker = view.licence().agency().map(|agency| agency.agency_id.clone());
     let (audit, coverage) = fetch_all_logs(call).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
+    let is_told = move |access: &AccessRecord| {
+        may_be_disclosed(access, now_ms) && !is_veiled(access, veil, asker.as_deref())
+    };
     let found = read_log_blocking(move || {
-        let mut found = disclosed(&audit, &uids, after, (limit + 1, max_bytes), now_ms)?;
+        let mut found = disclosed(&audit, &uids, after, (limit + 1, max_bytes), is_told)?;
         found.iter_mut().for_each(|access| limit_to(access, &uids));
         Ok(found)
     });
     let mut found = found.await?;
     let is_last = found.len() <= limit;
     found.truncate(limit);
+    mark_undone(call, &mut found)?;
     let last = found.last().filter(|_| !is_last).map(|access| RecordPosition {
         time_ms: access.time_ms,
         node_id: access.node_id,
@@ -55,13 +62,18 @@ fn disclosed(
     uids: &[u64],
     mut after: Option<RecordPosition>,
     (limit, max_bytes): (usize, usize),
-    now_ms: u64,
+    is_told: impl Fn(&AccessRecord) -> bool,
 ) -> Result<Vec<AccessRecord>, AuditError> {
     let mut found = Vec::new();
     while found.len() < limit {
         let places = audit.archive().index()?.of_persons(uids, after, STEP + 1)?;
         let wanted = (limit - found.len(), max_bytes);
-        let page = read(audit, &places, STEP, wanted, |access| may_be_disclosed(access, now_ms))?;
+        let is_about_them =
+            |seen: &AccessedPerson| uids.contains(&seen.uid) || uids.contains(&seen.merged_from);
+        let is_shown = |access: &AccessRecord| {
+            is_told(access) && access.persons.iter().any(|seen| is_about_them(seen) && !is_secret(seen))
+        };
+        let page = read(audit, &places, STEP, wanted, is_shown)?;
         found.extend(page.accesses);
         match page.last {
             Some(last) => after = Some(last),
@@ -78,9 +90,30 @@ fn may_be_disclosed(access: &AccessRecord, now_ms: u64) -> bool {
     is_of_agency && access.withheld_until_ms <= now_ms
 }
 
+/// Whether a protection hides an access from the agency that asks. The offices that dealt with a person reveal where the person
+/// lives or lived. An agency's own reads tell it nothing new, but the fields that its writes changed would confirm a guess.
+fn is_veiled(access: &AccessRecord, veil: Veil, asker: Option<&str>) -> bool {
+    let is_own = access.context.as_ref().map(|context| context.agency_id.as_str()) == asker;
+    let is_write = access.persons.iter().any(|seen| seen.write.is_some());
+    (is_write || !is_own) && (veil.hides_whereabouts() || veil.seals(access.revision))
+}
+
+/// True for a write that ordered or lifted a protection, whose existence is itself a secret.
+fn is_secret(seen: &AccessedPerson) -> bool {
+    seen.write.as_ref().is_some_and(|write| write.kind() == WriteKind::Protection)
+}
+
 /// Adds the agency's name and the procedure's purpose to an access, and removes the details that are internal to the agency.
 fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
+    // The serial number identifies the officer.
+    access.certificate.clear();
+    access.persons.retain(|seen| !is_secret(seen));
     for seen in &mut access.persons {
+        seen.through_protection = false;
+        // The name of a changed field reveals that the field has, or had, a value.
+        if let Some(write) = &mut seen.write {
+            write.fields.retain(|field| view.licence().readable_fields().any(|it| i32::from(it) == *field));
+        }
         (seen.uid, seen.merged_from) =
             (view.licence().known(seen.uid), view.licence().known(seen.merged_from));
     }
@@ -106,6 +139,26 @@ fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hidden_whereabouts_leave_only_the_askers_own_reads() {
+        use dancu_proto::registry::{Person, Protection, ProtectionKind};
+        let protections = vec![Protection { kind: ProtectionKind::Whereabouts.into(), ..Default::default() }];
+        let veil = Veil::of(&Person { protections, ..Person::default() }, &Default::default());
+        let cases = [("VNEID", false, false), ("VNEID", true, true), ("H01", false, true)];
+        for (agency, is_write, is_hidden) in cases {
+            let access = AccessRecord {
+                context: Some(RequestContext { agency_id: agency.into(), ..Default::default() }),
+                persons: vec![AccessedPerson {
+                    write: is_write.then(Default::default),
+                    ..Default::default()
+                }],
+                ..AccessRecord::default()
+            };
+            assert_eq!(is_veiled(&access, veil, Some("VNEID")), is_hidden, "{agency} {is_write}");
+            assert!(!is_veiled(&access, Veil::default(), Some("VNEID")));
+        }
+    }
 
     #[test]
     fn withheld_accesses_and_those_of_auditors_are_not_disclosed() {

@@ -4,17 +4,18 @@
 use std::sync::Arc;
 
 use dancu_messages::api;
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AccessHistoryRequest, AccessHistoryResponse, AccessRecord, LogCoverage, PersonKey, QueryAccessesRequest,
     QueryAccessesResponse,
 };
 use prost::Message;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::read_log_blocking;
 use crate::audit::archive::RecordPosition;
-use crate::audit::{Audit, AuditError, record};
+use crate::audit::{Audit, AuditError, gaps, record};
 use crate::service::gateway;
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
@@ -44,7 +45,11 @@ pub async fn of_person(
     let key = valid_key(request.key, "key")?;
     let (limit, after) = (limit(request.limit)?, place(&request.page)?);
     let view = call.read(request.options.as_ref(), |_| Ok(())).await?;
-    let uids = records_of(&view, &key)?;
+    // A restore may have lost a record whose accesses remain. Its uid is never used again.
+    let (uids, unknown) = match (records_of(&view, &key), &key.key) {
+        (Err(why), Some(Key::PersonUid(uid))) if why.code() == Code::NotFound => (vec![*uid], Some(why)),
+        (uids, _) => (uids?, None),
+    };
     let (audit, coverage) = fetch_all_logs(call).await?;
     let max_bytes = call.max_message_bytes() / 2;
     let page = read_log_blocking(move || {
@@ -53,7 +58,11 @@ pub async fn of_person(
         page.accesses.iter_mut().for_each(|access| limit_to(access, &uids));
         Ok(page)
     });
-    let page = page.await?;
+    let mut page = page.await?;
+    if let Some(why) = unknown.filter(|_| page.accesses.is_empty() && after.is_none()) {
+        return Err(why);
+    }
+    mark_undone(call, &mut page.accesses)?;
     Ok(AccessHistoryResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
 }
 
@@ -69,6 +78,18 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
     Ok(uids)
 }
 
+/// Marks the writes that a restore has undone.
+pub(super) fn mark_undone(call: &Lookup, accesses: &mut [AccessRecord]) -> Result<(), Status> {
+    let policies = call.shared.node.policies()?;
+    let Some(lineage) = policies.recovery().and_then(|recovery| recovery.lineage.as_ref()) else {
+        return Ok(());
+    };
+    for access in accesses {
+        access.undone = access.node_id == WRITE_LOG && lineage.lost(access.revision).is_some();
+    }
+    Ok(())
+}
+
 /// Removes other people from an access.
 pub(super) fn limit_to(access: &mut AccessRecord, uids: &[u64]) {
     access.persons.retain(|seen| uids.contains(&seen.uid) || uids.contains(&seen.merged_from));
@@ -81,14 +102,18 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
         // Results are ordered newest first, so this skips all records at or after `until_ms`.
         after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: u64::MAX });
     }
-    let (audit, coverage) = fetch_all_logs(call).await?;
+    let (audit, mut coverage) = fetch_all_logs(call).await?;
+    for of in &mut coverage {
+        of.gaps.retain(|gap| gaps::overlaps(gap, request.from_ms, request.until_ms));
+    }
     let max_bytes = call.max_message_bytes() / 2;
     let page = read_log_blocking(move || {
         let mut places = audit.archive().index()?.all(after, MAX_SEARCHED + 1)?;
         places.retain(|place| place.time_ms >= request.from_ms);
         read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), |access| fits(&request, access))
     });
-    let page = page.await?;
+    let mut page = page.await?;
+    mark_undone(call, &mut page.accesses)?;
     let seen = page.accesses.iter().flat_map(|access| &access.persons);
     seen.for_each(|person| call.access_record.add_person(person.uid, person.merged_from));
     Ok(QueryAccessesResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
@@ -109,6 +134,8 @@ fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
         && is(&request.request_id, &context.request_id)
         && is(&request.method, &access.method)
         && (!request.refused || access.code != 0)
+        && (!request.writes || access.node_id == WRITE_LOG)
+        && (!request.through_protection || access.persons.iter().any(|person| person.through_protection))
 }
 
 /// Fetches new records from the reachable nodes. Returns the audit trail and how much of each node's log this node has.

@@ -14,8 +14,8 @@ use dancu_domain::validate;
 use dancu_messages::api;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
-    Atomicity, CreatePerson, ErrorReason, ImportReject, ImportRequest, ImportResponse, Person,
-    RequestContext, ResponseMeta, Write, WriteOutcome, write_outcome,
+    Atomicity, CreatePerson, ImportReject, ImportRequest, ImportResponse, Person, RequestContext,
+    ResponseMeta, Write, WriteOutcome, write_outcome,
 };
 use dancu_proto::store::{WriteSet, command};
 use futures::stream::{self, BoxStream, StreamExt};
@@ -80,13 +80,7 @@ impl Reader {
     async fn chunk(&mut self) -> Result<Option<Chunk>, Status> {
         let Some(request) = self.shared.next_part(&mut self.chunks).await? else { return Ok(None) };
         if self.import.is_none() {
-            let context = import_context(&self.shared, &self.connection, request.context);
-            // The dispatcher does not see errors inside a stream, so this one is audited here.
-            self.import = Some(context.inspect_err(|why| {
-                if status::reason_of(why) == Some(ErrorReason::AgencyMismatch) {
-                    self.shared.record_refusal(IMPORT, &self.connection, why);
-                }
-            })?);
+            self.import = Some(import_context(&self.shared, &self.connection, request.context)?);
             // A resumed import starts at its first unacknowledged chunk.
             self.next = request.chunk;
         }
@@ -119,8 +113,9 @@ fn import_context(
 ) -> Result<RequestContext, Status> {
     let mut context = context.unwrap_or_default();
     validate::context_for_import(&context)?;
-    connection.caller.agency(&context)?;
-    shared.identify_officer(connection, &mut context)?;
+    let is_own = connection.caller.agency(&context).map(drop);
+    let identified = is_own.and_then(|()| shared.identify_officer(connection, &mut context));
+    identified.inspect_err(|why| shared.record_mismatch(IMPORT, connection, &context, why))?;
     Ok(context)
 }
 

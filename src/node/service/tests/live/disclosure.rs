@@ -49,8 +49,8 @@ async fn withheld_accesses_leave_no_trace_in_what_people_learn() {
     }
     let mut trail = AuditClient::new(server.channel.clone());
     let (accesses, tokens) = disclosed(&mut trail, uid).await;
-    assert_eq!(accesses.len(), READS, "{accesses:?}");
-    for access in &accesses {
+    assert_eq!(accesses.len(), READS + 1, "the reads and the creation: {accesses:?}");
+    for access in accesses.iter().filter(|access| access.persons[0].write.is_none()) {
         let context = access.context.clone().unwrap();
         assert_eq!((context.purpose.as_str(), context.procedure_code.as_str()), ("a permit", "1.000000"));
         assert!(context.officer_id.is_empty() && context.request_id.is_empty(), "{context:?}");

@@ -215,7 +215,7 @@ fn merge(survivor: u64, duplicate: u64) -> Op {
 }
 
 fn compact(superseded_before_ms: u64, max_versions: u32) -> Command {
-    let op = Op::CompactHistory(CompactHistory { superseded_before_ms, max_versions });
+    let op = Op::CompactHistory(CompactHistory { superseded_before_ms, max_versions, write_log_start: None });
     Command { op: Some(op), ..Command::default() }
 }
 

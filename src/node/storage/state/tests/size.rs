@@ -112,6 +112,23 @@ fn typical_record_takes_less_than_700_bytes() {
     println!("  table superseded        {:7.1}", version("superseded"));
 }
 
+#[test]
+fn audit_record_of_an_import_takes_less_than_15_bytes_a_person() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();
+    let (mut log, population) = (
+        Log { level: dancu_domain::level::HIGHEST, time_ms: 1_800_000_000_000, ..Log::default() },
+        Population::new(1),
+    );
+    for number in 0..6 {
+        apply_one(&store, log.batch(vec![chunk(&population, number)]));
+    }
+    assert_eq!(store.recorded_writes(), 6);
+    let (persons, bytes) = (store.applied().persons, settled(&store)["meta"]);
+    println!("{bytes} bytes of audit records for {persons} people");
+    assert!(persons > 5 * CHUNK && bytes < 15 * persons, "{bytes} bytes for {persons} people");
+}
+
 /// The size matters because every node receives the entry, including provincial nodes on slow links.
 #[test]
 fn move_takes_less_than_1500_bytes_of_the_log() {

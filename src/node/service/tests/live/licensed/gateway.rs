@@ -117,9 +117,9 @@ async fn writes_and_denied_calls_name_both_the_agency_and_the_gateway() {
     let request = serde_json::from_value(json!({ "context": context, "patch": patch })).unwrap();
     let mut registry = PopulationRegistryClient::new(gateway.channel.clone());
     registry.patch_person(on_behalf_of(&[AGENCY], request)).await.unwrap();
-    let record = server.accesses().pop().unwrap();
+    let [record] = &server.with_request_id("via").await[..] else { panic!("a write has one record") };
     assert_eq!(record.caller, "agency A1 via gateway NDXP");
-    assert_eq!(record.context.unwrap().request_id, "via");
+    assert!(record.persons[0].write.is_some());
 
     verify(&gateway, &["A2"], "Thúy").await.unwrap_err();
     let record = server.accesses().pop().unwrap();

@@ -1,0 +1,168 @@
+//! The audit record of an applied write request.
+//!
+//! The record is part of the decision, so it is committed in the same log entry as the rows of the write. Every acknowledged
+//! request therefore has a record, and a retry, which is not decided again, never adds a second one. A request has one record,
+//! however many writes it contains, so an import stores its context once for each chunk.
+//!
+//! A record has the uids of the people, the kinds of write and the names of the fields, and never a value. A write that changes
+//! nothing is recorded too, because its reply confirms the content of a record. Rejected writes are not recorded here: the node
+//! that serves the request records them in its own log.
+
+use std::sync::LazyLock;
+
+use dancu_proto::WRITE_LOG;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    AccessRecord, AccessedPerson, AppliedWrite, PartialDate, Person, PersonField, Write, WriteKind,
+};
+use dancu_proto::store::{Command, PersonRow, Sender};
+
+use super::context::Applied;
+use super::{Counters, Effect, revision_of, uid_of};
+use crate::access;
+use crate::date::day_in_viet_nam;
+use crate::level::STANDING;
+use crate::policy::Licence;
+use crate::protection::Veil;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// Collects what the writes of one command did.
+#[derive(Default)]
+pub(super) struct Trail {
+    /// False if the caller wants no record, or the cluster version has none.
+    is_kept: bool,
+    persons: Vec<AccessedPerson>,
+    withheld_days: u32,
+    /// The current day, if the writer may see through protections.
+    unveiled_on: Option<PartialDate>,
+}
+
+impl Trail {
+    /// Starts a record, if this cluster version records writes.
+    pub(super) fn at(level: u32) -> Self {
+        Self { is_kept: level >= STANDING, ..Self::default() }
+    }
+
+    /// Notes the permissions under which the writes are made.
+    pub(super) fn under(&mut self, licence: &Licence, now_ms: u64) {
+        self.withheld_days = licence.withheld_days();
+        self.unveiled_on = licence.sees_protected().then(|| day_in_viet_nam(now_ms));
+    }
+
+    /// Adds the people of a write, beginning with the person whom it is about.
+    pub(super) fn add(&mut self, write: &Write, applied: &Applied) {
+        if !self.is_kept {
+            return;
+        }
+        let (kind, subject) = (kind_of(write), applied.written.person_uid);
+        let first = self.persons.len();
+        self.persons.push(person(subject, AppliedWrite { kind: kind.into(), ..AppliedWrite::default() }));
+        for effect in &applied.effects {
+            let Effect::PutPerson { row, previous } = effect else { continue };
+            let uid = uid_of(row);
+            let write = AppliedWrite {
+                kind: kind.into(),
+                fields: changed_fields(previous.as_deref(), row),
+                revision: revision_of(row),
+                indirect: uid != subject && !is_mutual(kind),
+            };
+            let through_protection = previous.iter().chain([row]).any(|version| self.unveils(version));
+            let changed = AccessedPerson { through_protection, ..person(uid, write) };
+            if uid == subject {
+                self.persons[first] = changed;
+            } else {
+                self.persons.push(changed);
+            }
+        }
+    }
+
+    /// True if the writer sees through a protection of this version.
+    fn unveils(&self, version: &PersonRow) -> bool {
+        let protected = self.unveiled_on.as_ref().zip(version.person.as_ref());
+        protected.is_some_and(|(today, person)| Veil::of(person, today).is_drawn())
+    }
+
+    /// Removes the writes added so far, because their batch was aborted.
+    pub(super) fn abort(&mut self) {
+        self.persons.clear();
+    }
+
+    /// The record without its position, or `None` if the command applied no write. `after` has the counters after the command.
+    pub(super) fn into_record(self, command: &Command, after: Counters) -> Option<AccessRecord> {
+        if self.persons.is_empty() {
+            return None;
+        }
+        let Sender { method, caller, certificate } = command.sender.clone().unwrap_or_default();
+        let withheld_until_ms = match self.withheld_days {
+            0 => 0,
+            days => after.time_ms.saturating_add(u64::from(days) * DAY_MS),
+        };
+        Some(AccessRecord {
+            node_id: WRITE_LOG,
+            time_ms: after.time_ms,
+            method,
+            context: command.context.clone(),
+            persons: self.persons,
+            revision: after.revision,
+            caller,
+            withheld_until_ms,
+            certificate,
+            ..AccessRecord::default()
+        })
+    }
+}
+
+fn person(uid: u64, write: AppliedWrite) -> AccessedPerson {
+    AccessedPerson { uid, write: Some(write), ..AccessedPerson::default() }
+}
+
+/// The fields that differ between two versions. For a first version, the fields that have values.
+fn changed_fields(before: Option<&PersonRow>, after: &PersonRow) -> Vec<i32> {
+    static NOBODY: LazyLock<Person> = LazyLock::new(Person::default);
+    static FIELDS: LazyLock<Vec<PersonField>> =
+        LazyLock::new(|| (1..64).filter_map(|number| PersonField::try_from(number).ok()).collect());
+    let [before, after] =
+        [before, Some(after)].map(|row| row.and_then(|row| row.person.as_ref()).unwrap_or(&NOBODY));
+    FIELDS.iter().filter(|field| access::differs(**field, before, after)).map(|field| *field as i32).collect()
+}
+
+/// True if a write of this kind is about both of the people that it names.
+fn is_mutual(kind: WriteKind) -> bool {
+    use WriteKind::{AnnulMarriage, AnnulMerge, Divorce, Marriage, Merge};
+    matches!(kind, Marriage | Divorce | AnnulMarriage | Merge | AnnulMerge)
+}
+
+fn kind_of(write: &Write) -> WriteKind {
+    let Some(kind) = &write.write else { return WriteKind::Unspecified };
+    match kind {
+        Kind::Create(_) => WriteKind::Create,
+        Kind::Update(_) => WriteKind::Update,
+        Kind::Patch(_) => WriteKind::Patch,
+        Kind::SetStatus(_) => WriteKind::SetStatus,
+        Kind::Merge(_) => WriteKind::Merge,
+        Kind::AssignPersonalId(_) => WriteKind::AssignPersonalId,
+        Kind::CancelPersonalId(_) => WriteKind::CancelPersonalId,
+        Kind::Credential(_) => WriteKind::Credential,
+        Kind::Eid(_) => WriteKind::Eid,
+        Kind::SetProtection(_) => WriteKind::Protection,
+        Kind::Event(event) => event.event.as_ref().map_or(WriteKind::Unspecified, kind_of_event),
+    }
+}
+
+fn kind_of_event(event: &Life) -> WriteKind {
+    match event {
+        Life::Birth(_) => WriteKind::Birth,
+        Life::Death(_) => WriteKind::Death,
+        Life::Marriage(_) => WriteKind::Marriage,
+        Life::Divorce(_) => WriteKind::Divorce,
+        Life::Move(_) => WriteKind::Move,
+        Life::Correction(_) => WriteKind::Correction,
+        Life::Adoption(_) => WriteKind::Adoption,
+        Life::AnnulDeath(_) => WriteKind::AnnulDeath,
+        Life::AnnulMarriage(_) => WriteKind::AnnulMarriage,
+        Life::AnnulMerge(_) => WriteKind::AnnulMerge,
+        Life::RevivePersonalId(_) => WriteKind::RevivePersonalId,
+    }
+}
