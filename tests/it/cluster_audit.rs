@@ -1,5 +1,5 @@
-//! Tests the cluster's audit trail. The trail must record every read, no matter which node served the read or which node was
-//! killed. Any tampering with the trail must be detectable.
+//! Tests the cluster's audit trail. The trail must record every read and write, no matter which node served it or which node
+//! was killed. Any tampering with the trail must be detectable.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -100,7 +100,8 @@ async fn cluster_audit_returns_accesses_at_every_node() {
                 assert_eq!(counts.get(&format!("{kind}-{node}")), Some(&1), "{kind} at {node}, told by {i}");
             }
         }
-        assert!(coverage.len() == 4 && coverage.iter().all(|of| of.held == of.known && of.asked_at_ms > 0));
+        assert_eq!(counts.get("add-1"), Some(&1), "the write, told by {i}");
+        assert!(coverage.len() == 5 && coverage.iter().all(|of| of.held == of.known && of.asked_at_ms > 0));
         assert!(accesses.iter().all(|access| access.persons.len() == 1 && access.persons[0].uid == uid));
     }
     let mut province = api::audit(&cluster.fleet.nodes[3].client_address());
@@ -115,6 +116,38 @@ async fn cluster_audit_returns_accesses_at_every_node() {
         assert!(cluster.metric(i, "audit_position") >= 4.0 && cluster.metric(i, "audit_closed") == 0.0);
     }
     cluster.assert_not_logged(&NAMES);
+    cluster.assert_no_errors();
+}
+
+/// A death that a province records is found, counted and proved at the central nodes.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_audit_shows_who_recorded_a_death() {
+    let cluster = Cluster::start(3, 1).await;
+    let id = format!("uid={}", add_person(&cluster, 1).await);
+    let at = |i: usize| cluster.fleet.nodes[i].client_address();
+    let run = |i: usize, arguments: &[&str]| {
+        let (code, out, err) = command::run([arguments, &["-e", &at(i)]].concat());
+        assert_eq!(code, 0, "{arguments:?}: {out}{err}");
+        out
+    };
+    run(3, &["event", "death", &id, "--officer", "anyone"]);
+
+    for i in 0..3 {
+        let found = run(i, &["--json", "audit", "find", "--writes", "--by-officer", "anyone"]);
+        let found: Value = serde_json::from_str(&found).unwrap();
+        let [death] = &found["accesses"].as_array().unwrap()[..] else { panic!("{found}") };
+        assert_eq!((&death["position"], &death["persons"][0]["write"]["kind"]), (&1.into(), &"death".into()));
+        assert!(death["certificate"].as_str().is_some_and(|serial| !serial.is_empty()), "{death}");
+    }
+    assert!(run(0, &["audit", "history", &id]).contains("disappearance"));
+    assert!(run(1, &["audit", "usage"]).contains("PopulationRegistry/CommitEvent"));
+    assert!(run(2, &["audit", "prove", "writes/1"]).contains("is in the log"));
+
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("writes.ndjson");
+    run(0, &["audit", "export", "--node", "writes", "--output", file.to_str().unwrap()]);
+    let (code, out, err) = command::run(["audit", "verify", file.to_str().unwrap()]);
+    assert!(code == 0 && out.contains("the write log, records 0 to 2"), "{out}{err}");
     cluster.assert_no_errors();
 }
 

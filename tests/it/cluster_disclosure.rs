@@ -45,8 +45,10 @@ async fn cluster_disclosure_tells_people_who_has_seen_their_data() {
     }
 
     let answer = app.disclose_accesses(key(), 0, bytes::Bytes::new()).await.unwrap();
-    let names: Vec<&str> = answer.accesses.iter().map(|of| of.agency_name.as_str()).collect();
-    assert_eq!(names, ["Cơ quan BANK"]);
+    let [read, created] = &answer.accesses[..] else { panic!("{:?}", answer.accesses.len()) };
+    assert_eq!(read.agency_name, "Cơ quan BANK");
+    let created = created.access.as_ref().unwrap();
+    assert!(created.persons[0].write.is_some() && created.certificate.is_empty(), "{created:?}");
     let refused = bank.disclose_accesses(key(), 0, bytes::Bytes::new()).await.unwrap_err();
     assert_eq!(refused.reason(), ErrorReason::OperationNotPermitted);
     let history = operator.access_history(key(), 500, bytes::Bytes::new(), ReadOptions::default()).await;

@@ -11,6 +11,7 @@ use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
 use dancu_ui::audit::gaps;
 use dancu_ui::audit::words::{AccessInWords, Names};
+use dancu_ui::audit::writes::{log_name, unrecorded};
 use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};
@@ -57,6 +58,12 @@ pub struct Find {
     /// Only denied accesses
     #[arg(long)]
     refused: bool,
+    /// Only applied writes
+    #[arg(long, conflicts_with = "refused")]
+    writes: bool,
+    /// Only accesses that saw through a person's protection
+    #[arg(long)]
+    through_protection: bool,
     /// Maximum number of accesses to list
     #[arg(long, default_value_t = 100)]
     limit: usize,
@@ -147,26 +154,34 @@ pub async fn find(args: Find, output: &Output) -> Result<ExitCode, Failure> {
         from_ms: args.from.unwrap_or(0),
         until_ms: args.until.unwrap_or(0),
         refused: args.refused,
+        writes: args.writes,
+        through_protection: args.through_protection,
         ..QueryAccessesRequest::default()
     };
     let page = async |limit, page| {
         let answer = client.query_accesses(QueryAccessesRequest { limit, page, ..asked.clone() }).await?;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    SearchResults::read(args.limit, page).await?.show(output, &client).await
+    let found = SearchResults::read(args.limit, page).await?;
+    // An earlier release ignores these filters, and does not report a write log.
+    let is_filtered = found.accesses.is_empty() || found.coverage.iter().any(|of| of.writes.is_some());
+    if (asked.writes || asked.through_protection) && !is_filtered {
+        return Err(Failure::Input(localize(m::AUDIT_FILTER_UNKNOWN)));
+    }
+    found.show(output, &client).await
 }
 
 /// Formats accesses as an aligned table.
 pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
     let row = |access: &AccessRecord| {
         let context = access.context.clone().unwrap_or_default();
-        let words = AccessInWords::of(access, names);
+        let (words, officer) = (AccessInWords::of(access, names), dancu_ui::officer::label(&context));
         vec![
             words.time,
-            format!("{}/{}", access.node_id, access.position),
+            format!("{}/{}", log_name(access.node_id), access.position),
             words.who,
             [words.basis, context.procedure_code].join(" ").trim().to_owned(),
-            context.officer_id,
+            officer,
             access.method.clone(),
             words.purpose,
             [Some(words.what), words.withheld].into_iter().flatten().collect::<Vec<_>>().join("; "),
@@ -185,10 +200,10 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
     table_that_fits(&header, accesses.iter().map(row).collect())
 }
 
-/// Describes what the result omits: further matches, and audit records that were not searched.
+/// Describes what the result omits: further matches, audit records that were not searched, and writes that have no record.
 pub fn omissions_text(coverage: &[LogCoverage], more: bool) -> String {
     let more = more.then(|| localize(m::AUDIT_MORE));
-    more.into_iter().chain(gaps(coverage)).collect::<Vec<_>>().join("\n")
+    more.into_iter().chain(gaps(coverage)).chain(unrecorded(coverage)).collect::<Vec<_>>().join("\n")
 }
 
 /// Selects the person.

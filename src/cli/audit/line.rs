@@ -11,7 +11,8 @@
 //! * A `checkpoint` line has the log's size and root hash, signed by the node. It follows the records that it covers.
 //!
 //! A verifier detects an edited record line by rendering the bytes again and comparing the result with the line. The format
-//! version must therefore change whenever the same bytes are rendered differently.
+//! version must therefore change whenever the same bytes are rendered differently. A field that was added to the records later is
+//! rendered only if it is set, so the records of earlier releases keep their lines.
 
 use dancu_node::audit::merkle;
 use dancu_proto::registry::{
@@ -81,6 +82,8 @@ pub fn parse_checkpoint(json: &Value) -> Option<Checkpoint> {
         signature: bytes("signature")?,
         // Exports omit the note signature. They carry only the signature that every release can verify.
         note_signature: Default::default(),
+        // No signature covers it.
+        signer_node_id: 0,
     })
 }
 
@@ -99,7 +102,7 @@ pub fn parse_header(json: &Value) -> Option<ExportStart> {
 /// Renders an access record as JSON.
 pub fn access(record: &AccessRecord) -> Value {
     let fields = record.fields().map(word);
-    json!({
+    let mut json = json!({
         "caller": record.caller,
         "node_id": record.node_id,
         "position": record.position,
@@ -115,12 +118,19 @@ pub fn access(record: &AccessRecord) -> Value {
         "code": record.code,
         "reason": reason(record),
         "result": record.result,
-    })
+    });
+    if !record.certificate.is_empty() {
+        json["certificate"] = record.certificate.as_str().into();
+    }
+    if record.undone {
+        json["undone"] = true.into();
+    }
+    json
 }
 
 fn context(context: &RequestContext) -> Value {
     let basis = LegalBasis::try_from(context.legal_basis).unwrap_or_default();
-    json!({
+    let mut json = json!({
         "request_id": context.request_id,
         "agency_id": context.agency_id,
         "officer_id": context.officer_id,
@@ -130,11 +140,29 @@ fn context(context: &RequestContext) -> Value {
         "purpose": context.purpose,
         "legal_basis": word(basis),
         "consent_id": context.consent_id,
-    })
+    });
+    if context.officer_proven {
+        json["officer_proven"] = true.into();
+        json["officer_name"] = context.officer_name.as_str().into();
+    }
+    json
 }
 
 fn person(person: &AccessedPerson) -> Value {
-    json!({ "uid": person.uid, "merged_from": person.merged_from, "verdicts": verdicts(person) })
+    let mut json =
+        json!({ "uid": person.uid, "merged_from": person.merged_from, "verdicts": verdicts(person) });
+    if let Some(write) = &person.write {
+        json["write"] = json!({
+            "kind": word(write.kind()),
+            "fields": write.fields().map(word).collect::<Vec<_>>(),
+            "revision": write.revision,
+            "indirect": write.indirect,
+        });
+    }
+    if person.through_protection {
+        json["through_protection"] = true.into();
+    }
+    json
 }
 
 fn verdicts(person: &AccessedPerson) -> Vec<Value> {
@@ -148,4 +176,34 @@ fn verdicts(person: &AccessedPerson) -> Vec<Value> {
         })
     })
     .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{AppliedWrite, PersonField, WriteKind};
+
+    use super::*;
+
+    #[test]
+    fn later_fields_are_rendered_only_if_they_are_set() {
+        let mut record = AccessRecord {
+            context: Some(RequestContext::default()),
+            persons: vec![AccessedPerson::default()],
+            ..AccessRecord::default()
+        };
+        let keys = |json: &Value| json.as_object().unwrap().len();
+        let released = access(&record);
+        assert_eq!([&released, &released["context"], &released["persons"][0]].map(keys), [15, 9, 3]);
+
+        let fields = vec![PersonField::PhysicalStatus.into()];
+        record.persons[0].write =
+            Some(AppliedWrite { kind: WriteKind::Death.into(), fields, revision: 7, indirect: false });
+        record.context = Some(RequestContext { officer_proven: true, ..RequestContext::default() });
+        record.certificate = "0a".into();
+        let json = access(&record);
+        let write =
+            json!({ "kind": "death", "fields": ["physical_status"], "revision": 7, "indirect": false });
+        assert_eq!(json["persons"][0]["write"], write);
+        assert_eq!((&json["context"]["officer_proven"], &json["certificate"]), (&json!(true), &json!("0a")));
+    }
 }

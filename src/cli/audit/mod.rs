@@ -1,5 +1,5 @@
 //! `dancu audit`: reads the audit trail and verifies its integrity. Each node records accesses in its own audit log, which is a
-//! Merkle tree. The subcommands are:
+//! Merkle tree. Applied writes are in one more log, named `writes`. The subcommands are:
 //!
 //! ```text
 //! history     lists the accesses to one person's data
@@ -22,6 +22,7 @@ use std::process::ExitCode;
 
 use dancu_client::Client;
 use dancu_proto::registry::QueryAccessesRequest;
+use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::output::Output;
@@ -29,7 +30,7 @@ use dancu_ui::output::Output;
 /// The subcommands.
 #[derive(clap::Subcommand)]
 pub enum Command {
-    /// List the accesses to one person, newest first
+    /// List the reads and writes of one person's data, newest first
     History(history::History),
     /// List accesses by caller, method and time, newest first
     Find(history::Find),
@@ -53,7 +54,7 @@ pub enum Command {
 pub struct Log {
     #[command(flatten)]
     connect: Connect,
-    /// Name or id of the node whose log to use [default: the node that handles the request]
+    /// Name or id of the node whose log to use, or `writes` for the log of applied writes [default: the node that handles the request]
     #[arg(long)]
     node: Option<String>,
 }
@@ -73,6 +74,9 @@ impl Log {
 /// If no node has this name, or if [`Client::query_accesses`], which supplies the names, fails.
 async fn node_id(client: &Client, named: Option<&str>) -> Result<u64, Failure> {
     let Some(named) = named else { return Ok(0) };
+    if named == WRITE_LOG_NAME {
+        return Ok(WRITE_LOG);
+    }
     if let Ok(id) = named.parse() {
         return Ok(id);
     }

@@ -22,7 +22,9 @@ use dancu_node::audit::merkle::{self, Hash};
 use dancu_node::audit::note::{self, Head, VerifierKey, signed};
 use dancu_node::audit::record;
 use dancu_node::audit::verify::{Bad, Check, Report, folder, folder_with, is_encrypted};
+use dancu_node::storage::error::StorageError;
 use dancu_node::storage::sealing::{Keyring, MasterKey, Masters};
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{AccessRecord, Checkpoint, ProveInclusionResponse};
 use dancu_runtime::config::NodeConfig;
 use dancu_sha256::{hex, unhex};
@@ -64,8 +66,9 @@ pub fn to_json(proof: &ProveInclusionResponse, access: &AccessRecord, included: 
     })
 }
 
-/// Maximum size of a proof or note file, in bytes. A proof consists of a record and about 60 hashes.
-const MAX_FILE_BYTES: u64 = 1 << 20;
+/// Maximum size of a proof or note file, in bytes. A proof consists of about 60 hashes and a record, which can list the
+/// thousands of people of a batch.
+const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// A proof that was read from a file and verified.
 pub struct VerifiedProof {
@@ -129,9 +132,13 @@ fn show_proof(read: &VerifiedProof, pinned: Option<&[u8]>, output: &Output) -> R
             Ok(key) => {
                 let compare = if pinned.is_none() { COMPARE_KEY } else { "" };
                 let shown = table_of(std::slice::from_ref(&read.access), &Names::default());
-                format!("{shown}\ngood: record {position} is in the log that node {node} signed\nkey  {key}{compare}")
+                let log = match node {
+                    WRITE_LOG => "the write log that a central node".to_owned(),
+                    _ => format!("the log that node {node}"),
+                };
+                format!("{shown}\ngood: record {position} is in {log} signed\nkey  {key}{compare}")
             }
-            Err(why) => format!("BAD: record {position} of node {node}: {why}"),
+            Err(why) => format!("BAD: record {position} of {}: {why}", log_title(node)),
         },
     )?;
     Ok(yes_or_no(outcome.is_ok()))
@@ -184,7 +191,7 @@ pub struct Newest {
 pub struct Prove {
     #[command(flatten)]
     connect: Connect,
-    /// Node and position, as shown by `history`: 3/4711 or central-3/4711
+    /// Node and position, as shown by `history`: 3/4711, central-3/4711 or writes/4711
     #[arg(value_parser = place)]
     record: (String, u64),
 }
@@ -228,10 +235,19 @@ pub async fn checkpoint(args: Newest, output: &Output) -> Result<ExitCode, Failu
     Ok(yes_or_no(signed))
 }
 
+/// Identifies a log in a sentence.
+fn log_title(node_id: u64) -> String {
+    if node_id == WRITE_LOG { "the write log".to_owned() } else { format!("node {node_id}") }
+}
+
 fn text(checkpoint: &Checkpoint, signed: bool) -> String {
+    let signer = match checkpoint.signer_node_id {
+        0 => String::new(),
+        id => format!(", signed by node {id}"),
+    };
     format!(
-        "node {} · {} records · {} (UTC+7)\nroot {}\nkey  {}\nthe signature is {}",
-        checkpoint.node_id,
+        "{}{signer} · {} records · {} (UTC+7)\nroot {}\nkey  {}\nthe signature is {}",
+        log_title(checkpoint.node_id),
         checkpoint.size,
         time::local(checkpoint.time_ms),
         hex(&checkpoint.root),
@@ -346,7 +362,7 @@ fn report_json(report: &Report) -> Value {
 
 fn report_text(report: &Report, pinned: bool) -> String {
     let Report { owner, first, size, checkpoints, covered, .. } = report;
-    let mut text = format!("good: node {}, records {first} to {size} (not included)\n", owner.node_id);
+    let mut text = format!("good: {}, records {first} to {size} (not included)\n", log_title(owner.node_id));
     text += &format!("root {}\n", hex(&report.root));
     if *checkpoints == 0 {
         return text + "no checkpoint covers these records: only their stored hashes were compared";
@@ -370,7 +386,10 @@ fn directory(args: &Verify, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>,
         }
         (None, Some(file)) => {
             let config = NodeConfig::load(file).map_err(|error| Failure::Input(localize(error.message())))?;
-            Masters::of(&config.encryption).map_err(Failure::input)?
+            Masters::of(&config.encryption).map_err(|error| match error {
+                StorageError::KeyUnavailable { .. } => Failure::fault(error),
+                _ => Failure::input(error),
+            })?
         }
         (None, None) => Masters::default(),
     };

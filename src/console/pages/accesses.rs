@@ -20,6 +20,7 @@ use dancu_runtime::machine::now_ms;
 use dancu_sha256::{hex, unhex};
 use dancu_ui::audit::usage::{Counts, Use, Uses};
 use dancu_ui::audit::words::AccessInWords;
+use dancu_ui::audit::writes::{log_name, unrecorded};
 use dancu_ui::audit::{Names, gaps};
 use dancu_ui::connect::person_key;
 use dancu_ui::language::{localize, tr};
@@ -148,7 +149,7 @@ fn accesses(found: &AccessHistoryResponse, params: &FormData, names: &Names) -> 
     }
 }
 
-/// Warns about nodes whose audit logs could not be searched completely.
+/// Warns about nodes whose audit logs could not be searched completely, and says which writes have no record.
 pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
     let gaps = gaps(coverage);
     html! {
@@ -158,6 +159,7 @@ pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
                 ul { @for gap in gaps { li { (gap) } } }
             }
         }
+        @if let Some(note) = unrecorded(coverage) { p.quiet.small { (note) } }
     }
 }
 
@@ -187,7 +189,7 @@ fn access_row(access: &AccessRecord, names: &Names) -> Markup {
                 (words.what)
                 @if let Some(withheld) = words.withheld { div { span.badge.warning { (withheld) } } }
             }
-            td { code { "dancu audit prove " (access.node_id) "/" (access.position) } }
+            td { code { "dancu audit prove " (log_name(access.node_id)) "/" (access.position) } }
         }
     }
 }

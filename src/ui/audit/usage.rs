@@ -104,7 +104,7 @@ impl Uses {
     }
 
     fn add(&mut self, access: &AccessRecord, names: &Names) {
-        // This record only names the gateway of a write. A rejection has a record of its own, and applied writes are not counted.
+        // Before cluster version 4, this record named the gateway of a write. It does not mean that the write was applied.
         if access.result == "SUBMITTED" {
             return;
         }

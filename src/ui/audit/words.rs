@@ -10,6 +10,7 @@ use dancu_proto::registry::{
     AccessRecord, AccessedPerson, DisclosedAccess, Operation, Procedure, ReadPoliciesResponse, RequestContext,
 };
 
+use super::writes;
 use crate::language::{self, Text, localize, tr};
 use crate::words::in_words;
 use crate::{m, time};
@@ -27,6 +28,9 @@ const PURPOSES: [(&str, Text); 10] = [
     ("2.001661", api::PROCEDURE_PURPOSE_INSURANCE),
     ("2.002341", api::PROCEDURE_PURPOSE_BANK_ACCOUNT),
 ];
+
+/// Separates the agency from its gateway in the caller of an audit record.
+const VIA: &str = " via gateway ";
 
 /// The names of agencies and the purposes of procedures, by their ids.
 #[derive(Debug, Clone, Default)]
@@ -67,7 +71,12 @@ impl Names {
     pub fn caller(&self, access: &AccessRecord, context: &RequestContext) -> String {
         let agency = agency_of(access, context);
         match self.agencies.get(agency) {
-            Some(name) if !name.is_empty() => format!("{name} ({agency})"),
+            Some(name) if !name.is_empty() => match access.caller.split_once(VIA) {
+                Some((_, gateway)) => {
+                    localize(m::AuditViaGateway { caller: format!("{name} ({agency})"), gateway })
+                }
+                None => format!("{name} ({agency})"),
+            },
             _ => match access.caller.split_once(' ') {
                 Some((kind, name)) => format!("{} {name}", language::word(kind)),
                 None if access.caller.is_empty() => agency.to_owned(),
@@ -109,7 +118,7 @@ fn purposes(procedures: impl Iterator<Item = Procedure>) -> BTreeMap<String, Str
 pub fn agency_of<'a>(access: &'a AccessRecord, context: &'a RequestContext) -> &'a str {
     match access.caller.as_str() {
         "" => context.agency_id.as_str(),
-        caller => caller.strip_prefix("agency ").unwrap_or_default(),
+        caller => caller.strip_prefix("agency ").and_then(|ids| ids.split(VIA).next()).unwrap_or_default(),
     }
 }
 
@@ -172,8 +181,17 @@ fn result(text: &str) -> String {
     if is_name { text.to_lowercase().replace('_', " ") } else { text.to_owned() }
 }
 
-/// A short description of the data that an access revealed about a person.
+/// A short description of the data that an access revealed about a person, or of the change that it made.
 pub fn what(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
+    let written = person.and_then(|person| writes::what(record, person.uid));
+    let done = written.unwrap_or_else(|| revealed(record, person));
+    if record.persons.iter().any(|person| person.through_protection) {
+        return format!("{done}; {}", tr(m::WRITE_THROUGH_PROTECTION));
+    }
+    done
+}
+
+fn revealed(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
     let refusal =
         (record.code != 0).then(|| localize(m::AuditRefused { reason: language::reason(record.reason()) }));
     if let ("PopulationRegistry/CheckWrite", Some(operation)) =
@@ -247,6 +265,20 @@ mod tests {
             [access.basis, access.what]
         });
         assert_eq!(vietnamese, ["chức năng nhà nước", "ngày sinh, giới tính"]);
+    }
+
+    #[test]
+    fn call_through_a_gateway_names_the_agency_and_the_gateway() {
+        let access = AccessRecord { caller: "agency BANK01 via gateway NDXP".into(), ..read(&[]) };
+        let of = DisclosedAccess {
+            access: Some(access.clone()),
+            agency_name: "Ngân hàng Một".into(),
+            ..Default::default()
+        };
+        let who = |names| AccessInWords::of(&access, &names).who;
+        assert_eq!(who(Names::disclosed(&[of])), "Ngân hàng Một (BANK01) via gateway NDXP");
+        assert_eq!(who(Names::default()), "agency BANK01 via gateway NDXP");
+        assert_eq!(agency_of(&access, &RequestContext::default()), "BANK01");
     }
 
     #[test]

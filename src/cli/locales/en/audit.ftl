@@ -2,3 +2,7 @@
 
 audit-needs-master-key = the audit log in { $path } is encrypted: specify the master key of its node with --master-key, or the configuration of that node with --config. A file from `dancu audit export` needs no key
 audit-needs-keyring = the audit log in { $path } is encrypted, and its keys are missing: the log must be in DATA/audit/ID, and the file `keyring` of its node in DATA
+
+## dancu audit find
+
+audit-filter-unknown = this node runs an earlier release, which does not support --writes or --through-protection: ask an upgraded central node

@@ -25,3 +25,4 @@ audit-saw-eid = electronic identity account
 audit-saw-consents = consents
 audit-saw-accesses = who has seen the record
 audit-checked-write = checked a change ({ $operation }) without making it
+audit-via-gateway = { $caller } via gateway { $gateway }

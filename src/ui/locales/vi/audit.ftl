@@ -25,3 +25,4 @@ audit-saw-eid = tài khoản định danh điện tử
 audit-saw-consents = các sự đồng ý
 audit-saw-accesses = danh sách những ai đã tra cứu hồ sơ
 audit-checked-write = kiểm tra thử một thay đổi ({ $operation }), không ghi vào hồ sơ
+audit-via-gateway = { $caller } qua cổng { $gateway }

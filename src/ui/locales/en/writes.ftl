@@ -1,0 +1,41 @@
+## Applied writes in the audit trail. $kind is one of the kinds below, and $write is a description of one write
+
+write-changed = write: { $kind }
+write-indirect = write: { $kind }, for another person
+write-with-fields = { $write } ({ $fields })
+write-unchanged = { $write } (nothing changed)
+write-further = further changes: { $count }
+write-undone = undone by a restore
+write-through-protection = saw through a protection
+
+## The writes that a search covers
+
+writes-lagging = only the first { $count } of { $known } write requests were searched
+writes-unconfirmed = the latest writes may be missing: this node did not reach a quorum
+writes-not-recorded = writes are not included: the audit trail records them from cluster version 4 on
+writes-recorded-after = writes up to revision { $revision } may be missing: the audit trail has no record of an offline load, of writes before cluster version 4, or of writes past its retention period
+
+## Kinds of write
+
+write-kind-create = added to the registry
+write-kind-update = record replaced
+write-kind-patch = record edited
+write-kind-set-status = record deactivated or reactivated
+write-kind-merge = records merged
+write-kind-assign-personal-id = personal id assigned
+write-kind-cancel-personal-id = personal id canceled
+write-kind-credential = document issued or changed
+write-kind-eid = electronic identity account changed
+write-kind-birth = birth
+write-kind-death = death or disappearance
+write-kind-marriage = marriage
+write-kind-divorce = divorce
+write-kind-move = move
+write-kind-correction = correction
+write-kind-adoption = adoption
+write-kind-annul-death = death annulled
+write-kind-annul-marriage = marriage annulled
+write-kind-annul-merge = merge annulled
+write-kind-revive-personal-id = personal id reactivated
+write-kind-protection = protection ordered or lifted
+write-kind-unspecified = unknown kind

@@ -1,0 +1,41 @@
+## Applied writes in the audit trail. $kind is one of the kinds below, and $write is a description of one write
+
+write-changed = ghi vào hồ sơ: { $kind }
+write-indirect = ghi vào hồ sơ: { $kind } của người khác
+write-with-fields = { $write } ({ $fields })
+write-unchanged = { $write } (không có gì thay đổi)
+write-further = { $count } thay đổi khác
+write-undone = đã mất hiệu lực do khôi phục dữ liệu
+write-through-protection = đã xem thông tin được bảo vệ
+
+## The writes that a search covers
+
+writes-lagging = chỉ tìm trong { $count } trên tổng số { $known } yêu cầu ghi
+writes-unconfirmed = có thể thiếu những lượt ghi mới nhất: nút này không liên lạc được với đa số các nút
+writes-not-recorded = không bao gồm các lượt ghi: nhật ký chỉ lưu các lượt ghi từ phiên bản cụm 4
+writes-recorded-after = có thể thiếu các lượt ghi đến phiên bản dữ liệu { $revision }: nhật ký không có dữ liệu nạp ngoại tuyến, các lượt ghi trước phiên bản cụm 4 và các lượt ghi đã quá thời hạn lưu giữ
+
+## Kinds of write
+
+write-kind-create = thêm vào cơ sở dữ liệu
+write-kind-update = thay toàn bộ hồ sơ
+write-kind-patch = sửa hồ sơ
+write-kind-set-status = ngừng hoặc tiếp tục sử dụng hồ sơ
+write-kind-merge = hợp nhất hồ sơ
+write-kind-assign-personal-id = cấp số định danh
+write-kind-cancel-personal-id = hủy số định danh
+write-kind-credential = cấp hoặc thay đổi giấy tờ
+write-kind-eid = thay đổi tài khoản định danh điện tử
+write-kind-birth = khai sinh
+write-kind-death = khai tử hoặc mất tích
+write-kind-marriage = kết hôn
+write-kind-divorce = ly hôn
+write-kind-move = thay đổi nơi cư trú
+write-kind-correction = cải chính
+write-kind-adoption = nuôi con nuôi
+write-kind-annul-death = hủy khai tử
+write-kind-annul-marriage = hủy kết hôn
+write-kind-annul-merge = hủy hợp nhất hồ sơ
+write-kind-revive-personal-id = khôi phục số định danh
+write-kind-protection = áp dụng hoặc chấm dứt biện pháp bảo vệ
+write-kind-unspecified = không rõ loại
