@@ -112,10 +112,21 @@ mod tests {
             told.contains("1 REJECTED, not listed (cannot write ") && told.contains("--rejects"),
             "{told}"
         );
-        assert!(told.contains("masked as 99/99/9999, where 9 is any digit"), "{told}");
-        assert!(shown.contains("MASKED AS (9: A DIGIT)") && shown.contains("99/99/9999"), "{shown}");
         let told = tally.remarks();
         assert!(told.contains("To be checked, 1 times, not listed (cannot write "), "{told}");
         std::fs::remove_dir_all(mapping.parent().unwrap()).unwrap();
+    }
+
+    #[test]
+    fn masked_values_are_called_masked() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("people.csv");
+        let text = "Họ và tên,Ngày sinh,Giới tính\nLê Văn An,29/02/1991,Nam\nLê Văn Ba,28/02/1991,Nam\n";
+        std::fs::write(&file, text).unwrap();
+        let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
+        let (_, columns) = infer_mapping(&mut job).unwrap();
+        assert!(columns.contains("MASKED AS (9: A DIGIT)") && columns.contains("99/99/9999"), "{columns}");
+        let causes = super::super::check(&job).unwrap().1.causes();
+        assert!(causes.contains("masked as 99/99/9999, where 9 is any digit"), "{causes}");
     }
 }
