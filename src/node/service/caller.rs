@@ -49,6 +49,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
             "CommitEvent",
             "Import",
             "SetPersonStatus",
+            "SetProtection",
             "MergePersons",
         ],
     ),

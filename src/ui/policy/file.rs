@@ -188,11 +188,13 @@ pub fn fields(words: &[String], at: &str, sensitive: bool) -> Result<Vec<i32>, F
     numbers(words, at, |field: PersonField| sensitive || !is_sensitive(field))
 }
 
-/// Parses operation names. The wildcard `*` excludes three operations that earlier versions do not know and that few agencies
+/// Parses operation names. The wildcard `*` excludes the operations that earlier versions do not know and that few agencies
 /// need: `statistics` reveals small groups of people across the country, `disclose_accesses` reveals what other agencies
-/// requested about a person, and `token` is for agencies that work without personal ids.
+/// requested about a person, `token` is for agencies that work without personal ids, and `protect` and `see_protected` concern
+/// people at risk.
 pub fn operations(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
-    let special = [Operation::Statistics, Operation::DiscloseAccesses, Operation::Token];
+    use Operation::{DiscloseAccesses, Protect, SeeProtected, Statistics, Token};
+    let special = [Statistics, DiscloseAccesses, Token, Protect, SeeProtected];
     numbers(words, at, |operation| !special.contains(&operation))
 }
 
