@@ -55,6 +55,11 @@ pub const UNCHANGED: &str = "a write that changes nothing";
 pub const WRITTEN: &str = "what a write did";
 pub const STANDING: &str = "the standing";
 
+/// The number of refusals in a response that count against the guess budget, or exceed it.
+pub fn counted_refusals(text: &str) -> usize {
+    text.matches("counts as a wrong claim").count() + text.matches("its allowance of wrong claims").count()
+}
+
 /// Returns the documented exception that allows two responses to differ, if there is one.
 pub fn limit(
     method: &str,
@@ -68,10 +73,11 @@ pub fn limit(
     };
     match (one, other) {
         (Err(refused), Ok(done)) | (Ok(done), Err(refused)) => {
-            let is_counted = refused.contains("counts as a wrong claim")
-                // The attempt that exceeds the guess budget.
-                || refused.contains("its allowance of wrong claims");
-            ((is_write(done) || method == CHECK_WRITE) && is_counted).then_some(REFUSED)
+            ((is_write(done) || method == CHECK_WRITE) && counted_refusals(refused) > 0).then_some(REFUSED)
+        }
+        // A batch that is not atomic reports a refused write among its outcomes.
+        (Ok(one), Ok(other)) if counted_refusals(one) != counted_refusals(other) => {
+            (is_write(one) || is_write(other)).then_some(REFUSED)
         }
         (Ok(one), Ok(other)) if is_write(one) && is_write(other) => {
             let kept = |text: &str| {

@@ -37,7 +37,8 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::answers::{
-    REFUSED, STANDING, UNCHANGED, WRITTEN, changed, differ_in_standing, limit, lines_only_in, normalized,
+    REFUSED, STANDING, UNCHANGED, WRITTEN, changed, counted_refusals, differ_in_standing, limit,
+    lines_only_in, normalized,
 };
 use super::questions::{About, CHECK_WRITE, by_uid, fresh, questions, with_receipt};
 use super::types::{KnownValues, Types, with_field_of};
@@ -362,7 +363,11 @@ impl Registers {
     /// Whether an allowed difference left the required evidence.
     fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [u64; 2]) -> bool {
         let quiet = match limit {
-            REFUSED => usize::from(answers[1].is_err()),
+            REFUSED => {
+                let [one, other] =
+                    answers.map(|it| it.as_ref().map_or(usize::MAX, |text| counted_refusals(text)));
+                usize::from(other > one)
+            }
             UNCHANGED => usize::from(!answers[1].as_ref().is_ok_and(|text| changed(text))),
             _ => return true,
         };
