@@ -42,7 +42,8 @@ impl Source {
         {
             return "";
         }
-        match self.code.find("#[cfg(test)]\nmod tests {") {
+        let starts = ["#[cfg(test)]\nmod tests {", "#[cfg(test)]\npub(crate) mod tests {"];
+        match starts.iter().find_map(|start| self.code.find(start)) {
             Some(start) => &self.code[..start],
             None => &self.code,
         }

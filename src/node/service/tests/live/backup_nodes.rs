@@ -8,8 +8,11 @@ use dancu_ui::cluster::{BackupHealth, Diagnosis};
 use tokio::time::Instant;
 
 use super::{Server, TIMEOUT, eventually};
-use crate::backup::PrivateKey;
 use crate::raft::Node;
+
+/// A public backup key. No test reads the backup, so its private key is not needed.
+const BACKUP_KEY: &str = "dancu-backup-public-f09f9261406a4fc80258037d339fb9a28d5aeb634410819d87b94283669d8378\
+                          d6494e41d239bd8f193944380c2ab7e0bb9d5ca669b0347714a8ba61f8676ecda24cc2a4";
 
 /// Starts a node as soon as its predecessor has released the data directory, and fixes its port for later starts.
 async fn start(config: &mut NodeConfig) -> Arc<Node> {
@@ -46,8 +49,7 @@ async fn with_stopped_backup() -> (Server, NodeConfig, [tempfile::TempDir; 2]) {
     let [data, place] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let mut config = NodeConfig::loopback("node2", Role::Provincial, data.path());
     config.backup.to = Some(place.path().display().to_string());
-    config.backup.key =
-        Some(PrivateKey::parse(&PrivateKey::generate().unwrap()).unwrap().public().to_string());
+    config.backup.key = Some(BACKUP_KEY.to_owned());
     // Nothing is archived during the test.
     config.backup.log_every_ms = 3_600_000;
     let writer = start(&mut config).await;
