@@ -271,9 +271,9 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
     text.push_str(LOST_TOKENS);
     if recovery.lost_changes.is_empty() {
         text.push_str(
-            "The changes lost with the other nodes are unknown. Check first whether the last hour had suspensions of agencies,\n\
-             removed policies, withdrawn consents, revoked papers, deaths, missing people, deactivated records, locked eID accounts or\n\
-             canceled personal ids, and make them again: without them, the earlier state holds.",
+            "The changes lost with the other nodes are unknown. Check first whether the last hour had protections of people,\n\
+             suspensions of agencies, removed policies, withdrawn consents, revoked papers, deaths, missing people, deactivated records,\n\
+             locked eID accounts or canceled personal ids, and make them again: without them, the earlier state holds.",
         );
         return text;
     }
@@ -307,7 +307,8 @@ mod tests {
     #[test]
     fn confirmation_without_a_prompt_shows_what_was_lost() {
         let mut recovery = ReadRecoveryResponse::default();
-        assert!(confirmed_text(&recovery, false, true).contains("are unknown"));
+        let unknown = confirmed_text(&recovery, false, true);
+        assert!(unknown.contains("are unknown") && unknown.contains("protections"), "{unknown}");
         recovery.lost_changes.push(LostChange { kind: "death".to_owned(), ..LostChange::default() });
         for changed in [true, false] {
             let text = confirmed_text(&recovery, false, changed);

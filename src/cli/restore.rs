@@ -180,8 +180,8 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
     let unknown = match withdrawn.unknown.as_str() {
         "" => String::new(),
         unknown => format!(
-            "THERE MAY BE LATER WITHDRAWALS THAT ARE UNKNOWN ({unknown}): check suspended agencies, withdrawn consents, revoked papers, \
-             deaths, locked eID accounts and the agencies' tokens by hand.\n"
+            "THERE MAY BE LATER WITHDRAWALS THAT ARE UNKNOWN ({unknown}): check protections, suspended agencies, withdrawn consents, \
+             revoked papers, deaths, locked eID accounts and the agencies' tokens by hand.\n"
         ),
     };
     let listed = |what: &str, names: &[String]| match names.split_at(names.len().min(Withdrawn::MOST_LISTED))
@@ -212,9 +212,13 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
         .iter()
         .map(|paper| format!("{} of uid {}", paper.kind, paper.person_uid))
         .collect();
-    let protected: Vec<String> = withdrawn.protected_again.iter().map(|uid| format!("uid {uid}")).collect();
+    let [protected, unprotected] = [&withdrawn.protected_again, &withdrawn.lost_protections]
+        .map(|uids| uids.iter().map(|uid| format!("uid {uid}")).collect::<Vec<_>>());
+    let advice = (!unprotected.is_empty()).then(|| format!("{}\n", tr(m::RESTORE_PROTECTIONS_LOST_ADVICE)));
     [
         unknown,
+        listed(tr(m::RESTORE_PROTECTIONS_LOST), &unprotected),
+        advice.unwrap_or_default(),
         listed("Protected again", &protected),
         listed("Suspended again", &withdrawn.suspended_agencies),
         listed("Consents withdrawn again", &withdrawn.withdrawn_consents),
@@ -237,6 +241,13 @@ mod tests {
         assert_eq!(withdrawn_text(&Withdrawn::default()), "");
         let withdrawn = Withdrawn { invalidated_tokens: vec!["SHOP01".to_owned()], ..Withdrawn::default() };
         assert_eq!(withdrawn_text(&withdrawn), "TOKENS INVALIDATED SINCE, and invalid now, of: SHOP01\n");
+    }
+
+    #[test]
+    fn lost_protections_are_named_with_advice() {
+        let text = withdrawn_text(&Withdrawn { lost_protections: vec![5, 6], ..Withdrawn::default() });
+        assert!(text.starts_with("PROTECTIONS LOST") && text.contains(": uid 5, uid 6\n"), "{text}");
+        assert!(text.contains("dancu audit history --uid"), "{text}");
     }
 
     #[test]

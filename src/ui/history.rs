@@ -19,7 +19,7 @@ use dancu_client::Client;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AnnulledKind, Annulment, Consistency, Credential, MaritalStatus, Person, PersonField, PersonStatus,
-    PersonVersion, PhysicalStatus, PhysicalStatusKind, ReadOptions, RelatedPerson, RelationKind,
+    PersonVersion, PhysicalStatus, PhysicalStatusKind, Protection, ReadOptions, RelatedPerson, RelationKind,
     RequestContext,
 };
 use serde_json::{Map, Value, json};
@@ -144,7 +144,10 @@ fn line(
     let oldest = if version.created { m::HISTORY_CREATED } else { m::HISTORY_OLDEST };
     let change =
         earlier.map_or_else(|| tr(oldest).to_owned(), |earlier| change(earlier, version, names, ends));
-    let change = annulled.into_iter().chain([change, confirmed]).filter(|text| !text.is_empty());
+    let restored = version.person.iter().flat_map(restored_protections);
+    let restored = restored.map(|it| localize(m::HistoryProtectionRestored { decision: &it.decision }));
+    let change =
+        annulled.into_iter().chain([change, confirmed]).chain(restored).filter(|text| !text.is_empty());
     Line {
         revision: version.person.as_ref().map_or(0, |person| person.record_revision),
         written_at_ms: version.written_at_ms,
@@ -184,14 +187,24 @@ fn confirmed(version: &PersonVersion) -> Vec<&str> {
     by.flat_map(RequestContext::confirmed).map(word).collect()
 }
 
-/// Describes the change between two consecutive versions.
+/// Returns the protections that a restore added to this version of a record.
+fn restored_protections(person: &Person) -> impl Iterator<Item = &Protection> {
+    let revision = person.record_revision;
+    person.protections.iter().filter(move |it| revision != 0 && it.restored_into_revision == revision)
+}
+
+/// Describes what the author of the later of two consecutive versions changed.
 fn change(
     earlier: &PersonVersion,
     later: &PersonVersion,
     names: &HashMap<u64, String>,
     ends: &MarriageEnds,
 ) -> String {
-    let [earlier, later] = [earlier, later].map(|version| version.person.clone().unwrap_or_default());
+    let [mut earlier, mut later] = [earlier, later].map(|version| version.person.clone().unwrap_or_default());
+    let restored: Vec<i32> = restored_protections(&later).map(|it| it.kind).collect();
+    for person in [&mut earlier, &mut later] {
+        person.protections.retain(|it| !restored.contains(&it.kind));
+    }
     told(&earlier, &later, names, ends)
 }
 
@@ -418,6 +431,20 @@ mod tests {
         let expected =
             json!({ "kind": "death", "revision": 15, "reason": "another Lan", "legal_basis": "12/2026" });
         assert_eq!(versions_json(&[version])[0]["annuls"], expected);
+    }
+
+    #[test]
+    fn reinstated_protection_is_not_attributed_to_the_author_of_a_version() {
+        let protections =
+            json!([{ "kind": "whereabouts", "decision": "12/QĐ", "restored_into_revision": 3 }]);
+        let first = version(&json!({ "record_revision": 2 }));
+        let [restored, next] = [(3, "male"), (9, "female")].map(|(revision, gender)| {
+            version(&json!({ "record_revision": revision, "gender": gender, "protections": protections }))
+        });
+        let all = lines(&[next, restored, first], None, &HashMap::new(), &MarriageEnds::default());
+        assert_eq!(all[0].change, "correction: gender: male → female");
+        let (own, note) = all[1].change.split_once(". a later restore").unwrap();
+        assert!(!own.contains("protection") && note.ends_with("12/QĐ"), "{own}{note}");
     }
 
     #[test]

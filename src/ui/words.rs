@@ -18,8 +18,15 @@ use crate::language::{Text, is_vietnamese, localize, spaced_word, tr};
 use crate::{difference, m, time};
 
 /// Fields, other than dates, that are prefixed with their name when several values share a line.
-const LABELED_FIELDS: [&str; 6] =
-    ["level", "credential_class", "person_uid", "lock_reason", "since_revision", "lifted_by"];
+const LABELED_FIELDS: [&str; 7] = [
+    "level",
+    "credential_class",
+    "person_uid",
+    "lock_reason",
+    "since_revision",
+    "lifted_by",
+    "restored_into_revision",
+];
 
 /// Fields that record where a credential was copied from. They are not displayed, because they say nothing about the credential.
 const SOURCE_FIELDS: [&str; 2] = ["source_system", "source_revision"];

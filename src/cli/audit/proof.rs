@@ -31,7 +31,7 @@ use dancu_sha256::{hex, unhex};
 use dancu_ui::audit::words::Names;
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::file_failure;
-use dancu_ui::language::localize;
+use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, yes_or_no};
 use dancu_ui::{Failure, time};
 use serde_json::{Value, json};
@@ -136,7 +136,7 @@ fn show_proof(read: &VerifiedProof, pinned: Option<&[u8]>, output: &Output) -> R
                     WRITE_LOG => "the write log that a central node".to_owned(),
                     _ => format!("the log that node {node}"),
                 };
-                format!("{shown}\ngood: record {position} is in {log} signed\nkey  {key}{compare}")
+                format!("{shown}\ngood: record {position} is in {log} signed\n{}key  {key}{compare}", caveat(node))
             }
             Err(why) => format!("BAD: record {position} of {}: {why}", log_title(node)),
         },
@@ -240,6 +240,11 @@ fn log_title(node_id: u64) -> String {
     if node_id == WRITE_LOG { "the write log".to_owned() } else { format!("node {node_id}") }
 }
 
+/// A line that says what the hashed records of a log cannot show. Empty for a node's own log.
+fn caveat(node_id: u64) -> String {
+    if node_id == WRITE_LOG { format!("{}\n", tr(m::RESTORE_NOT_IN_PROOF)) } else { String::new() }
+}
+
 fn text(checkpoint: &Checkpoint, signed: bool) -> String {
     let signer = match checkpoint.signer_node_id {
         0 => String::new(),
@@ -278,7 +283,8 @@ pub async fn inclusion(args: Prove, output: &Output) -> Result<ExitCode, Failure
             let checkpoint = proof.checkpoint.clone().unwrap_or_default();
             let signed = text(&checkpoint, is_signed(&checkpoint));
             format!(
-                "{shown}\nthis record {verdict}, by {steps} hashes up to the root that was signed:\n{signed}"
+                "{shown}\n{}this record {verdict}, by {steps} hashes up to the root that was signed:\n{signed}",
+                caveat(node)
             )
         },
     )?;
@@ -363,7 +369,7 @@ fn report_json(report: &Report) -> Value {
 fn report_text(report: &Report, pinned: bool) -> String {
     let Report { owner, first, size, checkpoints, covered, .. } = report;
     let mut text = format!("good: {}, records {first} to {size} (not included)\n", log_title(owner.node_id));
-    text += &format!("root {}\n", hex(&report.root));
+    text += &format!("{}root {}\n", caveat(owner.node_id), hex(&report.root));
     if *checkpoints == 0 {
         return text + "no checkpoint covers these records: only their stored hashes were compared";
     }
@@ -495,6 +501,11 @@ mod tests {
     use dancu_proto::registry::{AccessRecord, AccessedPerson, ExportStart};
 
     use super::*;
+
+    #[test]
+    fn only_the_write_log_has_a_caveat_about_restores() {
+        assert!(caveat(WRITE_LOG).contains("undone") && caveat(3).is_empty());
+    }
 
     #[test]
     fn encrypted_directory_needs_its_master_key_and_keyring() {

@@ -110,7 +110,9 @@ impl<'a, V: View> Drafts<'a, V> {
         let uid = next(self.stamp.counters.next_person_uid);
         (person.uid, person.record_revision) = (uid, 0);
         // An imported record carries the revisions of another registry.
-        person.protections.iter_mut().for_each(|protection| protection.since_revision = 0);
+        for protection in &mut person.protections {
+            (protection.since_revision, protection.restored_into_revision) = (0, 0);
+        }
         self.insert(uid, Draft { path: path.to_owned(), row: None, reworded: None, after: person });
         uid
     }

@@ -25,8 +25,8 @@ pub(super) fn set<V: View>(people: &mut Drafts<'_, V>, set: &SetProtection) -> S
         return Stop::rejected(ErrorReason::DateInvalid, "until", api::PROTECTION_LAST_DAY_PASSED);
     }
     if held.is_none_or(|held| held.decision != decision || held.until != set.until) {
-        let lifted_by = String::new();
-        put(person, Protection { kind: set.kind, decision, until: set.until, since_revision, lifted_by });
+        let (kind, until) = (set.kind, set.until);
+        put(person, Protection { kind, decision, until, since_revision, ..Protection::default() });
     }
     Ok(())
 }

@@ -20,6 +20,7 @@
 //! - The suspension, revocation, replacement or earlier expiry of a person's document (credential). This includes a card that counts
 //!   as revoked, for example because its holder has lost the nationality or received a newer card.
 //! - A [`Restriction`] on a person, such as a death or a locked eID account.
+//! - The protection of a person who was added after the target. No record remains that could carry it.
 //! - Any other edit to an agency, procedure, policy or feed, including one that adds a restriction such as `require_living`.
 //!
 //! All other changes to records are only counted.
@@ -107,6 +108,9 @@ pub struct Withdrawn {
     /// The uids of the people who were protected later, and are protected again.
     #[serde(default)]
     pub protected_again: Vec<u64>,
+    /// The former uids of the protected people who were added later. They are unprotected if they are registered again.
+    #[serde(default)]
+    pub lost_protections: Vec<u64>,
     /// Why this report may be incomplete; empty if it is complete.
     pub unknown: String,
 }
@@ -172,6 +176,7 @@ impl Since {
         let mut withdrawn = Withdrawn {
             papers_in_force: self.papers_in_force(state)?,
             lifted_restrictions: self.lifted_restrictions(state)?,
+            lost_protections: protections::lost_in(state, &self.protected, self.time_ms)?,
             lost_revisions: count_lost(&self.revisions, &revision_ranges(state)),
             ..Withdrawn::default()
         };

@@ -159,6 +159,7 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
         lost_revisions,
         invalidated_tokens,
         protected_again,
+        lost_protections,
         unknown,
     } = withdrawn;
     let change = |kind: &str, id: &str, what: &str| LostChange {
@@ -169,7 +170,14 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
     let named =
         |kind: &str, ids: &[String], what: &str| abridged(kind, ids.iter().map(|id| change(kind, id, what)));
     let person = |uid: &u64| format!("of person {uid}");
-    let mut all = named("policy", changed_policies, "changed later: back to the earlier version");
+    let unprotected = lost_protections.iter().map(|uid| {
+        let what = format!(
+            "LOST with the record: order it again when the person is registered again. `dancu audit history --uid {uid} --json` shows the case"
+        );
+        change("protection", &person(uid), &what)
+    });
+    let mut all = abridged("lost protection", unprotected);
+    all.extend(named("policy", changed_policies, "changed later: back to the earlier version"));
     for (restriction, uids) in lifted_restrictions {
         let kind = restriction.name();
         all.extend(abridged(

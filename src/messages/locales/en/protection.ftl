@@ -14,5 +14,6 @@ word-whereabouts = whereabouts and contacts
 word-past = past
 word-decision = decision
 word-since_revision = since revision
+word-restored_into_revision = reinstated by a restore in revision
 word-lifted_by = lifted by
 word-unconfirmed_provinces = unconfirmed provinces

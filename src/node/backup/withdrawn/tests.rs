@@ -201,6 +201,7 @@ fn changes_after_the_restored_instant_are_applied_again_or_listed() {
         lost_revisions: 1,
         invalidated_tokens: vec!["SHOP".to_owned()],
         protected_again: Vec::new(),
+        lost_protections: Vec::new(),
         unknown: String::new(),
     };
     assert_eq!(withdrawn, expected);
@@ -240,9 +241,9 @@ fn restored(before: Vec<Op>, after: Vec<Op>) -> (Withdrawn, Vec<TokenKeyRow>) {
 }
 
 #[test]
-fn people_who_were_protected_later_are_protected_again() {
+fn people_who_were_protected_later_are_protected_again_or_reported() {
     use dancu_domain::protection::Veil;
-    use dancu_proto::registry::{MergePersons, ProtectionKind, SetProtection};
+    use dancu_proto::registry::{MergePersons, Protection, ProtectionKind, SetProtection};
     const NOW_MS: u64 = 1_790_000_000_000;
     let write = |kind| Op::Write(Write { write: Some(kind) });
     let key = |uid| Some(PersonKey::from(Key::PersonUid(uid)));
@@ -260,19 +261,37 @@ fn people_who_were_protected_later_are_protected_again() {
             lift,
         }))
     };
+    let protections = vec![Protection {
+        kind: ProtectionKind::Whereabouts.into(),
+        decision: "1".into(),
+        until: Some(PartialDate { year: 2399, month: 1, day: 1 }),
+        ..Protection::default()
+    }];
+    let protected = Person { protections, ..plain_person("An", "001090000005") };
     let later = [
         set(1, ProtectionKind::Whereabouts, false),
         set(2, ProtectionKind::Past, false),
         write(Kind::Merge(MergePersons { survivor: key(1), duplicate: key(3) })),
         set(4, ProtectionKind::Whereabouts, false),
         set(4, ProtectionKind::Whereabouts, true),
+        // The restored state lacks these people. The first is added with a protection, and never changes.
+        write(Kind::Create(CreatePerson { person: Some(protected), accept_existing: false }.into())),
+        create(6),
+        set(6, ProtectionKind::Past, false),
+        create(7),
+        set(7, ProtectionKind::Whereabouts, false),
+        set(7, ProtectionKind::Whereabouts, true),
+        create(8),
     ];
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [earlier, newest] = folders.each_ref().map(|folder| open(folder.path()));
     apply(&earlier, NOW_MS, (1..=4).map(create));
     apply(&newest, NOW_MS, (1..=4).map(create).chain(later));
     let since = Since::of(&newest, super::super::archive::point(&earlier.applied())).unwrap();
-    assert_eq!(since.carry_into(&earlier).unwrap().protected_again, [1, 2, 3]);
+    let withdrawn = since.carry_into(&earlier).unwrap();
+    assert_eq!((withdrawn.protected_again, withdrawn.lost_protections), (vec![1, 2, 3], vec![5, 6]));
+    let sealed = earlier.view().person(2).unwrap().unwrap().person.unwrap();
+    assert_eq!(sealed.protections[0].restored_into_revision, sealed.record_revision);
     let veils = [1, 2, 3, 4].map(|uid| {
         Veil::of(&earlier.view().person(uid).unwrap().unwrap().person.unwrap(), &day_in_viet_nam(NOW_MS))
     });

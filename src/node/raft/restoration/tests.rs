@@ -310,3 +310,11 @@ fn report_of_a_restore_that_goes_back_far_is_bounded_and_counts_the_rest() {
     let json = serde_json::to_vec(&withdrawn).unwrap();
     assert_eq!(serde_json::from_slice::<Withdrawn>(&json).unwrap(), withdrawn);
 }
+
+#[test]
+fn lost_protections_come_first_among_the_lost_changes() {
+    let withdrawn = Withdrawn { protected_again: vec![1], lost_protections: vec![5], ..Withdrawn::default() };
+    let rows = lost_changes(&withdrawn);
+    assert_eq!(rows.iter().map(|it| it.id.as_str()).collect::<Vec<_>>(), ["of person 5", "of person 1"]);
+    assert!(rows[0].what.contains("order it again") && rows[0].what.contains("--uid 5"), "{rows:?}");
+}

@@ -10,7 +10,7 @@ use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus, Credent
 use dancu_proto::store::{PolicyRow, TokenKeyRow, policy_row};
 use rocksdb::ReadOptions;
 
-use super::tables::{CONSENTS, Row, Table, policy_key, split_superseded_key};
+use super::tables::{CONSENTS, Row, Table, id_key, id_of, policy_key, split_superseded_key};
 use super::view::consent_in;
 use super::{ReadError, StateStore};
 use crate::storage::error::StorageError;
@@ -78,6 +78,27 @@ impl StateStore {
             let person = view.person(uid)?.and_then(|row| row.person);
             // Visit each person only once, at their last change.
             let Some(person) = person.filter(|person| person.record_revision == revision) else { continue };
+            picked.extend(pick(person));
+        }
+        Ok(picked)
+    }
+
+    /// Like [`Self::changed_since`], for the records that were added after `revision`. It may also visit records that only
+    /// changed.
+    pub(crate) fn added_since<I: IntoIterator>(
+        &self,
+        revision: u64,
+        pick: impl Fn(Person) -> I,
+    ) -> Result<Vec<I::Item>, ReadError> {
+        let (generation, view) = (self.live().generation, self.view());
+        let mut picked = Vec::new();
+        for row in generation.rows_back_from(Table::Person, &id_key(u64::MAX), ReadOptions::default()) {
+            let uid = id_of(Table::Person, &row?.0)?;
+            let Some(person) = view.person(uid)?.and_then(|row| row.person) else { continue };
+            // Uids ascend, so all remaining records are older than this one.
+            if person.record_revision <= revision {
+                break;
+            }
             picked.extend(pick(person));
         }
         Ok(picked)

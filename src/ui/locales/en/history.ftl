@@ -10,6 +10,7 @@ history-column-change = change
 history-created = created
 history-oldest = the oldest version that is kept
 history-confirmed = confirmed: { $warnings }
+history-protection-restored = a later restore, not the author of this version, reinstated the protection under { $decision }
 history-source = source: { $source }
 
 ## Annulments. $what is one of the messages history-annulled-*

@@ -10,6 +10,7 @@ history-column-change = thay đổi
 history-created = tạo hồ sơ
 history-oldest = phiên bản cũ nhất còn lưu
 history-confirmed = đã xác nhận: { $warnings }
+history-protection-restored = biện pháp bảo vệ theo { $decision } được áp dụng lại khi khôi phục dữ liệu về sau, không phải do người ghi phiên bản này
 history-source = nguồn: { $source }
 
 ## Annulments. $what is one of the messages history-annulled-*
