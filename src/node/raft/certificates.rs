@@ -80,6 +80,7 @@ impl Node {
                 authority_ends_ms: ends.authority.saturating_mul(1000),
                 external: expiries.is_external,
                 expiries: expiries.parts.into_iter().map(expiry).collect(),
+                ..CertificateStatus::default()
             })
         };
         shown.into_iter().filter_map(status).collect()
