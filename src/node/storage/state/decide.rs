@@ -163,6 +163,9 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         if by == DecidedBy::EveryNode {
             level::as_released(&mut reply);
         }
+        if self.position.counters.level >= level::STANDING && is_refused_chunk(command, &reply) {
+            return Ok(reply);
+        }
         let op_sha256 = op_sha256.to_vec().into();
         let row = RequestRow { reply: Some(reply.clone()), op_sha256, expires_at_ms };
         self.requests.put(&mut self.rows, key, row, existing.as_ref());
@@ -255,6 +258,14 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         self.rows.put(&superseded_key(version_of(by)?.1, uid), &superseded);
         Ok(())
     }
+}
+
+/// True if a chunk of an import was rejected as a whole. Such a reply is not stored, because every run of an import uses the same
+/// request ids, and the next run must succeed once the cause is gone. Other writes keep their rejection: their callers assume
+/// that a delayed copy of the request is never applied.
+fn is_refused_chunk(command: &Command, reply: &Reply) -> bool {
+    matches!(reply.reply, Some(reply::Reply::Rejected(_)))
+        && command.sender.as_ref().is_some_and(|sender| sender.method == "PopulationRegistry/Import")
 }
 
 /// The versions written by the effects so far, by uid, each with the previous one. A person's new version comes before the

@@ -35,6 +35,31 @@ fn rejection_is_stored_like_any_reply() {
 }
 
 #[test]
+fn refused_import_chunk_is_decided_again_until_it_is_applied() {
+    use dancu_domain::level::{CHANGES, STANDING};
+    use dancu_proto::store::Sender;
+
+    for (level, method, is_decided_again) in [
+        (STANDING, "PopulationRegistry/Import", true),
+        (STANDING, "PopulationRegistry/CreatePerson", false),
+        (CHANGES, "PopulationRegistry/Import", false),
+    ] {
+        let (mut log, disk) = (Log { level, ..Log::default() }, Disk::new());
+        // The agency is unknown, so only a command that needs no permissions is accepted.
+        let mut send = |licensed| {
+            let sender = Some(Sender { method: method.to_owned(), ..Sender::default() });
+            let command = Command { sender, licensed, ..request("file/1", create(person(1, "An"))) };
+            apply_one(&disk.store, log.batch(vec![command]))
+        };
+        let (refused, second) = (send(true), send(false));
+        assert!(matches!(refused.reply, Some(reply::Reply::Rejected(_))), "{refused:?}");
+        assert_eq!(second != refused, is_decided_again, "{method} at version {level}");
+        assert_eq!([send(false), send(true)], [second.clone(), second]);
+        assert_eq!(disk.store.applied().persons, u64::from(is_decided_again));
+    }
+}
+
+#[test]
 fn reused_request_id_with_other_content_is_refused() {
     let mut log = Log::default();
     let disk = Disk::new();
