@@ -16,7 +16,8 @@
 
 use dancu_node::audit::merkle;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, Checkpoint, ExportStart, LegalBasis, MatchStrength, RequestContext,
+    AccessRecord, AccessedPerson, Checkpoint, ExportStart, LegalBasis, MatchStrength, ProtectionKind,
+    RequestContext,
 };
 use dancu_sha256::{hex, unhex};
 use dancu_ui::audit::reason;
@@ -158,6 +159,9 @@ fn person(person: &AccessedPerson) -> Value {
             "revision": write.revision,
             "indirect": write.indirect,
         });
+        if write.protection() != ProtectionKind::Unspecified {
+            json["write"]["protection"] = json!(word(write.protection()));
+        }
     }
     if person.through_protection {
         json["through_protection"] = true.into();
@@ -196,8 +200,12 @@ mod tests {
         assert_eq!([&released, &released["context"], &released["persons"][0]].map(keys), [15, 9, 3]);
 
         let fields = vec![PersonField::PhysicalStatus.into()];
-        record.persons[0].write =
-            Some(AppliedWrite { kind: WriteKind::Death.into(), fields, revision: 7, indirect: false });
+        record.persons[0].write = Some(AppliedWrite {
+            kind: WriteKind::Death.into(),
+            fields,
+            revision: 7,
+            ..AppliedWrite::default()
+        });
         record.context = Some(RequestContext { officer_proven: true, ..RequestContext::default() });
         record.certificate = "0a".into();
         let json = access(&record);
@@ -205,5 +213,11 @@ mod tests {
             json!({ "kind": "death", "fields": ["physical_status"], "revision": 7, "indirect": false });
         assert_eq!(json["persons"][0]["write"], write);
         assert_eq!((&json["context"]["officer_proven"], &json["certificate"]), (&json!(true), &json!("0a")));
+
+        let (kind, protection) = (WriteKind::LiftProtection.into(), ProtectionKind::Past.into());
+        record.persons[0].write = Some(AppliedWrite { kind, protection, ..AppliedWrite::default() });
+        let json = access(&record);
+        let write = &json["persons"][0]["write"];
+        assert_eq!((&write["kind"], &write["protection"]), (&json!("lift_protection"), &json!("past")));
     }
 }

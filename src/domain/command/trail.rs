@@ -14,17 +14,18 @@ use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, AppliedWrite, PartialDate, Person, PersonField, Write, WriteKind,
+    AccessRecord, AccessedPerson, AppliedWrite, PartialDate, Person, PersonField, SetProtection, Write,
+    WriteKind,
 };
 use dancu_proto::store::{Command, PersonRow, Sender};
 
 use super::context::Applied;
 use super::{Counters, Effect, revision_of, uid_of};
 use crate::access;
-use crate::date::day_in_viet_nam;
+use crate::date::{day_in_viet_nam, surely_before};
 use crate::level::STANDING;
 use crate::policy::Licence;
-use crate::protection::Veil;
+use crate::protection::{Veil, ordered};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -56,9 +57,11 @@ impl Trail {
         if !self.is_kept {
             return;
         }
-        let (kind, subject) = (kind_of(write), applied.written.person_uid);
+        let (kind, subject) = (kind_of(write, applied), applied.written.person_uid);
+        let protection = if let Some(Kind::SetProtection(set)) = &write.write { set.kind } else { 0 };
+        let unchanged = AppliedWrite { kind: kind.into(), protection, ..AppliedWrite::default() };
         let first = self.persons.len();
-        self.persons.push(person(subject, AppliedWrite { kind: kind.into(), ..AppliedWrite::default() }));
+        self.persons.push(person(subject, unchanged));
         for effect in &applied.effects {
             let Effect::PutPerson { row, previous } = effect else { continue };
             let uid = uid_of(row);
@@ -67,6 +70,7 @@ impl Trail {
                 fields: changed_fields(previous.as_deref(), row),
                 revision: revision_of(row),
                 indirect: uid != subject && !is_mutual(kind),
+                protection,
             };
             let through_protection = previous.iter().chain([row]).any(|version| self.unveils(version));
             let changed = AccessedPerson { through_protection, ..person(uid, write) };
@@ -134,7 +138,7 @@ fn is_mutual(kind: WriteKind) -> bool {
     matches!(kind, Marriage | Divorce | AnnulMarriage | Merge | AnnulMerge)
 }
 
-fn kind_of(write: &Write) -> WriteKind {
+fn kind_of(write: &Write, applied: &Applied) -> WriteKind {
     let Some(kind) = &write.write else { return WriteKind::Unspecified };
     match kind {
         Kind::Create(_) => WriteKind::Create,
@@ -146,9 +150,20 @@ fn kind_of(write: &Write) -> WriteKind {
         Kind::CancelPersonalId(_) => WriteKind::CancelPersonalId,
         Kind::Credential(_) => WriteKind::Credential,
         Kind::Eid(_) => WriteKind::Eid,
-        Kind::SetProtection(_) => WriteKind::Protection,
+        Kind::SetProtection(set) if set.lift => WriteKind::LiftProtection,
+        Kind::SetProtection(set) if shortens(set, applied) => WriteKind::ShortenProtection,
+        Kind::SetProtection(_) => WriteKind::OrderProtection,
         Kind::Event(event) => event.event.as_ref().map_or(WriteKind::Unspecified, kind_of_event),
     }
+}
+
+/// True if an order replaced a protection that would have lasted longer.
+fn shortens(set: &SetProtection, applied: &Applied) -> bool {
+    applied.effects.iter().any(|effect| {
+        let Effect::PutPerson { previous: Some(previous), .. } = effect else { return false };
+        let held = previous.person.as_ref().and_then(|person| ordered(person, set.kind()));
+        set.until.zip(held.and_then(|held| held.until)).is_some_and(|(new, old)| surely_before(&new, &old))
+    })
 }
 
 fn kind_of_event(event: &Life) -> WriteKind {

@@ -77,6 +77,38 @@ fn record_names_the_sender_and_the_fields_but_no_value() {
 }
 
 #[test]
+fn record_tells_what_happened_to_which_protection() {
+    use dancu_proto::registry::ProtectionKind::{Past, Whereabouts};
+    use dancu_proto::registry::write::Write as Kind;
+    use dancu_proto::registry::{PartialDate, PersonKey, SetProtection};
+
+    let mut register = register();
+    recorded(&mut register, &command(Op::Write(create(plain_person("Lan", A))))).unwrap();
+    for (kind, last_year, expected) in [
+        (Whereabouts, Some(2090), WriteKind::OrderProtection),
+        (Whereabouts, Some(2095), WriteKind::OrderProtection),
+        (Past, Some(2080), WriteKind::OrderProtection),
+        (Whereabouts, Some(2085), WriteKind::ShortenProtection),
+        (Whereabouts, None, WriteKind::LiftProtection),
+        (Whereabouts, None, WriteKind::LiftProtection),
+        (Whereabouts, Some(2070), WriteKind::OrderProtection),
+        (Past, None, WriteKind::LiftProtection),
+    ] {
+        let set = SetProtection {
+            key: Some(PersonKey { key: Some(Key::PersonUid(1)) }),
+            kind: kind.into(),
+            decision: "12/QĐ".into(),
+            until: last_year.map(|year| PartialDate { year, month: 1, day: 1 }),
+            lift: last_year.is_none(),
+        };
+        let write = Write { write: Some(Kind::SetProtection(set)) };
+        let record = recorded(&mut register, &command(Op::Write(write))).unwrap();
+        let applied = record.persons[0].write.as_ref().unwrap();
+        assert_eq!((applied.kind(), applied.protection()), (expected, kind), "{last_year:?}");
+    }
+}
+
+#[test]
 fn only_applied_writes_are_recorded() {
     let mut register = register();
     let lan = || create(plain_person("Lan", A));

@@ -1,6 +1,6 @@
 //! Describes the audit records of applied writes, and which writes a search covers.
 
-use dancu_proto::registry::{AccessRecord, AppliedWrite, LogCoverage, WriteKind};
+use dancu_proto::registry::{AccessRecord, AppliedWrite, LogCoverage, ProtectionKind, WriteKind};
 use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 
 use crate::language::{Text, localize, tr};
@@ -18,19 +18,28 @@ pub fn log_name(node_id: u64) -> String {
 /// Describes what a request did to the person `uid`, and counts its other writes. `None` unless it is an applied write.
 pub(super) fn what(record: &AccessRecord, uid: u64) -> Option<String> {
     let theirs = record.persons.iter().filter(|person| person.uid == uid);
-    let mut parts: Vec<_> =
-        theirs.filter_map(|person| person.write.as_ref()).take(DESCRIBED).map(one).collect();
+    let writes: Vec<_> = theirs.filter_map(|person| person.write.as_ref()).collect();
+    let mut parts: Vec<_> = writes.iter().copied().take(DESCRIBED).map(one).collect();
     if parts.is_empty() {
         return None;
     }
     let further = record.persons.len() - parts.len();
     parts.extend((further > 0).then(|| localize(m::WriteFurther { count: further })));
-    parts.extend(record.undone.then(|| localize(m::WRITE_UNDONE)));
+    let orders = writes
+        .iter()
+        .any(|it| matches!(it.kind(), WriteKind::OrderProtection | WriteKind::ShortenProtection));
+    let undone = if orders { m::WRITE_UNDONE_PROTECTION } else { m::WRITE_UNDONE };
+    parts.extend(record.undone.then(|| localize(undone)));
     Some(parts.join("; "))
 }
 
 fn one(applied: &AppliedWrite) -> String {
     let kind = tr(kind_name(applied.kind()));
+    let kind = match applied.protection() {
+        ProtectionKind::Unspecified => kind.to_owned(),
+        ProtectionKind::Whereabouts => localize(m::WriteOfWhereabouts { kind }),
+        ProtectionKind::Past => localize(m::WriteOfPast { kind }),
+    };
     let write = if applied.indirect {
         localize(m::WriteIndirect { kind })
     } else {
@@ -69,7 +78,9 @@ fn kind_name(kind: WriteKind) -> Text {
         WriteKind::AnnulMarriage => m::WRITE_KIND_ANNUL_MARRIAGE,
         WriteKind::AnnulMerge => m::WRITE_KIND_ANNUL_MERGE,
         WriteKind::RevivePersonalId => m::WRITE_KIND_REVIVE_PERSONAL_ID,
-        WriteKind::Protection => m::WRITE_KIND_PROTECTION,
+        WriteKind::OrderProtection => m::WRITE_KIND_ORDER_PROTECTION,
+        WriteKind::ShortenProtection => m::WRITE_KIND_SHORTEN_PROTECTION,
+        WriteKind::LiftProtection => m::WRITE_KIND_LIFT_PROTECTION,
         WriteKind::Unspecified => m::WRITE_KIND_UNSPECIFIED,
     }
 }
@@ -110,6 +121,7 @@ mod tests {
                 fields: vec![field.into()],
                 revision,
                 indirect,
+                protection: 0,
             };
             AccessedPerson { uid, write: Some(write), ..AccessedPerson::default() }
         };
@@ -133,6 +145,27 @@ mod tests {
             "ghi vào hồ sơ: khai tử hoặc mất tích (không có gì thay đổi)"
         );
         assert_eq!(what(&of(vec![AccessedPerson { uid: 1, ..AccessedPerson::default() }]), 1), None);
+    }
+
+    #[test]
+    fn protection_is_described_by_its_kind_and_by_what_happened_to_it() {
+        let said = |kind: WriteKind, protection: ProtectionKind, undone| {
+            let (kind, protection) = (kind.into(), protection.into());
+            let write = Some(AppliedWrite { kind, protection, revision: 7, ..AppliedWrite::default() });
+            let persons = vec![AccessedPerson { uid: 1, write, ..AccessedPerson::default() }];
+            what(&AccessRecord { persons, undone, ..AccessRecord::default() }, 1).unwrap()
+        };
+        let (whereabouts, past) = (ProtectionKind::Whereabouts, ProtectionKind::Past);
+        assert_eq!(
+            said(WriteKind::OrderProtection, whereabouts, false),
+            "write: protection ordered (whereabouts)"
+        );
+        assert_eq!(said(WriteKind::ShortenProtection, past, false), "write: protection shortened (past)");
+        assert_eq!(
+            said(WriteKind::LiftProtection, past, true),
+            "write: protection lifted (past); undone by a restore"
+        );
+        assert!(said(WriteKind::OrderProtection, past, true).contains("which reinstates"));
     }
 
     #[test]

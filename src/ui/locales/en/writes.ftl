@@ -6,6 +6,9 @@ write-with-fields = { $write } ({ $fields })
 write-unchanged = { $write } (nothing changed)
 write-further = further changes: { $count }
 write-undone = undone by a restore
+write-undone-protection = undone by a restore, which reinstates a protection that was still in force if the person remains registered
+write-of-whereabouts = { $kind } (whereabouts)
+write-of-past = { $kind } (past)
 write-through-protection = saw through a protection
 
 ## The writes that a search covers
@@ -37,5 +40,7 @@ write-kind-annul-death = death annulled
 write-kind-annul-marriage = marriage annulled
 write-kind-annul-merge = merge annulled
 write-kind-revive-personal-id = personal id reactivated
-write-kind-protection = protection ordered or lifted
+write-kind-order-protection = protection ordered
+write-kind-shorten-protection = protection shortened
+write-kind-lift-protection = protection lifted
 write-kind-unspecified = unknown kind

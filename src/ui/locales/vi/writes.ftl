@@ -6,6 +6,9 @@ write-with-fields = { $write } ({ $fields })
 write-unchanged = { $write } (không có gì thay đổi)
 write-further = { $count } thay đổi khác
 write-undone = đã mất hiệu lực do khôi phục dữ liệu
+write-undone-protection = đã mất hiệu lực do khôi phục dữ liệu; biện pháp bảo vệ còn hiệu lực được áp dụng lại nếu người này vẫn có hồ sơ
+write-of-whereabouts = { $kind } (nơi ở và thông tin liên lạc)
+write-of-past = { $kind } (thông tin trước đây)
 write-through-protection = đã xem thông tin được bảo vệ
 
 ## The writes that a search covers
@@ -37,5 +40,7 @@ write-kind-annul-death = hủy khai tử
 write-kind-annul-marriage = hủy kết hôn
 write-kind-annul-merge = hủy hợp nhất hồ sơ
 write-kind-revive-personal-id = khôi phục số định danh
-write-kind-protection = áp dụng hoặc chấm dứt biện pháp bảo vệ
+write-kind-order-protection = áp dụng biện pháp bảo vệ
+write-kind-shorten-protection = rút ngắn thời hạn bảo vệ
+write-kind-lift-protection = chấm dứt biện pháp bảo vệ
 write-kind-unspecified = không rõ loại

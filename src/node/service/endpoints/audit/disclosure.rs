@@ -6,7 +6,7 @@
 use dancu_domain::protection::Veil;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess,
-    Operation, RequestContext, WriteKind,
+    Operation, RequestContext,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
@@ -98,9 +98,9 @@ fn is_veiled(access: &AccessRecord, veil: Veil, asker: Option<&str>) -> bool {
     (is_write || !is_own) && (veil.hides_whereabouts() || veil.seals(access.revision))
 }
 
-/// True for a write that ordered or lifted a protection, whose existence is itself a secret.
+/// True for a write that ordered, shortened or lifted a protection, whose existence is itself a secret.
 fn is_secret(seen: &AccessedPerson) -> bool {
-    seen.write.as_ref().is_some_and(|write| write.kind() == WriteKind::Protection)
+    seen.write.as_ref().is_some_and(|write| write.protection != 0)
 }
 
 /// Adds the agency's name and the procedure's purpose to an access, and removes the details that are internal to the agency.
@@ -158,6 +158,17 @@ mod tests {
             assert_eq!(is_veiled(&access, veil, Some("VNEID")), is_hidden, "{agency} {is_write}");
             assert!(!is_veiled(&access, Veil::default(), Some("VNEID")));
         }
+    }
+
+    #[test]
+    fn every_write_of_a_protection_is_secret() {
+        use dancu_proto::registry::{AppliedWrite, ProtectionKind};
+        let kinds = [ProtectionKind::Unspecified, ProtectionKind::Whereabouts, ProtectionKind::Past];
+        let secret = kinds.map(|kind| {
+            let write = AppliedWrite { protection: kind.into(), ..AppliedWrite::default() };
+            is_secret(&AccessedPerson { write: Some(write), ..AccessedPerson::default() })
+        });
+        assert_eq!(secret, [false, true, true]);
     }
 
     #[test]
