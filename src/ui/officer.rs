@@ -6,17 +6,24 @@ use crate::language::localize;
 use crate::m;
 
 /// The officer, followed by "(proven)" or "(stated)". Empty if the call had none. A stated officer is marked too, because a caller
-/// could otherwise type the other mark.
+/// could otherwise type the other mark. For the same reason, it is quoted unless it looks like a name or a staff ID.
 pub fn label(context: &RequestContext) -> String {
     let RequestContext { officer_id, officer_name, officer_proven, .. } = context;
     match (officer_id.is_empty(), officer_proven) {
         (true, _) => String::new(),
-        (false, false) => localize(m::OfficerStated { officer: officer_id }),
+        (false, false) if officer_id.chars().all(is_plain) => {
+            localize(m::OfficerStated { officer: officer_id })
+        }
+        (false, false) => localize(m::OfficerStated { officer: format!("{officer_id:?}") }),
         (false, true) => {
             let officer = format!("{officer_id} {officer_name}");
             localize(m::OfficerProven { officer: officer.trim_end() })
         }
     }
+}
+
+fn is_plain(c: char) -> bool {
+    c.is_alphanumeric() || matches!(c, ' ' | '.' | '-' | '_' | '/' | '\'' | '\u{300}'..='\u{36F}')
 }
 
 #[cfg(test)]
@@ -28,7 +35,10 @@ mod tests {
         for (id, name, officer_proven, expected) in [
             ("7", "Trần Bình", true, "7 Trần Bình (proven)"),
             ("7", "", true, "7 (proven)"),
-            ("7 (proven)", "", false, "7 (proven) (stated)"),
+            ("HĐ/17 H'Hen", "", false, "HĐ/17 H'Hen (stated)"),
+            ("7 (proven)", "", false, r#""7 (proven)" (stated)"#),
+            ("7 [đã xác thực]", "", false, r#""7 [đã xác thực]" (stated)"#),
+            (r#"7" (proven)"#, "", false, r#""7\" (proven)" (stated)"#),
             ("", "", false, ""),
         ] {
             let (officer_id, officer_name) = (id.to_owned(), name.to_owned());

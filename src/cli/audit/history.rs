@@ -5,7 +5,7 @@
 
 use std::process::ExitCode;
 
-use super::line;
+use super::{filter, line};
 use bytes::Bytes;
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
@@ -40,10 +40,10 @@ pub struct Find {
     /// Accesses by this agency (--agency and --officer identify the caller of this command)
     #[arg(long, default_value = "")]
     by_agency: String,
-    /// Accesses by this officer
+    /// Accesses by the officer with this staff ID
     #[arg(long, default_value = "")]
     by_officer: String,
-    /// Accesses by this method, for example Verification/Verify
+    /// Accesses by this method, for example Verify or Verification/Verify
     #[arg(long, default_value = "")]
     method: String,
     /// Accesses with this request id
@@ -71,6 +71,8 @@ pub struct Find {
 
 /// Maximum number of accesses per request.
 const PAGE_SIZE: usize = 500;
+/// The position of the case number in a table of accesses, after the officer.
+const CASE_COLUMN: usize = 5;
 
 /// The results of a search.
 struct SearchResults<T> {
@@ -145,11 +147,12 @@ pub async fn of_person(args: History, output: &Output) -> Result<ExitCode, Failu
 /// # Errors
 /// See [`Failure`].
 pub async fn find(args: Find, output: &Output) -> Result<ExitCode, Failure> {
+    let method = filter::method(&args.method)?;
     let client = args.connect.client()?;
-    let asked = QueryAccessesRequest {
+    let mut asked = QueryAccessesRequest {
         agency_id: args.by_agency,
         officer_id: args.by_officer,
-        method: args.method,
+        method,
         request_id: args.request_id,
         from_ms: args.from.unwrap_or(0),
         until_ms: args.until.unwrap_or(0),
@@ -158,25 +161,53 @@ pub async fn find(args: Find, output: &Output) -> Result<ExitCode, Failure> {
         through_protection: args.through_protection,
         ..QueryAccessesRequest::default()
     };
+    let mut found = search(&client, &asked, args.limit).await?;
+    let mut names = None;
+    // The ID is first searched as typed, because the denied calls of an unknown agency are recorded too.
+    if found.accesses.is_empty() && !asked.agency_id.is_empty() {
+        names = client.read_policies().await.ok().map(|known| Names::of(&known));
+        if let Some(agency) =
+            names.as_ref().and_then(|names| filter::respelled_agency(&asked.agency_id, names))
+        {
+            agency.clone_into(&mut asked.agency_id);
+            found = search(&client, &asked, args.limit).await?;
+            dancu_ui::errln!("{}", localize(m::AuditAgencyRespelled { agency }));
+        }
+    }
+    let code = found.show(output, &client).await?;
+    if found.accesses.is_empty() {
+        for doubt in filter::doubts(&asked, names.as_ref()) {
+            dancu_ui::errln!("{doubt}");
+        }
+    }
+    Ok(code)
+}
+
+async fn search(
+    client: &Client,
+    asked: &QueryAccessesRequest,
+    limit: usize,
+) -> Result<SearchResults<AccessRecord>, Failure> {
     let page = async |limit, page| {
         let answer = client.query_accesses(QueryAccessesRequest { limit, page, ..asked.clone() }).await?;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    let found = SearchResults::read(args.limit, page).await?;
+    let found = SearchResults::read(limit, page).await?;
     // An earlier release ignores these filters, and does not report a write log.
     let is_filtered = found.accesses.is_empty() || found.coverage.iter().any(|of| of.writes.is_some());
     if (asked.writes || asked.through_protection) && !is_filtered {
         return Err(Failure::Input(localize(m::AUDIT_FILTER_UNKNOWN)));
     }
-    found.show(output, &client).await
+    Ok(found)
 }
 
-/// Formats accesses as an aligned table.
+/// Formats accesses as an aligned table. It has a column for the case number if any access states one.
 pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
+    let has_cases = accesses.iter().filter_map(|it| it.context.as_ref()).any(|it| !it.case_id.is_empty());
     let row = |access: &AccessRecord| {
         let context = access.context.clone().unwrap_or_default();
         let (words, officer) = (AccessInWords::of(access, names), dancu_ui::officer::label(&context));
-        vec![
+        let mut row = vec![
             words.time,
             format!("{}/{}", log_name(access.node_id), access.position),
             words.who,
@@ -185,9 +216,13 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
             access.method.clone(),
             words.purpose,
             [Some(words.what), words.withheld].into_iter().flatten().collect::<Vec<_>>().join("; "),
-        ]
+        ];
+        if has_cases {
+            row.insert(CASE_COLUMN, context.case_id);
+        }
+        row
     };
-    let header = [
+    let mut header = vec![
         (tr(time::TIME), 0),
         (tr(m::COLUMN_AUDIT_RECORD), 3),
         (tr(m::COLUMN_CALLER), 0),
@@ -197,6 +232,9 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
         (tr(m::COLUMN_PURPOSE), 0),
         (tr(m::COLUMN_SUBJECT), 0),
     ];
+    if has_cases {
+        header.insert(CASE_COLUMN, (tr(m::COLUMN_CASE), 1));
+    }
     table_that_fits(&header, accesses.iter().map(row).collect())
 }
 
@@ -261,6 +299,18 @@ mod tests {
     use dancu_proto::registry::{Agency, LegalBasis, ReadPoliciesResponse, RequestContext};
 
     use super::*;
+
+    #[test]
+    fn table_shows_case_numbers_if_there_are_any() {
+        let access = |case: &str| AccessRecord {
+            context: Some(RequestContext { case_id: case.into(), ..RequestContext::default() }),
+            ..AccessRecord::default()
+        };
+        let shown = table_of(&[access("HS-17"), access("")], &Names::default());
+        let lines: Vec<&str> = shown.lines().collect();
+        assert!(lines[0].contains(" case ") && lines[1].contains("HS-17"), "{shown}");
+        assert!(!table_of(&[access("")], &Names::default()).contains(" case "));
+    }
 
     #[test]
     fn access_names_the_agency_and_its_basis() {

@@ -13,6 +13,7 @@
 //! ```
 
 mod export;
+mod filter;
 mod history;
 mod line;
 mod proof;

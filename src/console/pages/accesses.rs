@@ -177,7 +177,9 @@ fn access_table(accesses: &[AccessRecord], names: &Names) -> Markup {
 fn access_row(access: &AccessRecord, names: &Names) -> Markup {
     let words = AccessInWords::of(access, names);
     let purpose = if words.purpose.is_empty() { localize(m::ACCESSES_NO_PURPOSE) } else { words.purpose };
-    let grounds = [words.basis, words.procedure];
+    let case = access.context.as_ref().map(|context| context.case_id.as_str()).filter(|id| !id.is_empty());
+    let case = case.map(|number| localize(m::AccessesCase { number })).unwrap_or_default();
+    let grounds = [words.basis, words.procedure, case];
     let grounds: Vec<_> = grounds.into_iter().filter(|part| !part.is_empty()).collect();
     html! {
         tr {
@@ -408,12 +410,17 @@ mod tests {
         for (officer, code, expected) in [
             ("Bình", 0, "<td>Bình (stated)</td>"),
             ("Hoa", 7, "<td>Hoa (stated)</td>"),
-            ("<i>", 0, "<td>&lt;i&gt; (stated)</td>"),
+            ("<i>", 0, "<td>&quot;&lt;i&gt;&quot; (stated)</td>"),
         ] {
-            let context = RequestContext { officer_id: officer.to_owned(), ..RequestContext::default() };
+            let context = RequestContext {
+                officer_id: officer.to_owned(),
+                case_id: "K1".into(),
+                ..RequestContext::default()
+            };
             let access = AccessRecord { context: Some(context), code, ..access(1) };
             let shown = access_table(&[access], &Names::built_in()).into_string();
             assert!(shown.contains(expected) && shown.contains(">officer</th>"), "{shown}");
+            assert!(shown.contains("case K1"), "{shown}");
         }
     }
 

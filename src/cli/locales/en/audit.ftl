@@ -6,3 +6,8 @@ audit-needs-keyring = the audit log in { $path } is encrypted, and its keys are 
 ## dancu audit find
 
 audit-filter-unknown = this node runs an earlier release, which does not support --writes or --through-protection: ask an upgraded central node
+audit-method-unknown = --method: the API has no method "{ $method }". Give a name such as `Verify` or `PopulationRegistry/ReadPerson`
+audit-method-ambiguous = --method: several services have a method "{ $method }". Give one of these: { $methods }
+audit-agency-respelled = --by-agency: searched for the agency { $agency }
+audit-agency-unknown = nothing was found, but no agency has the ID "{ $agency }": check --by-agency
+audit-officer-unmatched = nothing was found for the officer "{ $officer }". --by-officer must be exactly the staff ID, without the name, or exactly the text that the requests stated

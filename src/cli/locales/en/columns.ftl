@@ -5,6 +5,7 @@ column-audit-record = node/record
 column-caller = who
 column-basis = basis
 column-officer = officer
+column-case = case
 column-method = method
 column-purpose = purpose
 column-subject = what

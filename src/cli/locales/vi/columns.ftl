@@ -5,6 +5,7 @@ column-audit-record = nút/bản ghi
 column-caller = ai
 column-basis = căn cứ pháp lý
 column-officer = cán bộ
+column-case = số hồ sơ
 column-method = phương thức
 column-purpose = mục đích
 column-subject = nội dung

@@ -13,6 +13,7 @@ accesses-older = Older accesses
 accesses-incomplete = This list may be incomplete. Nodes that did not answer are asked again the next time:
 accesses-proof = proof
 accesses-proof-hint = The command in the last column proves that the access is in the log that its node has signed.
+accesses-case = case { $number }
 accesses-no-purpose = no purpose stated
 
 ## Calls by agency

@@ -13,6 +13,7 @@ accesses-older = Các lượt cũ hơn
 accesses-incomplete = Danh sách này có thể chưa đầy đủ. Những nút chưa trả lời sẽ được hỏi lại lần sau:
 accesses-proof = bằng chứng
 accesses-proof-hint = Lệnh ở cột cuối chứng minh rằng lượt truy cập nằm trong nhật ký mà nút đã ký.
+accesses-case = hồ sơ vụ việc số { $number }
 accesses-no-purpose = không nêu mục đích
 
 ## Calls by agency
