@@ -6,12 +6,12 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     AnnulMerge, Birth, Death, ErrorReason, Gender, Grounds, HouseholdRole, Operation, PartialDate, Person,
-    ProtectionKind, ResidenceKind, SetProtection, Write, WriteOutcome,
+    PersonField as F, ProtectionKind, ResidenceKind, SetProtection, Write, WriteOutcome,
 };
 
 use super::event_tests::{TODAY, event, key, merge, of, run};
 use super::model::Register;
-use super::reach_tests::{home, moves, register, send};
+use super::reach_tests::{home, moves, register, send, stays_in};
 use super::tests::{applied, create, patch, record, refused, update};
 use super::*;
 use crate::access;
@@ -40,6 +40,11 @@ fn kind(write: Write) -> Kind {
 
 /// A woman at risk, who heads a household, and a woman without a home. The agency has no provinces and no right to protected data.
 fn protected() -> Register {
+    protected_from(&[])
+}
+
+/// Like [`protected`], with an agency of these provinces.
+fn protected_from(provinces: &[&str]) -> Register {
     let at_risk = Person {
         permanent_residence: home("79"),
         current_residence: home("46"),
@@ -48,7 +53,7 @@ fn protected() -> Register {
         phone_numbers: vec!["0901111111".into()],
         ..of(Gender::Female, 1990)
     };
-    let mut register = register([at_risk, of(Gender::Female, 1990)], &[], &[]);
+    let mut register = register([at_risk, of(Gender::Female, 1990)], provinces, &[]);
     applied(&run(&mut register, hide(1)));
     register
 }
@@ -60,6 +65,16 @@ fn veil(register: &Register, uid: u64) -> Veil {
 fn members(register: &Register, file: &str) -> Vec<u64> {
     let Ok(members) = register.all_members(file);
     members
+}
+
+fn phones(uid: u64, numbers: &[&str]) -> Kind {
+    let phone_numbers = numbers.iter().map(|it| (*it).to_owned()).collect();
+    kind(patch(Key::PersonUid(uid), &["phone_numbers"], Person { phone_numbers, ..Person::default() }, 0))
+}
+
+fn unmerge(duplicate: u64) -> Kind {
+    let grounds = Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() });
+    event(Life::AnnulMerge(AnnulMerge { duplicate: key(duplicate), grounds, ..AnnulMerge::default() }))
 }
 
 #[test]
@@ -158,6 +173,81 @@ fn values_from_a_writer_without_the_right_are_stored_and_hidden() {
 }
 
 #[test]
+fn full_hidden_list_keeps_its_entries_in_force() {
+    let mut r = protected();
+    let written = ["0902222222", "0903333333", "0904444444", "0905555555"];
+    for numbers in [&written[..], &["0906666666"]] {
+        assert!(applied(&send(&mut r, phones(1, numbers))).2, "a full list must look like an empty one");
+        assert_eq!(record(&r, 1).phone_numbers, ["0901111111", written[0], written[1], written[2]]);
+    }
+    applied(&run(&mut r, stays_in(1, "46", TODAY.year)));
+    for year in 2010..2017 {
+        applied(&run(&mut r, stays_in(1, "01", year)));
+    }
+    let before = record(&r, 1).temporary_residences;
+    applied(&send(&mut r, stays_in(1, "24", TODAY.year)));
+    let after = record(&r, 1).temporary_residences;
+    assert_eq!((&after[0], &after[1..7], &after[7].address), (&before[0], &before[2..], &home("24")));
+    for province in ["01", "04", "08", "11", "12", "14"] {
+        applied(&send(&mut r, stays_in(1, province, TODAY.year)));
+    }
+    let in_force = record(&r, 1).temporary_residences;
+    assert!(applied(&send(&mut r, stays_in(1, "79", TODAY.year))).2);
+    assert_eq!((&in_force[0], &in_force), (&before[0], &record(&r, 1).temporary_residences));
+}
+
+#[test]
+fn move_by_a_province_replaces_nothing_hidden() {
+    use ResidenceKind::{Current, Permanent};
+    for (kind, file) in [(Permanent, ""), (Permanent, "HS2"), (Current, "")] {
+        let mut r = protected_from(&["24"]);
+        let before = record(&r, 1);
+        assert!(applied(&send(&mut r, moves(1, kind, "24", file))).2);
+        assert_eq!(
+            access::changed(&before, &record(&r, 1), &[F::PermanentResidence, F::CurrentResidence]),
+            []
+        );
+        assert_eq!((members(&r, "HS1"), members(&r, "HS2")), (vec![1], vec![]));
+        assert_eq!(record(&r, 1).household_role(), HouseholdRole::Head);
+        assert_eq!(refused(&send(&mut r, phones(1, &["0902222222"]))).0, ErrorReason::PersonNotFound);
+    }
+}
+
+#[test]
+fn survivor_holds_the_hidden_values_of_the_duplicate_until_the_merge_is_annulled() {
+    let whereabouts = |r: &Register, uid| {
+        let person = record(r, uid);
+        (person.permanent_residence, person.current_residence, person.phone_numbers.join(" "))
+    };
+    for (survivor, duplicate, merged) in [
+        (2, 1, (home("79"), home("01"), "0902222222 0901111111".to_owned())),
+        (1, 2, (home("79"), home("46"), "0901111111".to_owned())),
+    ] {
+        let mut r = protected();
+        applied(&send(&mut r, phones(2, &["0902222222"])));
+        applied(&send(&mut r, moves(2, ResidenceKind::Current, "01", "")));
+        let before = [1, 2].map(|uid| whereabouts(&r, uid));
+        let of_duplicate = whereabouts(&r, duplicate);
+        applied(&send(&mut r, merge(survivor, duplicate)));
+        assert_eq!((whereabouts(&r, survivor), whereabouts(&r, duplicate)), (merged, of_duplicate));
+        applied(&send(&mut r, unmerge(duplicate)));
+        assert_eq!([1, 2].map(|uid| whereabouts(&r, uid)), before);
+    }
+}
+
+#[test]
+fn revision_of_a_survivor_does_not_tell_whether_it_took_over_anything() {
+    for (survivor, duplicate) in [(1, 2), (2, 1)] {
+        let mut r = protected();
+        applied(&run(&mut r, hide(2)));
+        for write in [merge(survivor, duplicate), unmerge(duplicate)] {
+            applied(&send(&mut r, write));
+            assert_eq!(record(&r, survivor).record_revision, record(&r, duplicate).record_revision);
+        }
+    }
+}
+
+#[test]
 fn newborn_inherits_the_protection_but_no_hidden_address() {
     for (is_by_agency, address) in [(true, None), (false, home("79"))] {
         let mut r = protected();
@@ -179,9 +269,7 @@ fn merge_and_its_annulment_leave_both_records_protected() {
         applied(&send(&mut r, merge(survivor, duplicate)));
         assert!(veil(&r, survivor).hides_whereabouts(), "{survivor}");
         assert_eq!(members(&r, "HS1").len(), usize::from(survivor == 1));
-        let grounds = Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() });
-        let annul = AnnulMerge { duplicate: key(duplicate), grounds, ..AnnulMerge::default() };
-        applied(&send(&mut r, event(Life::AnnulMerge(annul))));
+        applied(&send(&mut r, unmerge(duplicate)));
         assert!(veil(&r, 1).hides_whereabouts() && veil(&r, 2).hides_whereabouts());
         assert_eq!(record(&r, 1).phone_numbers, ["0901111111"]);
     }

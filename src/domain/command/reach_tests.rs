@@ -5,8 +5,8 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     AccessPolicy, Address, Adoption, Agency, ApplyPoliciesRequest, Birth, Doubt, ErrorReason, Gender,
-    HouseholdRole, LegalBasis, Marriage, Move, Mover, Operation, PersonField, ResidenceKind, UnitEdition,
-    Write, WriteOutcome,
+    HouseholdRole, LegalBasis, Marriage, Move, Mover, Operation, PartialDate, PersonField, ResidenceKind,
+    UnitEdition, Write, WriteOutcome,
 };
 use dancu_testkit::fixtures::context;
 
@@ -83,6 +83,19 @@ pub(super) fn moves(uid: u64, kind: ResidenceKind, province: &str, file: &str) -
     }))
 }
 
+/// A temporary move for today's date in another year.
+pub(super) fn stays_in(uid: u64, province: &str, year: u32) -> Kind {
+    let day = Some(PartialDate { year, ..TODAY });
+    event(Life::Move(Move {
+        movers: vec![Mover { person: key(uid), ..Mover::default() }],
+        to: home(province),
+        kind: ResidenceKind::Temporary.into(),
+        since: day,
+        until: day,
+        ..Move::default()
+    }))
+}
+
 /// A woman of Hà Nội, a man of Bắc Ninh, and the police of Bắc Ninh.
 fn two_provinces() -> Register {
     let lives = |person: Person, province| Person { permanent_residence: home(province), ..person };
@@ -108,6 +121,21 @@ fn stay_that_a_province_records_itself_gives_it_no_access_until_it_is_confirmed(
         assert!(!has_access(&r, 1), "other writes confirm nothing");
         assert!(applied(&run(&mut r, moves(1, kind, "24", ""))).2);
         assert!(has_access(&r, 1), "{kind:?}");
+    }
+}
+
+#[test]
+fn stay_that_has_ended_confirms_nothing() {
+    for kind in [ResidenceKind::Temporary, ResidenceKind::Current] {
+        let mut r = two_provinces();
+        applied(&send(&mut r, moves(1, kind, "24", "")));
+        applied(&send(&mut r, stays_in(1, "24", 2016)));
+        for year in [2015, 2016] {
+            applied(&run(&mut r, stays_in(1, "24", year)));
+            assert!(!has_access(&r, 1), "{kind:?} {year}");
+        }
+        applied(&run(&mut r, stays_in(1, "24", TODAY.year)));
+        assert!(has_access(&r, 1), "a stay is in force on its last day");
     }
 }
 

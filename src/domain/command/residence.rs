@@ -65,7 +65,9 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         && let Some(to) = &change.to
     {
         let licence = people.stamp.origin.licence;
-        movers.iter().for_each(|(uid, _)| licence.vouch_for(people.edit(*uid), to));
+        let has_ended =
+            change.until.is_some_and(|last| surely_before(&last, &day_in_viet_nam(counters.time_ms)));
+        movers.iter().for_each(|(uid, _)| licence.vouch_for(people.edit(*uid), to, has_ended));
     }
     match change.kind() {
         ResidenceKind::Permanent => move_permanently(people, change, &movers)?,

@@ -2,13 +2,16 @@
 //!
 //! Every command is decided on a [`Veiled`] view, in which a writer without `SEE_PROTECTED` finds only what it could read. Its
 //! outcome, warnings and inherited values therefore cannot depend on a hidden value. [`Veiled::settle`] then puts the hidden values
-//! back into the rows to write. Such a writer can add to hidden data, but never removes any:
+//! back into the rows to write. Such a writer can add to hidden data, but never removes any that is in force:
 //!
 //! | the write leaves the field | result |
 //! |---|---|
 //! | empty | The hidden value stays. A death or a merge still ends the household membership. |
-//! | with a single value | It replaces the hidden value, which stays in the history. |
-//! | with a list | It is appended to the hidden list. If that is too long, its oldest entries are dropped. |
+//! | with a single value | It replaces the hidden value, which stays in the history. A provincial writer only fills empty fields. |
+//! | with a list | It is appended to the hidden list. If that is too long, ended stays are dropped, and then the new entries. |
+//!
+//! Such a writer cannot be warned that a merge drops hidden values, so the survivor takes them over where it has room. An annulment
+//! takes them back.
 //!
 //! # Known limit
 //!
@@ -18,13 +21,13 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use dancu_proto::registry::{PartialDate, Person, ProtectionKind, RelationKind};
+use dancu_proto::registry::{PartialDate, Person, ProtectionKind, RelationKind, TemporaryResidence};
 use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
 
 use super::context::Applied;
 use super::links::linked;
 use super::{Alias, Counters, Effect, View, revision_of, uid_of};
-use crate::date::day_in_viet_nam;
+use crate::date::{day_in_viet_nam, surely_before};
 use crate::policy::{Licence, Policies, PolicyKey};
 use crate::protection::{Veil, inherit, ordered};
 use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
@@ -33,6 +36,8 @@ use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
 pub(super) struct Veiled<'a, V> {
     stored: &'a V,
     sees_through: bool,
+    /// Whether the writer is limited to provinces. Without the right, it has access to nobody whose whereabouts are hidden.
+    is_provincial: bool,
     time_ms: u64,
     /// Whether any record that was read has a protection. If none has, there is nothing to settle.
     has_met_protection: Cell<bool>,
@@ -41,7 +46,8 @@ pub(super) struct Veiled<'a, V> {
 impl<'a, V: View> Veiled<'a, V> {
     pub(super) fn new(stored: &'a V, licence: &Licence, counters: Counters) -> Self {
         let (sees_through, time_ms) = (licence.sees_protected(), counters.time_ms);
-        Self { stored, sees_through, time_ms, has_met_protection: Cell::new(false) }
+        let is_provincial = licence.is_of_provinces();
+        Self { stored, sees_through, is_provincial, time_ms, has_met_protection: Cell::new(false) }
     }
 
     fn today(&self) -> PartialDate {
@@ -78,7 +84,7 @@ impl<'a, V: View> Veiled<'a, V> {
             return Ok(applied);
         }
         let mut households = Vec::new();
-        let mut merge = None;
+        let (mut merge, mut annulment) = (None, None);
         for effect in &mut applied.effects {
             let Effect::PutPerson { row, previous } = effect else { continue };
             let Some(after) = &mut Arc::make_mut(row).person else { continue };
@@ -89,7 +95,10 @@ impl<'a, V: View> Veiled<'a, V> {
                 continue;
             };
             if let Some(veil) = self.veil(stored)? {
-                restore(after, before, veil);
+                if self.is_provincial && veil.hides_whereabouts() {
+                    discard_replacements(after, before);
+                }
+                restore(after, before, veil, &self.today());
                 households.push((
                     after.uid,
                     before.residence_file_no.clone(),
@@ -99,6 +108,7 @@ impl<'a, V: View> Veiled<'a, V> {
             if before.merged_into != 0 && after.merged_into == 0 {
                 // Nothing tells which of the two people a protection of the merged record was meant for.
                 inherit(after, &self.stored_record(before.merged_into)?.protections, &self.today());
+                annulment = previous.clone().map(|merged| (merged, row.clone()));
             } else if before.merged_into == 0 && after.merged_into != 0 {
                 merge = Some(row.clone());
             }
@@ -106,6 +116,9 @@ impl<'a, V: View> Veiled<'a, V> {
         households.into_iter().for_each(|(uid, old, new)| reindex(&mut applied.effects, uid, old, new));
         if let Some(duplicate) = merge {
             self.protect_survivor(&mut applied, &duplicate)?;
+        }
+        if let Some((merged, revived)) = annulment {
+            self.separate_survivor(&mut applied, &merged, &revived)?;
         }
         Ok(applied)
     }
@@ -120,28 +133,67 @@ impl<'a, V: View> Veiled<'a, V> {
         Ok(())
     }
 
-    /// Gives the survivor of a merge the duplicate's protections, in a new version if the merge has not created one.
-    fn protect_survivor(&self, applied: &mut Applied, duplicate: &PersonRow) -> Result<(), V::Error> {
-        let Some(Person { merged_into: uid, record_revision, protections, .. }) = &duplicate.person else {
+    /// Gives the survivor of a merge the duplicate's protections, and the whereabouts that the writer could not see.
+    fn protect_survivor(&self, applied: &mut Applied, row: &PersonRow) -> Result<(), V::Error> {
+        let Some(duplicate) = &row.person else { return Ok(()) };
+        let today = self.today();
+        let is_hidden = !self.sees_through && Veil::of(duplicate, &today).hides_whereabouts();
+        self.edit_survivor(applied, duplicate.merged_into, row, is_hidden, |survivor| {
+            inherit(survivor, &duplicate.protections, &today);
+            if is_hidden {
+                take_over(survivor, duplicate, &today);
+            }
+        })
+    }
+
+    /// Removes a protected duplicate's whereabouts from the survivor of an annulled merge. `merged` and `revived` are the
+    /// duplicate's rows before and after the annulment.
+    fn separate_survivor(
+        &self,
+        applied: &mut Applied,
+        merged: &PersonRow,
+        revived: &PersonRow,
+    ) -> Result<(), V::Error> {
+        let merged_on = day_in_viet_nam(merged.written_at_ms);
+        let duplicate = merged.person.as_ref().filter(|it| Veil::of(it, &merged_on).hides_whereabouts());
+        let Some(duplicate) = duplicate else { return Ok(()) };
+        let uid = duplicate.merged_into;
+        let current = self.stored_record(uid)?;
+        if current.record_revision < duplicate.record_revision {
             return Ok(());
-        };
+        }
+        let earlier = self.stored.version_before(uid, duplicate.record_revision)?;
+        let Some(own) = earlier.as_ref().and_then(|row| row.person.as_ref()) else { return Ok(()) };
+        let is_hidden = !self.sees_through && Veil::of(&current, &self.today()).hides_whereabouts();
+        self.edit_survivor(applied, uid, revived, is_hidden, |survivor| take_back(survivor, duplicate, own))
+    }
+
+    /// Edits the survivor of a merge. If the write has not created a version of it, adds one with the metadata of the duplicate's
+    /// new row. An edit that `is_hidden` always gets a version, or the record's revision would tell whether it changed anything.
+    fn edit_survivor(
+        &self,
+        applied: &mut Applied,
+        uid: u64,
+        duplicate: &PersonRow,
+        is_hidden: bool,
+        edit: impl Fn(&mut Person),
+    ) -> Result<(), V::Error> {
         for effect in &mut applied.effects {
             if let Effect::PutPerson { row, .. } = effect
-                && uid_of(row) == *uid
+                && uid_of(row) == uid
             {
-                let survivor = Arc::make_mut(row).person.iter_mut();
-                survivor.for_each(|survivor| inherit(survivor, protections, &self.today()));
+                Arc::make_mut(row).person.iter_mut().for_each(&edit);
                 return Ok(());
             }
         }
-        let Some(previous) = self.stored.person(*uid)? else { return Ok(()) };
+        let Some(previous) = self.stored.person(uid)? else { return Ok(()) };
         let before =
             crate::editions::reworded(&previous, duplicate.level).or_else(|| previous.person.clone());
         let mut survivor = before.clone().unwrap_or_default();
-        inherit(&mut survivor, protections, &self.today());
-        if before.as_ref() != Some(&survivor) {
-            (survivor.record_revision, applied.written.record_revision) =
-                (*record_revision, *record_revision);
+        edit(&mut survivor);
+        if is_hidden || before.as_ref() != Some(&survivor) {
+            let revision = revision_of(duplicate);
+            (survivor.record_revision, applied.written.record_revision) = (revision, revision);
             let row = Arc::new(PersonRow { person: Some(survivor), ..duplicate.clone() });
             applied.effects.insert(0, Effect::PutPerson { row, previous: Some(previous) });
         }
@@ -149,36 +201,106 @@ impl<'a, V: View> Veiled<'a, V> {
     }
 }
 
+/// Removes the written addresses and household that would replace hidden ones.
+fn discard_replacements(after: &mut Person, stored: &Person) {
+    if stored.permanent_residence.is_some() || !stored.residence_file_no.is_empty() {
+        after.permanent_residence = None;
+        after.residence_file_no.clear();
+    }
+    if stored.current_residence.is_some() {
+        after.current_residence = None;
+    }
+}
+
 /// Puts the values that `veil` hid of `stored` back into a record that was written without them.
-fn restore(after: &mut Person, stored: &Person, veil: Veil) {
+fn restore(after: &mut Person, stored: &Person, veil: Veil, today: &PartialDate) {
     after.protections.clone_from(&stored.protections);
     if veil.is_drawn() {
-        prepend(&mut after.provenance, &stored.provenance, PROVENANCES);
+        after.provenance = joined(&stored.provenance, &after.provenance, PROVENANCES, |_| true);
     }
     if !veil.hides_whereabouts() {
         return;
-    }
-    if after.permanent_residence.is_none() {
-        after.permanent_residence.clone_from(&stored.permanent_residence);
-        after.permanent_residence_since = stored.permanent_residence_since;
     }
     if after.residence_file_no.is_empty() && !after.is_dead() && after.merged_into == 0 {
         after.residence_file_no.clone_from(&stored.residence_file_no);
         after.household_role = stored.household_role;
     }
-    after.current_residence = after.current_residence.take().or_else(|| stored.current_residence.clone());
-    after.absence = after.absence.or(stored.absence);
-    prepend(&mut after.temporary_residences, &stored.temporary_residences, LIST_ITEMS);
-    prepend(&mut after.phone_numbers, &stored.phone_numbers, CONTACTS);
-    prepend(&mut after.email_addresses, &stored.email_addresses, CONTACTS);
-    prepend(&mut after.unconfirmed_provinces, &stored.unconfirmed_provinces, usize::MAX);
+    fill(after, stored);
+    let written = after.clone();
+    join_lists(after, stored, &written, today);
 }
 
-/// Puts the hidden items before the written ones, and keeps the last `most`.
-fn prepend<T: Clone + PartialEq>(written: &mut Vec<T>, hidden: &[T], most: usize) {
-    written.retain(|item| !hidden.contains(item));
-    written.splice(..0, hidden.iter().cloned());
-    written.drain(..written.len().saturating_sub(most));
+/// Gives a survivor the duplicate's whereabouts, except for the household and ended stays. Its own values take precedence.
+fn take_over(survivor: &mut Person, duplicate: &Person, today: &PartialDate) {
+    let (own, mut added) = (survivor.clone(), duplicate.clone());
+    added.temporary_residences.retain(|stay| !has_ended(stay, today));
+    fill(survivor, &added);
+    join_lists(survivor, &own, &added, today);
+}
+
+/// Removes the whereabouts that a survivor shares with the duplicate, unless its `own` record had them before the merge.
+fn take_back(survivor: &mut Person, duplicate: &Person, own: &Person) {
+    fn value<T: PartialEq>(held: &mut Option<T>, theirs: Option<&T>, own: Option<&T>) -> bool {
+        held.take_if(|held| own.is_none() && theirs == Some(&*held)).is_some()
+    }
+    fn items<T: PartialEq>(held: &mut Vec<T>, theirs: &[T], own: &[T]) {
+        held.retain(|item| own.contains(item) || !theirs.contains(item));
+    }
+    let (s, d) = (survivor, duplicate);
+    if value(&mut s.permanent_residence, d.permanent_residence.as_ref(), own.permanent_residence.as_ref()) {
+        s.permanent_residence_since = None;
+    }
+    value(&mut s.current_residence, d.current_residence.as_ref(), own.current_residence.as_ref());
+    value(&mut s.absence, d.absence.as_ref(), own.absence.as_ref());
+    items(&mut s.temporary_residences, &d.temporary_residences, &own.temporary_residences);
+    items(&mut s.phone_numbers, &d.phone_numbers, &own.phone_numbers);
+    items(&mut s.email_addresses, &d.email_addresses, &own.email_addresses);
+    // Removing a province would confirm a stay that it has recorded since the merge.
+    if s.current_residence.is_none() && s.temporary_residences.is_empty() {
+        items(&mut s.unconfirmed_provinces, &d.unconfirmed_provinces, &own.unconfirmed_provinces);
+    }
+}
+
+/// Copies the addresses and the absence that a record lacks.
+fn fill(person: &mut Person, from: &Person) {
+    if person.permanent_residence.is_none() {
+        person.permanent_residence.clone_from(&from.permanent_residence);
+        person.permanent_residence_since = from.permanent_residence_since;
+    }
+    person.current_residence = person.current_residence.take().or_else(|| from.current_residence.clone());
+    person.absence = person.absence.or(from.absence);
+}
+
+/// Sets the lists among a record's whereabouts to those of `held`, followed by those of `added`.
+fn join_lists(person: &mut Person, held: &Person, added: &Person, today: &PartialDate) {
+    let is_over = |stay: &TemporaryResidence| has_ended(stay, today);
+    person.temporary_residences =
+        joined(&held.temporary_residences, &added.temporary_residences, LIST_ITEMS, is_over);
+    person.phone_numbers = joined(&held.phone_numbers, &added.phone_numbers, CONTACTS, |_| false);
+    person.email_addresses = joined(&held.email_addresses, &added.email_addresses, CONTACTS, |_| false);
+    person.unconfirmed_provinces =
+        joined(&held.unconfirmed_provinces, &added.unconfirmed_provinces, usize::MAX, |_| false);
+}
+
+fn has_ended(stay: &TemporaryResidence, today: &PartialDate) -> bool {
+    stay.until.is_some_and(|last| surely_before(&last, today))
+}
+
+/// The held items, followed by the added ones. While there are more than `most`, drops the first item that `is_over`, or else the
+/// last item.
+fn joined<T: Clone + PartialEq>(
+    held: &[T],
+    added: &[T],
+    most: usize,
+    is_over: impl Fn(&T) -> bool,
+) -> Vec<T> {
+    let mut all: Vec<T> =
+        held.iter().chain(added.iter().filter(|item| !held.contains(item))).cloned().collect();
+    while all.len() > most {
+        let dropped = all.iter().position(&is_over).unwrap_or(all.len() - 1);
+        all.remove(dropped);
+    }
+    all
 }
 
 /// Recomputes the effects on the index of households for a person whose stored residence file changes from `old` to `new`.

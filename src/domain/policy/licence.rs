@@ -346,10 +346,11 @@ impl Licence {
     }
 
     /// Updates a person's unconfirmed provinces before this writer records a temporary or current residence at `stay`. A writer
-    /// that has access to the person confirms the province of the stay. Any other writer must not give itself access.
-    pub(crate) fn vouch_for(&self, person: &mut Person, stay: &Address) {
+    /// that has access to the person confirms the province of the stay, unless the stay `has_ended` and so gives no access itself.
+    /// Any other writer must not give itself access.
+    pub(crate) fn vouch_for(&self, person: &mut Person, stay: &Address, has_ended: bool) {
         if self.covers(person) {
-            person.unconfirmed_provinces.retain(|code| !may_contain(&province(code), stay));
+            person.unconfirmed_provinces.retain(|code| has_ended || !may_contain(&province(code), stay));
             return;
         }
         for own in self.provinces.iter().filter(|own| may_contain(own, stay)) {
